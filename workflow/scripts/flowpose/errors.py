@@ -1,33 +1,67 @@
-"""Errors that users can correct."""
+"""The exceptions for problems that a user can correct, and helpers that word their messages.
+
+The command and the workflow print these exceptions without a traceback. Most of them are raised by
+`check`, in the form "where: problem (remedy)".
+"""
 
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-# These words are in each warning about ground truth, a given flow or the axes of a pose. Such a
-# fault spoils a whole table, so the workflow finds them in a job's log, and repeats them there.
+# Every warning that the ground truth, a given flow or the axes of a pose seem wrong contains these
+# words. Such a fault spoils a whole table of results, so the workflow searches the jobs' logs for
+# the words, and repeats those warnings in the table.
 DOES_NOT_FIT = "does not fit the video"
 
 
 class FlowposeError(Exception):
-    """An error that the user can correct. The message says what is wrong, and what to do."""
+    """The base class of all errors that a user can correct, as opposed to bugs in flowpose.
+
+    The message says what is wrong and what to do, so it is shown without a traceback.
+    """
 
 
 class InputError(FlowposeError):
-    """An invalid file or setting."""
+    """The error that flowpose raises for an invalid file, argument or setting.
+
+    The message names the file or the setting, says what is wrong with it, and usually ends with a
+    remedy in parentheses. Catch this error to skip a bad video in a loop over many videos.
+
+    Examples:
+        >>> import flowpose
+        >>> try:
+        ...     flowpose.Clip.from_arrays([], fps=25, axes="sideways")
+        ... except flowpose.InputError as error:
+        ...     print(str(error).split(":")[0])  # the argument that is wrong
+        axes
+    """
 
 
 class ModelError(InputError):
-    """A failure of the user's own model or network. It is never kept as a result."""
+    """An error from loading or running a model, such as the user's own pose model or flow network.
+
+    The fault lies with the model and not with the video. So flowpose stops the work on the video,
+    instead of leaving out the affected person and saving an incomplete result.
+    """
 
 
 class DecodingError(InputError):
-    """A video that cannot be read. It is never kept as a result either, as it may pass."""
+    """An error from a video or an image that is missing or cannot be decoded.
+
+    The cause may be temporary, such as a file that is still being copied. So flowpose stops the
+    work on the video, and never saves this failure as the video's result.
+    """
 
 
 def check(condition: object, where: object, problem: str, remedy: str = "") -> None:
-    """Validate an input. `where` is the file and the field in it, or the config key.
+    """Raise an `InputError` with a message for the user unless a condition is true.
+
+    Args:
+        condition: What must be true of the input.
+        where: The input that is being checked: a file and the field in it, or a config key.
+        problem: What is wrong if the condition is false, with the values that were found.
+        remedy: What the user can do about it. An empty remedy is left out of the message.
 
     Raises:
         InputError: The condition is false. The message is "where: problem (remedy)".
@@ -52,7 +86,19 @@ def format_count(number: int, noun: str, plural: str = "") -> str:
 
 
 def advise_key(key: str, value: object) -> str:
-    """Say how to set a key in what the user has called: a command or a function."""
+    """Word the advice to change a setting, in the syntax of the interface that the user is running.
+
+    For example, the advice for the key "fps" and the value 30 is "add --fps 30" on the command
+    line, "add fps=30 to --config" in the Snakemake workflow, and "pass fps=30" in Python. The
+    environment variable FLOWPOSE_COMMAND says which interface is running.
+
+    Args:
+        key: The name of the setting.
+        value: The value that the user should give it.
+
+    Returns:
+        A phrase in the imperative, for the remedy of an error or a warning.
+    """
     match os.environ.get("FLOWPOSE_COMMAND"):
         case "flowpose":
             return f"add --{key}" if value is True else f"add --{key} {value}"
@@ -68,7 +114,17 @@ def advise_key(key: str, value: object) -> str:
 
 
 def describe_error(error: Exception, video: str) -> str:
-    """Describe any error in the work on a video, without its traceback."""
+    """Turn any exception from processing a video into a message for the user, without a traceback.
+
+    Args:
+        error: The exception that was caught.
+        video: The path of the video, which is named if the exception is unexpected.
+
+    Returns:
+        For an error of the file system, the file and the reason. For a `FlowposeError`, its own
+        message. For any other exception, the video, the type and text of the exception, and how to
+        get the traceback.
+    """
     if isinstance(error, OSError) and error.filename:
         return f"{error.filename}: {error.strerror}"
     if isinstance(error, FlowposeError):
@@ -79,7 +135,14 @@ def describe_error(error: Exception, video: str) -> str:
 
 @contextmanager
 def blame_model() -> Iterator[None]:
-    """Turn an InputError within a `with` into a ModelError."""
+    """Re-raise any `InputError` from the body of a `with` statement as a `ModelError`.
+
+    Use this around code that loads or runs a model. The caller then knows that the fault lies with
+    the model, and does not record it as a fault of the video.
+
+    Raises:
+        ModelError: The body has raised an `InputError`. The message is unchanged.
+    """
     try:
         yield
     except InputError as error:
@@ -90,17 +153,20 @@ def blame_model() -> Iterator[None]:
 def wrap_parse_errors(
     path: Path | str, expected: str, remedy: str = "", name: str = ""
 ) -> Iterator[None]:
-    """Turn any exception from parsing a file into an InputError.
+    """Re-raise any exception from parsing a file in a `with` statement as an `InputError`.
 
-    Parsers raise many types of exceptions if they get the wrong file.
+    Parsers raise many types of exception when they get the wrong kind of file. This context manager
+    turns them all into one message that names the file and the expected format.
 
     Args:
+        path: The file that the body of the `with` statement parses.
         expected: What the file should be, such as "a JSON file".
-        name: What to call the file in the message. The default is its path.
+        remedy: What the user can do if the file is missing or cannot be parsed.
+        name: What to call the file if it cannot be parsed. The default is its path.
 
     Raises:
-        FlowposeError: An InputError if the file is missing or cannot be parsed. Other
-            FlowposeErrors pass through unchanged.
+        FlowposeError: An `InputError` if the file is missing or cannot be parsed. A `FlowposeError`
+            from the body passes through unchanged.
     """
     check(Path(path).is_file(), path, "no such file", remedy)
     try:

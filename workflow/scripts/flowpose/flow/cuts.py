@@ -1,9 +1,14 @@
-"""Finding the cuts between the shots of a video (docs/own-video.md, "Shots").
+"""Detect the cuts between the shots of an edited video (docs/own-video.md, "Shots").
 
-PySceneDetect's adaptive detector proposes the frames in which the picture changes suddenly. A cut
-is such a change that neither the optical flow nor a flash explains. A dissolve has no sudden
-change. It is cut at the frame that is the mean of two unrelated ones. A blurred move of the camera
-can look like either, but the flow explains it.
+People are tracked, and flow is computed, only within a shot. Two kinds of transition are found:
+
+* Hard cuts. PySceneDetect's adaptive detector proposes the frames at which the image changes
+  suddenly. A proposal is accepted if neither motion (the optical flow) nor a flash explains it.
+* Dissolves, which have no sudden change. The cut is placed at the frame that looks like the average
+  of an earlier and a later frame with unrelated content.
+
+A fast, blurred camera movement can look like either kind. It is rejected because the optical flow
+explains it. In this module, the *details* of an image are the image minus a blurred copy of it.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -21,42 +26,43 @@ from flowpose.arrays import RgbImage
 from flowpose.flow.dis import search_flow
 from flowpose.geometry.warping import warp
 
-# The images have this size for the detector, for the flow, and for their colours.
+# The sizes of the images for PySceneDetect, for the optical flow, and for comparing colours.
 IMAGE_PX, _THUMBNAIL_PX, _GRID_PX = (256, 144), (128, 96), (16, 12)
-# The detector's thresholds are half its defaults, because the flow checks each proposal.
+# PySceneDetect's thresholds are half its defaults, because each proposed cut is verified here.
 _MIN_RATIO, _MIN_CHANGE = 1.5, 8
-# At a cut, the correlation of the details falls below this fraction of that before and after it.
+# At a cut, the correlation of the details falls below this fraction of its value before and after.
 _MAX_CORRELATION_RATIO = 0.67
-# Frames that are farther apart are unrelated below this correlation.
+# Two frames that are not neighbours count as unrelated if their correlation is below this.
 _MIN_CORRELATION = 0.4
 # Some videos show each image several times. So this many pairs are searched for one that differs.
 _MAX_REPEATS = 6
-# The contrast of the duller image is raised by at most this factor.
+# Before two frames are correlated, the contrast of the duller one is raised by at most this factor.
 _MAX_GAIN = 10
-# A detail counts with at most this many grey levels, so that a caption cannot outweigh the picture.
+# Details are clipped to this many grey levels, so that a caption cannot outweigh the scene.
 _MAX_DETAIL = 8
-# Two shots differ by at least this many grey levels. The noise on a plain wall does not.
+# Two shots differ by at least this many grey levels. The noise on a plain wall stays below it.
 _MIN_DIFFERENCE = 3
-# A flash lasts at most this long, and this fraction of its change has the same sign.
+# A flash lasts at most this long, and at least this fraction of its change is in one direction.
 _MAX_FLASH_S, _MIN_FLASH_FRACTION = 0.5, 0.8
-# It changes the picture by more grey levels than this, and the motion in its time mostly by fewer.
+# A flash changes the image by more grey levels than this. Motion in so short a time rarely does.
 _MIN_FLASH_LEVELS = 25
-# A frame is compared with those that are this long before and after it.
+# To find dissolves of any length, a frame is compared with those this long before and after it.
 _HALF_DISSOLVES_S = 0.12, 0.25, 0.5, 1.0
-# In a dissolve, it misses their mean by less than this fraction of their difference. Moving
-# shots need the second value, which holds only if the frame has fewer details than each of the two.
+# In a dissolve, a frame differs from the average of those two frames by less than this fraction of
+# their difference. Shots with motion need the second, looser limit. It applies only if the frame
+# has clearly fewer details than each of the two.
 _MAX_BLEND_ERROR, _MAX_MOVING_BLEND_ERROR = 0.35, 0.5
-# The details of a mean have half the variance. Motion does not lower it that much.
+# Averaging two unrelated images halves the variance of the details. Motion lowers it far less.
 _MAX_BLEND_VARIANCE = 0.7
-# With less than this fraction of another frame's variance, a frame is blank. A fade from black
-# begins no shot.
+# A frame is blank if it has less than this fraction of the other frame's variance. Blank frames are
+# excluded, because a fade from black does not begin a new shot.
 _MAX_BLANK_VARIANCE = 0.05
 # Thumbnails that are smoothed by this much look the same with and without motion blur.
 _BLUR_SIGMA_PX = 3
 # The flow leaves at least these fractions of the change unexplained, in a dissolve and at a cut.
 _MIN_DISSOLVE_RESIDUAL, _MIN_CUT_RESIDUAL = 0.7, 0.45
-# It also explains a cut between similar views. So one frame must be blurred, and have less than
-# this fraction of the other's variance.
+# The flow can also explain a real cut between similar views. So it overrules a cut only if one of
+# the two frames is blurred, that is, has less than this fraction of the other's variance.
 _MAX_BLURRED_VARIANCE = 0.5
 
 _Colours = Float[np.ndarray, "12 16 3"]
@@ -64,11 +70,13 @@ _Colours = Float[np.ndarray, "12 16 3"]
 
 @dataclass(frozen=True, eq=False)
 class _Frame:
-    """What is kept of an image.
+    """The small summary of one video frame that the cut detection works with.
 
     Attributes:
-        colours: The mean colours of a coarse grid.
-        variance: That of its details, in squared grey levels.
+        thumbnail: The frame at 128 x 96 pixels, RGB.
+        colours: The mean RGB colour of each cell of a 16 x 12 grid, shape (12, 16, 3).
+        variance: The variance of the high-pass filtered thumbnail, in squared grey levels. It is
+            low for blurred, blank and blended frames.
     """
 
     thumbnail: RgbImage
@@ -77,7 +85,14 @@ class _Frame:
 
 
 class _Blend(NamedTuple):
-    """Frame t is the mean of the frames t - lag and t + lag, with this relative error."""
+    """A candidate for a dissolve: a frame that looks like the average of two unrelated frames.
+
+    Attributes:
+        error: How much the frame differs from that average, as a fraction of the difference between
+            the two frames.
+        t: The index of the frame.
+        lag: The two frames have the indices t - lag and t + lag.
+    """
 
     error: float
     t: int
@@ -85,14 +100,17 @@ class _Blend(NamedTuple):
 
 
 def detect_cuts(images: Iterable[RgbImage], rate: float) -> list[int]:
-    """Find where new shots begin. Only two seconds of the video are in memory.
+    """Detect the hard cuts and dissolves in a video, and return the frames at which shots begin.
+
+    The frames are processed as a stream, and only about two seconds of them are in memory.
 
     Args:
-        images: Consecutive RGB frames of the size `IMAGE_PX`.
-        rate: Their rate, Hz.
+        images: Consecutive RGB frames, scaled to `IMAGE_PX` (256 x 144 pixels).
+        rate: The frame rate in Hz.
 
     Returns:
-        The index of the first image of each shot but the first, ascending.
+        For each shot except the first, the index in `images` of its first frame, in ascending
+        order. A dissolve is cut near its middle.
     """
     lags = sorted({max(1, round(seconds * rate)) for seconds in _HALF_DISSOLVES_S})
     n_flash = int(_MAX_FLASH_S * rate) + 1
@@ -105,7 +123,8 @@ def detect_cuts(images: Iterable[RgbImage], rate: float) -> list[int]:
             frames = before[-lag:] + after[: lag + 1]
             if error is not None and _measure_residual(frames) >= _MIN_DISSOLVE_RESIDUAL:
                 blends.append(_Blend(error, t, lag))
-    # Many frames of a dissolve are blends, and so are some near a cut.
+    # Many frames of one dissolve look like blends, and so do some near a hard cut. Only the best
+    # frame of each dissolve becomes a cut.
     dissolves: list[_Blend] = []
     for blend in sorted(blends, key=lambda blend: (blend.lag, blend.error)):
         is_new = all(abs(blend.t - other.t) > blend.lag + other.lag for other in dissolves)
@@ -115,12 +134,12 @@ def detect_cuts(images: Iterable[RgbImage], rate: float) -> list[int]:
 
 
 def _propose_cuts(images: Iterable[RgbImage]) -> Iterator[tuple[_Frame, bool]]:
-    """Yield each frame, and whether the picture changes suddenly at it."""
+    """Yield a summary of each frame, and whether PySceneDetect finds a sudden change there."""
     detector = AdaptiveDetector(_MIN_RATIO, min_scene_len=0, min_content_val=_MIN_CHANGE)
     delay, latest = detector.window_width, list[RgbImage]()
-    # The detector answers with a delay, and never for the first and the last frames.
+    # The detector answers with a delay, and never for the first and last frames. Hence the padding.
     for n, image in enumerate(_repeat_ends(images, delay)):
-        # It needs the frame rate only for the least length of a shot.
+        # Any frame rate will do: the detector needs it only for a minimum length of shots.
         cuts = detector.process_frame(FrameTimecode(n, 1.0), cv2.cvtColor(image, cv2.COLOR_RGB2BGR))
         latest = [*latest[-delay:], image]
         if n >= 2 * delay:
@@ -128,6 +147,7 @@ def _propose_cuts(images: Iterable[RgbImage]) -> Iterator[tuple[_Frame, bool]]:
 
 
 def _repeat_ends(images: Iterable[RgbImage], count: int) -> Iterator[RgbImage]:
+    """Yield the images in order, with `count` extra copies of the first and of the last image."""
     for n, (image, following) in enumerate(pairwise(chain(images, [None]))):
         assert image is not None
         yield from [image] * (1 + count * (n == 0) + count * (following is None))
@@ -136,7 +156,16 @@ def _repeat_ends(images: Iterable[RgbImage], count: int) -> Iterator[RgbImage]:
 def _add_context(
     proposals: Iterable[tuple[_Frame, bool]], reach: int
 ) -> Iterator[tuple[int, bool, list[_Frame], list[_Frame]]]:
-    """Yield each index and proposal, with the frames before it, and those from it on."""
+    """Slide a window over a stream of frames, to give each frame its neighbours on both sides.
+
+    Args:
+        proposals: Each frame, with a flag that says whether a cut was proposed at it.
+        reach: How many neighbours to provide on each side.
+
+    Yields:
+        For each frame: its index, its flag, a list of up to `reach` earlier frames, and a list of
+        the frame itself and up to `reach` later frames.
+    """
     before: list[_Frame] = []
     waiting: list[tuple[_Frame, bool]] = []
     for t, proposal in enumerate(chain(proposals, [None] * reach), -reach):
@@ -149,19 +178,31 @@ def _add_context(
 
 
 def _summarise(image: RgbImage) -> _Frame:
+    """Reduce an image to the thumbnail, colour grid and detail variance for cut detection."""
     thumbnail = cv2.resize(image, _THUMBNAIL_PX, interpolation=cv2.INTER_AREA)
     variance = float(np.mean(_extract_details(thumbnail) ** 2))
     return _Frame(thumbnail, _average_colours(thumbnail), variance)
 
 
 def _average_colours(thumbnail: RgbImage) -> _Colours:
+    """Compute the mean RGB colour of each cell of a 16 x 12 grid over a thumbnail."""
     return cv2.resize(thumbnail, _GRID_PX, interpolation=cv2.INTER_AREA).astype(np.float32)
 
 
 def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
-    """Tell whether a sudden change between two runs of frames is neither motion nor light."""
+    """Decide whether a sudden change in the video is a real cut, and not motion or a flash.
+
+    The change counts as motion if the two frames still correlate after they are aligned by optical
+    flow, or if one of them is blurred and the flow explains their difference. It counts as a flash
+    if mainly the brightness changes, and a frame from before the change resembles one from after
+    it.
+
+    Args:
+        before: The frames up to the change, in order.
+        after: The frames from the change on, in order.
+    """
     usual = [_correlate_start(side) for side in (before[::-1], after) if len(side) > 1] or [1.0]
-    # Between very short shots, these pairs are cuts, too.
+    # Between very short shots, the neighbouring pairs are cuts, too. So the baseline has a floor.
     limit = _MAX_CORRELATION_RATIO * max(float(np.mean(usual)), _MIN_CORRELATION)
     if _correlate(before[-1], after[0]) >= limit:
         return False
@@ -172,7 +213,7 @@ def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
     difference = _difference(before[-1], after[0])
     if abs(np.mean(after[0].colours - before[-1].colours)) < _MIN_FLASH_FRACTION * difference:
         return True
-    # A flash may hide all details, but the picture comes back.
+    # A flash may hide all details, but the same scene returns after it.
     nearest = min(product(before, after), key=lambda pair: _difference(*pair))
     if _difference(*nearest) > difference / 2:
         return True
@@ -180,7 +221,12 @@ def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
 
 
 def _measure_blend(first: _Frame, middle: _Frame, last: _Frame) -> float | None:
-    """Measure the error of a frame as the mean of two unrelated ones; None if it is no blend."""
+    """Test whether `middle` is a cross-fade of two unrelated frames, `first` and `last`.
+
+    Returns:
+        The difference between `middle` and the average of the two other frames, as a fraction of
+        the difference between those two. None if `middle` is not such a cross-fade.
+    """
     if middle.variance > _MAX_BLEND_VARIANCE * (first.variance + last.variance) / 2:
         return None
     low, high = sorted([first.variance, last.variance])
@@ -188,7 +234,7 @@ def _measure_blend(first: _Frame, middle: _Frame, last: _Frame) -> float | None:
         return None
     if middle.colours.mean() > max(first.colours.mean(), last.colours.mean()) + _MIN_FLASH_LEVELS:
         return None
-    # A new exposure is gradual, too. So brightness and contrast make no difference.
+    # A change of exposure is gradual, too. So differences of brightness and contrast are removed.
     a, m, b = (frame.colours - frame.colours.mean((0, 1)) for frame in (first, middle, last))
     gain = np.sqrt((b.std() + 1) / (a.std() + 1))
     error, difference = np.abs(m - (a + b) / 2).mean(), np.abs(a * gain - b / gain).mean()
@@ -200,50 +246,75 @@ def _measure_blend(first: _Frame, middle: _Frame, last: _Frame) -> float | None:
 
 
 def _measure_residual(frames: Sequence[_Frame]) -> float:
-    """Measure which fraction of the change in some consecutive frames is not motion."""
+    """Measure what fraction of the change across consecutive frames optical flow cannot explain.
+
+    The result is near 0 if the content only moves, and near 1 for a cut or a dissolve. A uniform
+    change of brightness is ignored. Frames that do not change at all give 1.
+    """
     steps = [_subtract_colours(*pair) for pair in pairwise(frames)]
     totals = np.sum(steps, axis=0)
     residual, change = np.abs(totals - totals.mean((1, 2), keepdims=True)).mean((1, 2, 3))
     return float(residual / change) if change else 1.0
 
 
-# Each pair of a dissolve is asked for many times.
+# The windows of a dissolve overlap, so the same pair of frames is requested many times.
 @lru_cache(maxsize=128)
 def _subtract_colours(first: _Frame, second: _Frame) -> Float[np.ndarray, "2 12 16 3"]:
-    """Subtract the smoothed colours of two frames: aligned by the flow, and as they are."""
+    """Compute the colour change from one frame to the next, with and without motion compensation.
+
+    Returns:
+        Two differences of the blurred thumbnails on the 16 x 12 grid, second frame minus first. For
+        element 0, the second frame is warped onto the first by optical flow. For element 1, it is
+        not warped.
+    """
     a, b = (cv2.GaussianBlur(frame.thumbnail, (0, 0), _BLUR_SIGMA_PX) for frame in (first, second))
     aligned = warp(b, search_flow(a, b))
     return np.array([_average_colours(aligned), _average_colours(b)]) - _average_colours(a)
 
 
 def _difference(first: _Frame, second: _Frame) -> float:
-    """Compute the mean difference of the colours, in grey levels."""
+    """Compute the mean absolute difference of two frames' coarse colour grids, in grey levels."""
     return float(np.abs(first.colours - second.colours).mean())
 
 
 def _correlate_start(frames: Sequence[_Frame]) -> float:
-    """Correlate the first two of some frames that differ. The result is 1 if they all rest."""
+    """Measure how well neighbouring frames correlate at the start of a list of frames.
+
+    This is the baseline against which a possible cut is judged. Some videos repeat frames, so the
+    result is the correlation of the first pair that differs. It is 1 if none of the first six pairs
+    differs.
+    """
     correlations = (_correlate(*pair) for pair in pairwise(frames[: _MAX_REPEATS + 1]))
     return next((value for value in correlations if value < 1), 1.0)
 
 
 def _correlate(first: _Frame, second: _Frame) -> float:
-    """Correlate the details of two frames, with equal contrast and aligned by the flow."""
+    """Measure how similar the content of two frames is, regardless of motion and contrast.
+
+    The thumbnails are given equal contrast, aligned by optical flow and high-pass filtered. The
+    result is their normalised correlation: near 1 for the same scene, and low for unrelated ones.
+    Frames with almost equal colours give exactly 1.
+    """
     if _difference(first, second) < _MIN_DIFFERENCE:
         return 1.0
     contrast = max(first.colours.std(), second.colours.std())
     image, other = (_set_contrast(frame, float(contrast)) for frame in (first, second))
     aligned = image, warp(other, search_flow(image, other))
     a, b = (_extract_details(item).clip(-_MAX_DETAIL, _MAX_DETAIL) for item in aligned)
-    # With one grey level more, two blank images agree.
+    # Adding 1 makes two blank images correlate perfectly, and avoids a division by zero.
     return float((np.mean(a * b) + 1) / np.sqrt((np.mean(a * a) + 1) * (np.mean(b * b) + 1)))
 
 
 def _set_contrast(frame: _Frame, contrast: float) -> RgbImage:
-    """Give a thumbnail's colours this standard deviation, around a middle grey."""
+    """Rescale a frame's thumbnail to a mean of 128 and a standard deviation of `contrast`.
+
+    The standard deviation is that of the coarse colour grid. The gain is limited, so that noise in
+    a nearly blank frame is not blown up.
+    """
     gain = min(contrast / max(frame.colours.std(), 1), _MAX_GAIN)
     return (128 + gain * (frame.thumbnail - frame.colours.mean())).clip(0, 255).astype(np.uint8)
 
 
 def _extract_details(image: RgbImage) -> Float[np.ndarray, "h w 3"]:
+    """High-pass filter an image, by subtracting the mean of the 7 x 7 pixels around each pixel."""
     return image.astype(np.float32) - cv2.blur(image, (7, 7))

@@ -1,6 +1,7 @@
-"""Estimating the optical flow of a video without a network.
+"""Dense optical flow without a neural network, by dense inverse search (DIS).
 
-The method is dense inverse search (Kroeger et al., ECCV 2016), in OpenCV's implementation.
+DIS (Kroeger et al., ECCV 2016) is a fast, classical method that matches patches from coarse to
+fine. This module uses OpenCV's implementation.
 """
 
 import cv2
@@ -11,34 +12,58 @@ from flowpose.flow.estimator import Estimator
 
 
 class DenseInverseSearch(Estimator):
-    """Dense inverse search (DIS) as an `Estimator`.
+    """The flow estimator that uses OpenCV's dense inverse search (DIS), and needs no network.
 
     Args:
-        threads: Number of pairs of images that are computed at the same time.
+        threads: How many pairs of images are computed in parallel.
     """
 
     def __init__(self, threads: int = 1) -> None:
         self.threads = threads
 
     def estimate(self, image: Frame, next_image: Frame) -> tuple[Flow, Flow]:
-        """Search for the forward and the backward flow between two RGB images, px."""
+        """Estimate the forward and the backward flow between two images by dense inverse search.
+
+        Args:
+            image: The first RGB image, shape (H, W, 3).
+            next_image: The second RGB image, of the same shape.
+
+        Returns:
+            The flow from the first image to the second, and the flow from the second to the first.
+            Both are in pixels, shape (H, W, 2).
+        """
         return search_flow(image, next_image), search_flow(next_image, image)
 
     def estimate_forward(
         self, image: Frame, next_image: Frame, initial_flow: Flow | None = None
     ) -> Flow:
-        """Search for the forward flow near the initial one, px."""
+        """Estimate only the forward flow between two images by dense inverse search.
+
+        Args:
+            image: The first RGB image, shape (H, W, 3).
+            next_image: The second RGB image, of the same shape.
+            initial_flow: The flow from which the search starts, in pixels. None starts from zero.
+
+        Returns:
+            The flow from the first image to the second in pixels, shape (H, W, 2).
+        """
         return search_flow(image, next_image, initial_flow)
 
 
 def search_flow(image: Frame, next_image: Frame, initial_flow: Flow | None = None) -> Flow:
-    """Estimate the flow from an RGB image to the next by dense inverse search, px.
+    """Estimate the optical flow between two images with OpenCV's dense inverse search (DIS).
 
     Args:
-        initial_flow: Where the search starts, px. None is zero flow.
+        image: The first RGB image, shape (H, W, 3).
+        next_image: The second RGB image, of the same shape.
+        initial_flow: The flow from which the search starts, in pixels, shape (H, W, 2). It is not
+            modified. None starts from zero.
+
+    Returns:
+        The flow from the first image to the second in pixels, shape (H, W, 2).
     """
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
-    # This halves the time, and the pose is as good.
+    # These settings halve the preset's time, and the poses refined with the flow are just as good.
     search.setPatchStride(4)
     search.setGradientDescentIterations(12)
     search.setVariationalRefinementIterations(2)

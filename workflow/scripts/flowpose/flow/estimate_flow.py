@@ -1,4 +1,7 @@
-"""The stage that estimates the dense flow, with a network or by dense inverse search."""
+"""Estimate the dense optical flow of a whole sequence, with a network or by dense inverse search.
+
+The result is the initial flow, which the paper's method and the guided method then improve.
+"""
 
 from collections.abc import Iterator
 from contextlib import closing
@@ -13,14 +16,18 @@ from flowpose.types.flow import FlowResult
 def estimate_flow(
     frames: Frames, estimator: Estimator, *, backward: bool = True
 ) -> Iterator[FlowResult]:
-    """Estimate the flow from each frame to the next.
+    """Estimate the dense optical flow from each frame of a sequence to the next frame.
 
     Args:
-        frames: The T frames of the sequence, RGB.
-        backward: Whether to estimate the backward flow, too, for the forward-backward error.
+        frames: The T RGB frames, each of shape (H, W, 3).
+        estimator: A flow network or dense inverse search, ready to run.
+        backward: Whether to estimate the backward flow, too. It is used only to compute the
+            forward-backward error, which shows where the flow is unreliable.
 
     Yields:
-        For each pair, the flow (H, W, 2) and its forward-backward error, in px.
+        For each of the T-1 pairs of frames, the flow (H, W, 2) and its forward-backward error, both
+        in pixels, and rounded to the precision of the flow files. The error is None without
+        `backward`.
     """
 
     def estimate_pair(_: int, frame: Encoded, next_frame: Encoded) -> tuple[Flow, ...]:
@@ -31,6 +38,6 @@ def estimate_flow(
     def check_and_round(flows: tuple[Flow, ...]) -> FlowResult:
         return (add_fb_error(*flows) if len(flows) == 2 else FlowResult(*flows)).round()
 
-    # Another thread finishes each pair, so that a GPU need not wait for that.
+    # A second thread computes the error and rounds, so that a GPU can start on the next pair.
     with closing(estimator.map_pairs(estimate_pair, frames)) as estimates:
         yield from prefetch_map(check_and_round, estimates, 1)

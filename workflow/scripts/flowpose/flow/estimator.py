@@ -1,4 +1,8 @@
-"""What the stages need of an estimator of the dense flow."""
+"""The interface that all estimators of dense optical flow implement.
+
+The rest of the library uses only this interface, so it works alike with dense inverse search, RAFT
+and a user's own network.
+"""
 
 import math
 from abc import ABC, abstractmethod
@@ -13,20 +17,27 @@ from flowpose.arrays import Flow, Frame, Frames, Mask
 
 # An image in the form that an estimator needs. Each image is encoded once, for both of its pairs.
 Encoded = Any
-# A start near the result needs only this fraction of a recurrent network's iterations.
+# With a good initial flow, a recurrent network needs only this fraction of its iterations.
 _FRACTION_FROM_START = 2 / 3
-# Its backward flow starts from the negative forward flow. More iterations do not improve poses.
+# A recurrent network starts the backward flow from the negated forward flow, and runs this many
+# iterations. More of them do not improve the refined poses.
 BACKWARD_ITERATIONS = 2
 
 
 class Estimator(ABC):
-    """An estimator that is ready to run. Its flows are in px, and have the size of the images.
+    """The base class of the estimators of dense optical flow, loaded and ready to run.
+
+    First pass each image through `encode`, and then pass two encoded images to `estimate` or
+    `estimate_forward`. `map_pairs` does the encoding for a whole sequence. All flows are in pixels,
+    and have the size of the images.
 
     Attributes:
-        precision: That in which its network runs. It is empty without a network.
+        threads: The number of CPU threads that the estimator may use.
+        precision: The number format in which the network runs. It is empty if there is no network.
         device: The name of the GPU, or "cpu".
-        is_exact: Whether RAFT runs all its iterations, even if the flow has settled.
-        activate: See `open_estimator`.
+        is_exact: Whether RAFT runs all its iterations, even after the flow has stopped changing.
+        activate: Returns a context manager that applies the PyTorch settings which the network
+            needs. If the estimator was opened with `is_lazy`, each flow must be computed inside it.
     """
 
     threads: int = 1
@@ -36,49 +47,83 @@ class Estimator(ABC):
     activate: Callable[[], AbstractContextManager[Any]] = nullcontext
 
     def encode(self, image: Frame) -> Encoded:
-        """Prepare an RGB image for the other methods. Most estimators take it as it is."""
+        """Prepare an image for flow estimation, so that its two pairs can share this work.
+
+        RAFT computes its feature maps here. The default returns the image unchanged.
+
+        Args:
+            image: An RGB image, shape (H, W, 3).
+
+        Returns:
+            The image in the form that this estimator's other methods take.
+        """
         return image
 
     @abstractmethod
     def estimate(self, image: Encoded, next_image: Encoded) -> tuple[Flow, Flow]:
-        """Estimate the flow from an encoded image to the next, and the flow back, px."""
+        """Estimate the forward and the backward optical flow between two images.
+
+        Args:
+            image: The first image, as `encode` has prepared it.
+            next_image: The second image, as `encode` has prepared it.
+
+        Returns:
+            The flow from the first image to the second, and the flow from the second to the first.
+            Both are in pixels, shape (H, W, 2).
+        """
 
     @abstractmethod
     def estimate_forward(
         self, image: Encoded, next_image: Encoded, initial_flow: Flow | None = None
     ) -> Flow:
-        """Estimate only the flow from an encoded image to the next, px.
+        """Estimate only the forward optical flow between two images.
 
         Args:
-            initial_flow: A flow near the result, px. An estimator may start from it.
+            image: The first image, as `encode` has prepared it.
+            next_image: The second image, as `encode` has prepared it.
+            initial_flow: An approximation of the result in pixels, shape (H, W, 2). An estimator
+                may start from it, or ignore it.
+
+        Returns:
+            The flow from the first image to the second in pixels, shape (H, W, 2).
         """
 
     def continue_flow(
         self, image: Encoded, next_image: Encoded, earlier_flow: Flow, near_person: Mask
     ) -> Flow:
-        """Estimate the flow after a fast finetuning, in the way in which that ran the network, px.
+        """Estimate the flow again after the network has been finetuned in the paper's fast mode.
+
+        The fast mode trains RAFT on a few iterations that start from the earlier flow, so RAFT
+        overrides this method to run in the same way. The default ignores the earlier flow and the
+        mask, and estimates the whole flow anew.
 
         Args:
-            earlier_flow: The flow before the finetuning, px. Only RAFT starts from it.
-            near_person: The only pixels that RAFT changes.
+            image: The first image, as `encode` has prepared it.
+            next_image: The second image, as `encode` has prepared it.
+            earlier_flow: The flow from before the finetuning in pixels, shape (H, W, 2).
+            near_person: The mask of the only pixels whose flow RAFT may change, shape (H, W).
+
+        Returns:
+            The flow from the first image to the second in pixels, shape (H, W, 2).
         """
         return self.estimate_forward(image, next_image)
 
     def map_pairs(
         self, function: Callable[[int, Encoded, Encoded], Result], images: Frames
     ) -> Generator[Result, None, None]:
-        """Call a function on each pair of consecutive images.
+        """Encode the images of a sequence, and call a function on each pair of consecutive images.
 
-        Each thread gets its own pair. That is faster than sharing the work of one pair, because
-        threads do not wait for each other. If you stop early, close the result: until then,
-        PyTorch has another number of threads.
+        Each thread works on its own pair. That is faster than sharing the work of one pair, because
+        the threads do not wait for each other. If you stop iterating early, close the generator:
+        PyTorch's number of threads is restored only then.
 
         Args:
-            function: Takes the number t of a pair, and its two encoded images.
-            images: The T images, RGB.
+            function: Called as `function(t, image, next_image)`, with the encoded images t and t +
+                1.
+            images: The T RGB images, all of the same size.
 
         Yields:
-            The T-1 results, in order.
+            The T-1 results of the function, in order.
         """
         loaded = prefetch_map(images.__getitem__, range(len(images)), threads=1)
         return self.map_items(function, self.encode, loaded, math.prod(images[0].shape[:2]))
@@ -90,17 +135,43 @@ class Estimator(ABC):
         items: Iterable[Any],
         area_px: int,
     ) -> Generator[Result, None, None]:
-        """Do the same for any items, from which `encode` makes images of up to this area."""
+        """Encode arbitrary items, and call a function on each pair of consecutive items.
+
+        This is the general form of `map_pairs`, for callers that make several images from each
+        item, such as a frame and the crops of the people in it.
+
+        Args:
+            function: Called as `function(t, encoded, next_encoded)`, with the encoded items t and t
+                + 1.
+            encode: Prepares one item. It is called once for each item.
+            items: The items, in order.
+            area_px: The area in pixels of the largest image that will be estimated. A network uses
+                it to choose how many pairs it computes at the same time.
+
+        Yields:
+            The results of the function, in order. There is one fewer than there are items.
+        """
         with self._share_threads(area_px) as n_pairs:
             parallel_map: Any = partial(prefetch_map, threads=n_pairs) if n_pairs > 1 else map
             pairs = enumerate(pairwise(parallel_map(encode, items)))
             yield from parallel_map(lambda item: function(item[0], *item[1]), pairs)
 
     def _share_threads(self, area_px: int) -> AbstractContextManager[int]:
-        """Give a `with` how many pairs of images with this area are computed at the same time."""
+        """Return a context manager that gives the number of image pairs to compute in parallel.
+
+        The default is one pair for each thread. A network may choose fewer pairs, depending on the
+        area of the images in pixels.
+        """
         return nullcontext(self.threads)
 
 
 def count_iterations_from_start(iterations: int) -> int:
-    """Say how many of its iterations a recurrent network needs if it starts near the result."""
+    """Compute how many iterations a recurrent flow network needs when it has a good initial flow.
+
+    Args:
+        iterations: The number of iterations that the network runs when it starts from zero flow.
+
+    Returns:
+        Two thirds of that number, rounded up.
+    """
     return math.ceil(_FRACTION_FROM_START * iterations)

@@ -1,4 +1,8 @@
-"""The stage that takes the initial flow from files that another program has written."""
+"""Import optical flow that another program has computed, to use it as the initial flow.
+
+The flow is read from files, converted to the pixels of the cropped and scaled frames, and checked
+against the images.
+"""
 
 import numpy as np
 from jaxtyping import Float
@@ -13,28 +17,35 @@ from flowpose.io.datasets.flow_files import list_flows, read_flow, select_pair_f
 
 
 def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
-    """Read the flow of each pair of frames from a folder, in px of the frames.
+    """Read a sequence's optical flow from a folder of files that another program has written.
+
+    A warning is logged if the flow does not match the motion in the frames.
 
     Args:
-        folder: Has `.flo` files or KITTI's `.png` files, in the order of the numbers in their
-            names: one for each pair that is used, or one for each pair of the video if no frame is
-            skipped. They have the size of the video, or that of the frames.
+        folder: A folder of `.flo` files or KITTI's `.png` files, ordered by the numbers in their
+            names. There is one file for each pair of selected frames. If no frame is skipped, there
+            may instead be one for each pair of the whole video. The flows have the size of the
+            original video or of the cropped and scaled frames.
+        header: The frame numbers, timestamps and crop of the T frames selected for processing.
+        frames: The T RGB frames, against which the flow is checked.
 
     Returns:
-        The T-1 flows. Each is read when it is needed.
+        The T-1 flows in pixels of the cropped and scaled frames, each of shape (H, W, 2). A file is
+        read only when its flow is accessed.
 
     Raises:
-        InputError: The number or size of the files does not fit, or a file is damaged or has
-            invalid pixels.
+        InputError: The number or the size of the files is wrong, or a file is damaged or has
+            invalid pixels. The error for a single file may come only when that flow is accessed.
     """
     paths = list(select_pair_files(list_flows(folder), header))
 
     def read(t: int) -> Flow:
         path = paths[t]
-        check(path, folder, f"no file for frame {header.index[t]}", "each pair of frames needs one")
+        problem = f"there is no flow file for frame {header.index[t]}"
+        check(path, folder, problem, "add one for each pair of consecutive frames")
         assert path is not None
         flow = read_flow(path)
-        check(np.isfinite(flow).all(), path, "has invalid pixels", "give a dense flow")
+        check(np.isfinite(flow).all(), path, "some pixels are invalid", "give a dense flow")
         check_flow_size(flow, header, str(path))
         return flow
 
@@ -42,17 +53,38 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
 
 
 def check_flow_size(flow: Flow, header: FramesHeader, where: str) -> None:
-    """Raise an InputError unless a flow has the size of the video, or that of the frames."""
+    """Check that a given flow has the size of the original video or of the processed frames.
+
+    Args:
+        flow: A flow field, shape (h, w, 2).
+        header: Has the size of the video, and that of the frames after cropping and scaling.
+        where: The file or the argument that the flow came from, for the message.
+
+    Raises:
+        InputError: The flow has neither of the two sizes.
+    """
     size, video_size, frame_size = flow.shape[1::-1], header.video.size, header.crop.size
-    problem = "{} x {} px, but the video has {} x {} px, and the frames {} x {} px"
+    problem = "the flow has {} x {} px, but the video has {} x {} and its scaled frames {} x {}"
     problem = problem.format(*size, *video_size, *frame_size)
-    check(size in (video_size, frame_size), where, problem, "give flows of one of these sizes")
+    check(size in (video_size, frame_size), where, problem, "give flows of one of those two sizes")
 
 
 def convert_given_flows(flows: Flows, header: FramesHeader, frames: Frames, where: str) -> Flows:
-    """Convert T-1 flows in px of the video or of the frames to the latter.
+    """Convert a user's flows to pixels of the cropped and scaled frames, and check them.
 
-    They get a warning if they do not fit the motion in the frames.
+    A flow with the size of the original video is cropped and scaled like the frames. A flow of
+    another size is returned unchanged. A warning is logged if the flows do not match the motion in
+    the frames.
+
+    Args:
+        flows: The T-1 flows, in pixels of the original video or of the frames.
+        header: The frame numbers, timestamps and crop of the T frames selected for processing.
+        frames: The T RGB frames, against which the flows are checked.
+        where: The folder or the argument that the flows came from, for the warning.
+
+    Returns:
+        The T-1 flows in pixels of the frames, each of shape (H, W, 2). Each is converted when it is
+        accessed.
     """
     video = CropTransform.from_video_size(header.video.size, None, None)
 

@@ -1,7 +1,9 @@
-"""Checking a given flow, or a true one, by its photometric error.
+"""Check imported or ground-truth optical flow against the images, by its photometric error.
 
-The error that a right flow leaves depends on the video. So it is compared with the errors of no
-motion, and of the same flow when it is scaled or taken from a neighbouring pair of frames.
+This catches flows with the wrong direction, scale or frame numbering. The photometric error is the
+difference between a frame and the next frame warped by the flow. Even a correct flow leaves an
+error, which depends on the video. So the error is compared with that of zero motion, and with those
+of *variants* of the flow: scaled copies, and the flows of the neighbouring pairs of frames.
 """
 
 import logging
@@ -18,42 +20,48 @@ from flowpose.geometry.warping import photometric_error
 
 # This many evenly spaced pairs of frames are compared.
 _N_PAIRS = 8
-# An estimator may fail in a single pair.
+# Fewer wrong pairs than this are tolerated, because an estimator may fail in a single pair.
 _MIN_WRONG_PAIRS = 2
 # The images are blurred, because interpolation would otherwise remove noise from some flows only.
 _BLUR_SIGMA_PX = 1
 # Errors are averaged over patches of this size, px. No error is below the rounding of the colours.
 _PATCH_PX, _MIN_ERROR = (5, 5), 0.5
-# A pixel counts if its patch changes by this many grey levels, and if dense inverse search explains
-# half of that by a motion of this length. Noise and changes of the light are then left out.
+# A pixel counts as moving if its patch changes by this many grey levels, and dense inverse search
+# explains half of the change by a motion of at least this length. This excludes noise and flicker.
 _MIN_CHANGE, _MIN_FLOW_PX = 4, 1
-# Fewer pixels show nothing.
+# With fewer moving pixels, the flow cannot be judged.
 _MIN_PIXELS = 1000
-# Right flows leave less than half of the error of no motion. Wrong directions leave most of it.
+# Correct flows leave less than half of the error of zero motion. Wrong directions leave most of it.
 _MAX_REMAINING_FRACTION = 0.6
 # The factors by which the flow is scaled for the comparison.
 _SCALES = 0.8, 1.25
-# Right flows have up to 1.02 times the error of their best variant.
+# Correct flows have up to 1.02 times the error of their best variant.
 _MAX_ERROR_RATIO = 1.08
 
 _log = logging.getLogger(__name__)
 
 
 def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | None = None) -> None:
-    """Warn if flows do not describe the motion from each frame to the next.
+    """Log a warning if given optical flows do not match the motion in the frames.
+
+    The photometric error of the flow is measured at the moving pixels of up to eight pairs of
+    frames. The warning is given if the flow is not clearly better than zero motion, or if a scaled
+    copy or the flow of a neighbouring pair is clearly better. Nothing is reported if too few pixels
+    move.
 
     Args:
-        flows: The T-1 flows in px of the frames, each of shape (H, W, 2); NaN where unknown.
+        flows: The T-1 flows in pixels of the frames, each of shape (H, W, 2); NaN where unknown.
         frames: The T RGB frames, each of shape (H, W, 3).
-        where: The folder or the argument with the flows, for the message.
-        crop_motion: The part of each flow that was not given, but comes from a moving crop.
+        where: The folder or the argument that the flows came from, for the warning.
+        crop_motion: If the frames are cut out by a moving crop, the T-1 flows that this movement
+            alone causes. They are included in `flows`, and are not under test.
     """
     # The first and the last pair lack a neighbour.
     margin = int(len(flows) > 2)
     pairs = np.unique(np.linspace(margin, len(flows) - 1 - margin, _N_PAIRS).astype(int)).tolist()
     shifts = (-1, 1) if margin else ()
     by_pair = [_measure_errors(flows, frames, crop_motion, t, shifts) for t in pairs]
-    # If only a part of the video has wrong flows, the others would hide them.
+    # If only some pairs are wrong, they are judged alone, because the correct ones would hide them.
     wrong = [errors for errors in by_pair if _is_worse_than_no_motion(errors)]
     errors = np.hstack(wrong if len(wrong) >= _MIN_WRONG_PAIRS else by_pair)
     if errors.shape[1] < _MIN_PIXELS:
@@ -62,15 +70,19 @@ def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | N
     given, still, *variants = np.exp(np.log(errors).mean(1, dtype=float))
     if given > _MAX_REMAINING_FRACTION * still or given > _MAX_ERROR_RATIO * min(variants):
         message = (
-            "%s: the flow %s: where pixels move, its photometric error is %.1f grey levels, but "
-            "%.1f or less is possible (give the motion from each frame to the next, in px of the "
-            "flow's own image, with x right and y down)"
+            "%s: the flow %s: at moving pixels, its photometric error is %.1f grey levels, but a "
+            "correct flow would have %.1f or less (give the motion from each frame to the next, in "
+            "pixels of the flow's own image, with x to the right and y down)"
         )
         _log.warning(message, where, DOES_NOT_FIT, given, min(still / 2, *variants))
 
 
 def _is_worse_than_no_motion(errors: Float[np.ndarray, "flows n"]) -> bool:
-    """Judge the result of `_measure_errors`, if it has enough pixels."""
+    """Tell whether a flow has a higher photometric error than zero motion in one pair of frames.
+
+    Row 0 of `errors` has the flow's error at each moving pixel, and row 1 has that of zero motion.
+    The result is false if there are too few pixels to judge.
+    """
     given, still = np.log(errors[:2]).sum(1)
     return bool(errors.shape[1] >= _MIN_PIXELS / _MIN_WRONG_PAIRS and given > still)
 
@@ -78,7 +90,15 @@ def _is_worse_than_no_motion(errors: Float[np.ndarray, "flows n"]) -> bool:
 def _measure_errors(
     flows: Flows, frames: Frames, crop_motion: Flows | None, t: int, shifts: tuple[int, ...]
 ) -> Float[np.ndarray, "flows n"]:
-    """Measure the errors of flow t, of no motion, and of its variants at the n pixels that move."""
+    """Measure the photometric errors of flow t and of some alternatives at the pixels that move.
+
+    `shifts` has the offsets from t of the neighbouring pairs whose flows are tried, too.
+    `crop_motion`, if given, is the part of each flow that a moving crop causes.
+
+    Returns:
+        The errors in grey levels, with a column for each of the n moving pixels. The rows are the
+        given flow, zero motion, the flow scaled by each of `_SCALES`, and the neighbouring flows.
+    """
 
     def get_motion(pair: int) -> Flow:
         return flows[pair] if crop_motion is None else flows[pair] - crop_motion[pair]

@@ -1,4 +1,8 @@
-"""The list of a video's shots, which the tracker, the flow and the pictures all use."""
+"""Find the shots of a video: the uninterrupted recordings between its cuts.
+
+The cuts come from the user's settings or are detected. The tracking of people, the optical flow and
+the figures all use the same list.
+"""
 
 from itertools import zip_longest
 
@@ -19,25 +23,31 @@ def find_cuts(
     threads: int = 1,
     progress: Progress = iter,
 ) -> list[int]:
-    """Take the cuts that the user has given, or detect them.
+    """Find the cuts in a range of a video, by detecting them or by taking them from the settings.
 
     Args:
-        frames: The part of the video. The frames that their step skips are searched, too.
-        settings: Its keys `cuts` and `fps` are used.
-        threads: Number of decoder threads.
+        video: A video file, a folder of images, or images in memory.
+        frames: The numbers of the frames selected for processing. All frames from the first to the
+            last are searched, including those that the step of the range skips.
+        settings: `cuts` is either "auto" or the user's list of cuts. `fps` may override the frame
+            rate.
+        threads: The number of threads for decoding the video.
+        progress: Wraps the loop over the frames to show its progress, like `tqdm`.
 
     Returns:
-        The number of the first frame of each shot but the first, ascending.
+        The frame numbers at which a new shot begins, in ascending order. They count from the start
+        of the video, and the first frame of the range is never among them.
 
     Raises:
-        InputError: The video is damaged, or a given cut is after its end.
+        InputError: The video is damaged, or one of the user's cuts is after its end.
     """
     span = range(frames[0], frames[-1] + 1)
     with open_video(video, threads, settings.fps) as source:
         times = source.probe().time
         if settings.cuts != "auto":
             last = max(settings.cuts, default=0)
-            check(last < len(times), "cuts", f"frame {last} is after the end of {video}")
+            problem = f"frame {last} is after the end of {video}"
+            check(last < len(times), "cuts", problem, f"its frames are 0 to {len(times) - 1}")
             return sorted({cut for cut in settings.cuts if cut in span[1:]})
         source.skip_to(span.start)
         # The decoder reports a damaged video only at its end, so it must be read to the end.

@@ -1,1 +1,12 @@
-"""Cameras, skeletons, crops, vectors, interpolation and warping. This package does no I/O."""
+"""The geometry that all other packages share. This package does no I/O.
+
+* `skeletons`: the named joint sets, and conversions between them.
+* `vectors`: lengths, directions, axes and alignments of joints.
+* `joint_angles`: the anatomical angles of a 3D pose.
+* `interpolation`: filling gaps in time series, resampling and smoothing them.
+* `frames`: how the processed frames are cropped, scaled and selected from the video.
+* `camera`, `weak_perspective`: the pinhole camera, and the simpler camera of METRO.
+* `orientation`: finding the rotation from a pose's axes to the camera's.
+* `warping`, `sampling`, `crop_flow`: warping images by optical flow, reading a flow at points, and
+  converting a flow between crops.
+"""

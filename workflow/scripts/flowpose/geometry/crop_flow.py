@@ -1,4 +1,8 @@
-"""Converting a flow between two different crops of the same pair of frames."""
+"""Convert optical flow between different crops of the same two video frames.
+
+The flow adaptation uses this to move a flow between the whole frames and the zoomed crops of a
+person. The first and the second frame of a pair may be cropped differently.
+"""
 
 import cv2
 import numpy as np
@@ -8,15 +12,25 @@ from flowpose.arrays import Flow
 from flowpose.geometry.frames import CropTransform, warp_affine
 from flowpose.geometry.warping import pixel_grid
 
+# The crops of the first and of the second frame of a pair.
 TransformPair = tuple[CropTransform, CropTransform]
 
 
 def convert_flow(
     flow: Float[np.ndarray, "h w 2"], source: TransformPair, target: TransformPair
 ) -> Flow:
-    """Convert a flow from px of the source to px of the target, two crops of the same frames.
+    """Convert an optical flow from one crop of two video frames to another crop of the same frames.
 
-    Each pair has the crop of the first frame, and that of the second.
+    The field is resampled bilinearly, and the vectors are corrected for the scale and the movement
+    of the crops. Where the target reaches beyond the source, the border of the flow is replicated.
+
+    Args:
+        flow: The flow in pixels of the source crops, shape (h, w, 2).
+        source: The crops of the first and the second frame in which `flow` is given.
+        target: The crops of the first and the second frame in which the result is wanted.
+
+    Returns:
+        The flow in pixels of the target crops, with the size of the first one, shape (H, W, 2).
     """
     starts = pixel_grid(target[0].size[::-1])
     ends = cv2.transform(starts, affine_map(target[0], source[0]))
@@ -25,12 +39,29 @@ def convert_flow(
 
 
 def compute_still_flow(crops: TransformPair) -> Flow:
-    """Compute the flow between two crops if nothing moves in the video, in their px."""
+    """Compute the apparent flow that a moving crop causes when nothing moves in the video.
+
+    Args:
+        crops: The transforms from the original video to the crops of the first and the second
+            frame.
+
+    Returns:
+        The flow from the first crop to the second in their pixels, shape (H, W, 2). It is zero if
+        the two crops are equal.
+    """
     grid = pixel_grid(crops[0].size[::-1])
     return cv2.transform(grid, affine_map(*crops) - np.eye(2, 3))
 
 
 def affine_map(source: CropTransform, target: CropTransform) -> Float[np.ndarray, "2 3"]:
-    """Compute the matrix that takes px of one crop to px of another one."""
+    """Compute the affine transform between the pixel coordinates of two crops of the same video.
+
+    Args:
+        source: The crop in whose pixels points are given.
+        target: The crop in whose pixels the points are wanted.
+
+    Returns:
+        The matrix M of shape (2, 3) for which `M @ (x, y, 1)` is the position in the target.
+    """
     origin, unit = target.to_frame(source.to_video(np.array([[0.0, 0.0], [1.0, 1.0]])))
     return np.column_stack([np.diag(unit - origin), origin])

@@ -1,6 +1,9 @@
-"""How frames relate to their video: their crop, scale and time.
+"""Describe how the processed frames are selected, cropped and scaled from the original video.
 
-Pixel centres are at integer coordinates, both in the video and in the frames.
+flowpose usually works on *frames*: a selection of the video's images, cropped and scaled down. A
+`FramesHeader` records their frame numbers, their timestamps and their crop, so that results can be
+converted back to the original video. Pixel centres are at integer coordinates, both in the video
+and in the frames.
 """
 
 from bisect import bisect_right
@@ -18,24 +21,28 @@ from flowpose.arrays import Box, Frame, Pixels, RgbImage, Size, Times, VideoTime
 
 @dataclass(frozen=True)
 class VideoInfo:
-    """The properties of a decoded video.
+    """The properties of an original video or folder of images: its size, rate, camera and cuts.
 
     Attributes:
-        size: Width and height of its images in px.
+        size: The width and height of the images in pixels.
         fps: The mean frame rate in Hz.
         n_frames: The number of frames that can be decoded.
-        aspect: The pixel aspect ratio, width divided by height.
-        filenames: The name of each frame's file, such as `f007.jpg`, if the video is a folder of
-            images. A video file has none.
-        focal_length: Such as "1500 px", or "26 mm" as the 35 mm equivalent. None if unknown.
-        intrinsics: fx, fy, cx, cy of a calibrated camera in px. They override `focal_length`.
-        bars: The width of the black bar at each side, and the height of that above and below, px.
-        cuts: The first frame of each shot but the first, ascending. Only the part of the video
-            that is used has been searched.
-        fingerprint: A hash of the video's content, by which flowpose's own files are recognised as
+        aspect: The pixel aspect ratio: the width of a pixel divided by its height.
+        filenames: For a folder of images, the name of each frame's file, such as `f007.jpg`. It is
+            empty for a video file.
+        focal_length: The focal length with its unit, such as "1500 px", or "26 mm" as the 35 mm
+            equivalent. None if unknown.
+        intrinsics: fx, fy, cx and cy of a calibrated camera in pixels. They override
+            `focal_length`.
+        bars: The width of the black bar on the left and on the right, and the height of the bar at
+            the top and at the bottom, in pixels.
+        cuts: The frame numbers at which a new shot begins, ascending. Only the range of the video
+            that is selected for processing has been searched for cuts.
+        capture_fps: The rate in Hz at which a phone has recorded the video according to its
+            metadata, which differs from `fps` in slow motion. It is 0 if the file has no such tag,
+            or if the user has set the frame rate. This value is not saved with results.
+        fingerprint: A hash of the video's content, by which flowpose recognises its own files as
             results of this video. It is empty for images in memory.
-        capture_fps: The rate at which a phone says that it has recorded the video, Hz. It is 0 if
-            the file has no such tag, or if the key `fps` is set. Results do not store this rate.
     """
 
     size: Size
@@ -52,22 +59,46 @@ class VideoInfo:
 
     @property
     def stems(self) -> list[str]:
-        """The `filenames` without their suffixes. Other tools name their results after these."""
+        """The names of the image files without their suffixes, or an empty list for a video file.
+
+        Other tools name their per-frame results after these.
+        """
         return [PurePath(name).stem for name in self.filenames]
 
     def find_shot(self, frame: int) -> range:
-        """Find the numbers of all frames in the shot of this one."""
+        """Find the shot that contains a frame, that is, the stretch of the video between two cuts.
+
+        Args:
+            frame: A frame number in the video, from 0.
+
+        Returns:
+            The numbers of all frames of that shot.
+
+        Examples:
+            >>> VideoInfo((640, 480), 25, 100, cuts=(30, 70)).find_shot(42)
+            range(30, 70)
+        """
         bounds, n = (0, *self.cuts, self.n_frames), bisect_right(self.cuts, frame)
         return range(bounds[n], bounds[n + 1])
 
 
 @dataclass(frozen=True)
 class CropTransform:
-    """A fixed crop and scale that turn the images of a video into frames.
+    """A fixed crop followed by scaling, which turns the images of a video into processed frames.
+
+    The transform also converts points between the pixels of the original video and those of the
+    frames.
 
     Attributes:
-        box: x, y, width and height of the crop in px of the video.
-        scale: Frame px per video px, in x and y.
+        box: The left edge, top edge, width and height of the crop, in pixels of the original video.
+        scale: The scale factors in x and y: pixels of the frame per pixel of the video.
+
+    Examples:
+        >>> half_size = CropTransform(box=(100, 0, 400, 300), scale=(0.5, 0.5))
+        >>> half_size.size
+        (200, 150)
+        >>> half_size.to_video(np.array([0.0, 0.0])).tolist()
+        [100.5, 0.5]
     """
 
     box: Box
@@ -82,17 +113,21 @@ class CropTransform:
         max_side: int | None = None,
         aspect: float = 1.0,
     ) -> "CropTransform":
-        """Create the transform that crops a video and then scales it.
+        """Create the transform that crops a video and scales it to a given width or maximum side.
 
         Args:
-            video_size: Width and height of the video in px.
-            crop: x, y, width and height in px of the video. None is the whole image.
-            width: The width of the frames in px. None keeps the size, up to `max_side`.
-            max_side: The limit for the longer side of the frames in px, if `width` is None.
-            aspect: The pixel aspect ratio of the video. It is stretched until pixels are square.
+            video_size: The width and height of the original video in pixels.
+            crop: The left edge, top edge, width and height of the crop in pixels of the video. None
+                is the whole image.
+            width: The width of the resulting frames in pixels. None keeps the size, up to
+                `max_side`.
+            max_side: If `width` is None, larger frames are scaled down to this longer side in
+                pixels.
+            aspect: The pixel aspect ratio of the video. The image is stretched to square pixels.
 
         Returns:
-            The transform. Sides are rounded to whole px, so its two scales may differ slightly.
+            The transform. The sides of the frames are rounded to whole pixels, so the scales in x
+            and y may differ slightly.
         """
         crop = crop or (0, 0, *video_size)
         _, _, crop_width, crop_height = crop
@@ -108,27 +143,48 @@ class CropTransform:
 
     @property
     def size(self) -> Size:
-        """Width and height of a frame in px."""
+        """The width and height in pixels of a frame after cropping and scaling."""
         return round(self.box[2] * self.scale[0]), round(self.box[3] * self.scale[1])
 
     def at(self, t: int) -> "CropTransform":
-        """Return this transform, which all frames share. It stands in for `TrackingCrop.at`."""
+        """Return the crop of frame t, which for a fixed crop is always this transform itself.
+
+        The method exists so that callers can treat a fixed crop like a moving `TrackingCrop`.
+        """
         return self
 
     def to_next_frame(self, t: int, points: Pixels) -> Pixels:
-        """Return the points (..., 2) unchanged. It stands in for `TrackingCrop.to_next_frame`."""
+        """Map static points from frame t to frame t + 1, which for a fixed crop changes nothing.
+
+        The method exists so that callers can treat a fixed crop like a moving `TrackingCrop`.
+
+        Args:
+            t: The index of the frame, which makes no difference here.
+            points: Positions in pixels of that frame, shape (..., 2).
+
+        Returns:
+            The array `points` itself.
+        """
         return points
 
     def to_frame(self, points: Pixels) -> Pixels:
-        """Map points from px of the video to px of the frame, shape (..., 2)."""
+        """Convert points (..., 2) from pixels of the original video to pixels of the crop."""
         return (points - np.array(self.box[:2]) + 0.5) * np.array(self.scale) - 0.5
 
     def to_video(self, points: Pixels) -> Pixels:
-        """Map points from px of the frame to px of the video, shape (..., 2)."""
+        """Convert points (..., 2) from pixels of the crop to pixels of the original video."""
         return (points + 0.5) / np.array(self.scale) - 0.5 + np.array(self.box[:2])
 
     def apply(self, image: RgbImage) -> Frame:
-        """Crop and scale a full-size image of the video."""
+        """Crop and scale an image of the original video.
+
+        Args:
+            image: A full-size RGB image of the video, shape (h, w, 3).
+
+        Returns:
+            The frame, shape (H, W, 3). It is shrunk by area averaging, and enlarged by cubic
+            interpolation. Without scaling, the result is a view of `image`.
+        """
         x, y, width, height = self.box
         frame = image[y : y + height, x : x + width]
         # If pixels are not square, one side may shrink while the other one grows.
@@ -141,11 +197,14 @@ class CropTransform:
 
 @dataclass(frozen=True, eq=False)
 class TrackingCrop:
-    """A crop that follows a person, like a camera that pans and zooms.
+    """A crop with a different box in each of T frames, which follows a person through the video.
+
+    All boxes are scaled to the same size, so the result looks like a camera that pans and zooms.
 
     Attributes:
-        boxes: x, y, width and height of each frame's crop in px of the video, shape (T, 4).
-        size: Width and height in px to which every crop is scaled.
+        boxes: The left edge, top edge, width and height of each frame's crop, in pixels of the
+            original video, shape (T, 4).
+        size: The width and height in pixels to which every crop is scaled.
     """
 
     boxes: Int[np.ndarray, "T 4"]
@@ -153,34 +212,54 @@ class TrackingCrop:
 
     @property
     def scale(self) -> Float[np.ndarray, "T 2"]:
-        """Frame px per video px, in x and y."""
+        """The factors (x, y) by which each frame is scaled from the video, shape (T, 2)."""
         return np.array(self.size) / self.boxes[:, 2:]
 
     def at(self, t: int) -> CropTransform:
-        """Get the crop and the scale of frame t."""
+        """Return the crop box and the scale of frame t, as a fixed `CropTransform`."""
         x, y, width, height = self.boxes[t].tolist()
         return CropTransform((x, y, width, height), (self.size[0] / width, self.size[1] / height))
 
     def to_next_frame(self, t: int, points: Pixels) -> Pixels:
-        """Map points that are static in the video from px of frame t to px of t + 1, (..., 2)."""
+        """Find where static points of the scene appear in the next frame, as the crop moves.
+
+        Args:
+            t: The index of the frame in which the points are given.
+            points: Positions in pixels of the cropped frame t, shape (..., 2).
+
+        Returns:
+            The positions in pixels of the cropped frame t + 1, shape (..., 2).
+        """
         return self.at(t + 1).to_frame(self.at(t).to_video(points))
 
     def to_frame(self, points: Float[np.ndarray, "T *n 2"]) -> Float[np.ndarray, "T *n 2"]:
-        """Map the points of each frame from px of the video to px of that frame, (T, ..., 2)."""
+        """Convert points from pixels of the original video to pixels of each frame's own crop.
+
+        The points and the result have the shape (T, ..., 2), where the first axis is the frame.
+        """
         return np.stack([self.at(t).to_frame(row) for t, row in enumerate(points)])
 
     def to_video(self, points: Float[np.ndarray, "T *n 2"]) -> Float[np.ndarray, "T *n 2"]:
-        """Map the points of each frame from its px to px of the video, shape (T, ..., 2)."""
+        """Convert points from pixels of each frame's own crop to pixels of the original video.
+
+        The points and the result have the shape (T, ..., 2), where the first axis is the frame.
+        """
         return np.stack([self.at(t).to_video(row) for t, row in enumerate(points)])
 
 
 @dataclass(frozen=True)
 class FramesHeader:
-    """The metadata of the T frames that are used.
+    """The metadata of the T frames selected for processing: their numbers, timestamps and crop.
+
+    The header has no images. It accompanies poses and flows, and says how they relate to the
+    original video.
 
     Attributes:
-        index: The number of each frame in the video, from 0, shape (T,).
-        time: The time of each frame, in s after the first frame of the video, shape (T,).
+        index: The number of each selected frame in the video, from 0, shape (T,).
+        time: The time of each frame in seconds after the first frame of the video, shape (T,).
+        video: The properties of the original video, such as its size and focal length.
+        crop: The crop and scale that turn the video's images into the frames. It is either fixed,
+            or follows a person.
     """
 
     index: Int[np.ndarray, "T"]
@@ -190,85 +269,159 @@ class FramesHeader:
 
     @property
     def fps(self) -> float:
-        """The mean rate of the frames that are used, in Hz."""
+        """The mean rate of the selected frames in Hz, which drops if frames are skipped."""
         return frame_rate(self.time)
 
     @property
     def scales(self) -> Float[np.ndarray, "T 2"]:
-        """Frame px per video px in each frame, in x and y."""
+        """The factors (x, y) by which each frame is scaled from the video, shape (T, 2)."""
         return np.broadcast_to(self.crop.scale, (len(self.index), 2))
 
     @property
     def frame_range(self) -> range:
-        """`index` as a range. The frames that are used are evenly spaced."""
+        """The numbers of the selected frames in the video, as a `range`.
+
+        There must be at least two frames, and they must be evenly spaced.
+        """
         first, second, last = self.index[[0, 1, -1]].tolist()
         return range(first, last + 1, second - first)
 
     @property
     def shot(self) -> Int[np.ndarray, "T"]:
-        """The number of each frame's shot, from 1."""
+        """The number of the shot that each frame belongs to, shape (T,).
+
+        The numbers start at 1, and increase at each cut of the video.
+        """
         return np.searchsorted(self.video.cuts, self.index, "right") + 1
 
     @property
     def is_cut(self) -> Bool[np.ndarray, "pairs"]:
-        """For each pair of frames, whether they are of two shots."""
+        """Whether the video has a cut between each selected frame and the next, shape (T-1,)."""
         return np.diff(self.shot) > 0
 
     def split_at_cuts(self) -> list[range]:
-        """List the rows of each shot."""
+        """Group the selected frames by the shot that they belong to.
+
+        Returns:
+            One range for each shot, in order. The ranges have indices into the T selected frames,
+            not frame numbers of the video.
+        """
         bounds = [0, *(np.flatnonzero(self.is_cut) + 1).tolist(), len(self.index)]
         return [range(start, stop) for start, stop in pairwise(bounds)]
 
     def with_cuts(self, cuts: Iterable[int]) -> "FramesHeader":
-        """Describe the same frames in a video with these cuts."""
+        """Copy the header with a new list of cuts: the frame numbers at which new shots begin."""
         return replace(self, video=replace(self.video, cuts=tuple(cuts)))
 
     def count_time_from(self, origin_s: float) -> "FramesHeader":
-        """Shift the times. The rounding gives a shot the same ones at any place in a film."""
+        """Copy the header with its timestamps counted from another origin.
+
+        The new times are rounded to 10 decimals. A shot then gets exactly the same timestamps
+        wherever it is in a film, and so the same results.
+
+        Args:
+            origin_s: The time in seconds that becomes 0.
+
+        Returns:
+            The header with shifted timestamps.
+        """
         return replace(self, time=(self.time - origin_s).round(10))
 
     def select(self, rows: range | list[int]) -> "FramesHeader":
-        """Describe some of these frames."""
+        """Return the header of a subset of the frames.
+
+        Args:
+            rows: Indices into the T frames of this header, not frame numbers of the video.
+
+        Returns:
+            The frame numbers, timestamps and crop of only those frames.
+        """
         crop = self.crop
         crop = replace(crop, boxes=crop.boxes[rows]) if isinstance(crop, TrackingCrop) else crop
         return FramesHeader(self.index[rows], self.time[rows], self.video, crop)
 
     def scale_to(self, max_side: int | None) -> "FramesHeader":
-        """Describe the same frames as whole images, scaled down to a longer side in px if given."""
+        """Copy the header with its crop replaced by the whole image, optionally scaled down.
+
+        Args:
+            max_side: The maximum length of the frames' longer side in pixels. None keeps the size
+                of the original video.
+
+        Returns:
+            The header of the same frame numbers, uncropped.
+        """
         whole_image = CropTransform.from_video_size(self.video.size, None, None, max_side)
         return replace(self, crop=whole_image)
 
     @classmethod
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
-        """Create the header of a whole video, uncropped and unscaled, from its times in s (F,)."""
+        """Create the header that selects every frame of a video, without cropping or scaling.
+
+        Args:
+            video: The properties of the video.
+            times: The timestamp of each of its F frames in seconds, shape (F,).
+
+        Returns:
+            The header of all F frames.
+        """
         return cls(np.arange(len(times)), times, video, CropTransform((0, 0, *video.size)))
 
 
 def frame_rate(times: Times) -> float:
-    """Compute the mean frame rate in Hz from times in s (T,). It is 0 if they span no time."""
+    """Compute the mean frame rate of a sequence from its timestamps.
+
+    Args:
+        times: The time of each frame in seconds, shape (T,).
+
+    Returns:
+        The rate in Hz, rounded to 7 decimals. It is 0 for fewer than two frames, or if no time
+        passes.
+
+    Examples:
+        >>> frame_rate(np.array([0.0, 0.04, 0.08]))
+        25.0
+    """
     duration = float(times[-1] - times[0]) if len(times) else 0
-    # 25 Hz must be the same number in each part of a video, as windows of 0.1 s are rounded.
+    # Without rounding, 25 Hz would differ in its last bits between sections of a video. A window of
+    # 0.1 s, which is 2.5 frames, would then be rounded to different lengths.
     return round((len(times) - 1) / duration, 7) if duration else 0.0
 
 
 def frame_interval(times: Times) -> float:
-    """Compute the median time between two frames, s. It is 1 for a single frame."""
+    """Compute the median time between consecutive frames from their timestamps, in seconds.
+
+    For a single frame, the result is 1.
+    """
     return float(np.median(np.diff(times))) if len(times) > 1 else 1.0
 
 
 def is_in_image(points: Pixels, size: Size) -> Bool[np.ndarray, "*n"]:
-    """Tell which points (..., 2) are inside an image of this width and height in px. NaN is not."""
+    """Tell which 2D points lie inside an image.
+
+    Args:
+        points: Positions (x, y) in pixels, shape (..., 2).
+        size: The width and height of the image. It extends from -0.5 to each size minus 0.5,
+            because pixel centres are at integer coordinates.
+
+    Returns:
+        A boolean array of shape (...). It is false for NaN points.
+    """
     return np.asarray(((points >= -0.5) & (points <= np.array(size) - 0.5)).all(-1))
 
 
 def warp_affine(
     image: Shaped[np.ndarray, "h w *c"], to_image: Float[np.ndarray, "2 3"], size: Size
 ) -> Shaped[np.ndarray, "H W *c"]:
-    """Resample an image bilinearly by an affine transform. Its border is replicated.
+    """Resample an image bilinearly through an affine transform, replicating its border.
 
     Args:
-        to_image: The matrix that maps px of the output to px of `image`, shape (2, 3).
-        size: Width and height of the output in px.
+        image: An image or a flow, shape (h, w) or (h, w, c).
+        to_image: The matrix that maps a pixel (x, y, 1) of the output to its position in `image`,
+            shape (2, 3).
+        size: The width W and the height H of the output in pixels.
+
+    Returns:
+        The resampled array, shape (H, W) or (H, W, c).
     """
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     return cv2.warpAffine(image, to_image, size, flags=flags, borderMode=cv2.BORDER_REPLICATE)

@@ -1,4 +1,7 @@
-"""Time series: filling gaps, resampling, low-pass filtering and finding runs."""
+"""Tools for time series, such as joint trajectories: gap filling, resampling and smoothing.
+
+Time is always the first axis of an array.
+"""
 
 import numpy as np
 import scipy  # Its submodules load lazily, and few jobs need them.
@@ -12,15 +15,22 @@ Series = Float[np.ndarray, "T *shape"]  # values of any shape in every frame
 
 
 def fill_gaps(points: Float[np.ndarray, "T J d"], time: Times) -> Float[np.ndarray, "T J d"]:
-    """Fill the gaps in each joint's trajectory by linear interpolation.
+    """Fill the gaps in each joint's trajectory by linear interpolation over time.
+
+    Before the first and after the last valid position, that position is repeated. A joint without
+    any valid position stays NaN.
 
     Args:
-        points: Positions, shape (T, J, d); NaN where missing.
-        time: The time of each frame in s, shape (T,).
+        points: The positions of J joints in d dimensions, shape (T, J, d); NaN where missing.
+        time: The time of each frame in seconds, shape (T,).
 
     Returns:
-        The filled positions. The first and last valid positions are held toward the ends. A joint
-        without any valid position stays NaN.
+        A copy of the positions with the gaps filled.
+
+    Examples:
+        >>> trajectory = np.array([1.0, np.nan, 3.0, np.nan]).reshape(4, 1, 1)
+        >>> fill_gaps(trajectory, np.arange(4.0)).ravel().tolist()
+        [1.0, 2.0, 3.0, 3.0]
     """
     points = points.copy()
     for trajectory in points.swapaxes(0, 1):
@@ -33,16 +43,17 @@ def fill_gaps(points: Float[np.ndarray, "T J d"], time: Times) -> Float[np.ndarr
 def resample_linear(
     values: Samples, sample_times: Values, query_times: Times, fill_value: float | None = None
 ) -> Series:
-    """Resample values by linear interpolation.
+    """Resample a time series at other times by linear interpolation.
 
     Args:
-        values: The samples, shape (n, ...).
-        sample_times: Their increasing times, shape (n,).
-        query_times: The times at which to interpolate, shape (T,).
-        fill_value: The result outside the range of `sample_times`. None holds the nearest sample.
+        values: The samples, with time as the first axis, shape (n, ...).
+        sample_times: The increasing times of the samples, shape (n,).
+        query_times: The times at which to interpolate, in the same unit, shape (T,).
+        fill_value: The result before the first and after the last sample. None repeats the nearest
+            sample.
 
     Returns:
-        The values at `query_times`, shape (T, ...). They are NaN if there are no samples.
+        The values at `query_times`, shape (T, ...). They are all NaN if there are no samples.
     """
     shape = (len(query_times), *values.shape[1:])
     if not len(sample_times):
@@ -55,16 +66,18 @@ def resample_linear(
 
 
 def resample_cubic(values: Samples, sample_times: Values, query_times: Times) -> Series:
-    """Resample values by a natural cubic spline.
+    """Resample a time series that may have gaps at other times, with a natural cubic spline.
+
+    Each component gets its own spline through its valid samples. Gaps are not filled.
 
     Args:
-        values: The samples, shape (n, ...); NaN where missing.
-        sample_times: Their increasing times, shape (n,).
-        query_times: The times at which to interpolate, shape (T,).
+        values: The samples, with time as the first axis, shape (n, ...); NaN where missing.
+        sample_times: The increasing times of the samples, shape (n,).
+        query_times: The times at which to interpolate, in the same unit, shape (T,).
 
     Returns:
-        The values at `query_times`, shape (T, ...). A value is NaN if the nearest sample is, or if
-        there are fewer than two valid samples.
+        The values at `query_times`, shape (T, ...). A value is NaN if the nearest sample is NaN, or
+        if its component has fewer than two valid samples.
     """
     channels = values.reshape(len(values), -1).T
     resampled = np.full((len(channels), len(query_times)), np.nan)
@@ -82,14 +95,18 @@ def resample_cubic(values: Samples, sample_times: Values, query_times: Times) ->
 
 
 def low_pass(values: Series, sigma_s: float, time: Values) -> Series:
-    """Smooth a time series of shape (T, ...) with a Gaussian filter that preserves peaks.
+    """Smooth a time series with a low-pass filter that flattens peaks less than a plain Gaussian.
 
-    The residual of the Gaussian is smoothed, too, and added back ("twicing", Tukey 1977). The gain
-    is 0.5 at a period of 4 sigma, and 0.93 at 8 sigma.
+    After a Gaussian filter, the residual is filtered, too, and added back ("twicing", Tukey 1977).
+    The gain is 0.5 for a wave with a period of 4 sigma, and 0.93 at 8 sigma.
 
     Args:
-        sigma_s: The standard deviation of the Gaussian in s.
-        time: The sample times in s. Only their median interval is used.
+        values: The series, with time as the first axis, shape (T, ...).
+        sigma_s: The standard deviation of the Gaussian in seconds.
+        time: The times of the samples in seconds. Only their median interval is used.
+
+    Returns:
+        The smoothed series, shape (T, ...).
     """
     sigma_frames = sigma_s / float(np.median(np.diff(time)))
     smoothed = scipy.ndimage.gaussian_filter1d(values, sigma_frames, axis=0)
@@ -97,9 +114,15 @@ def low_pass(values: Series, sigma_s: float, time: Values) -> Series:
 
 
 def find_runs(mask: FrameMask) -> list[slice]:
-    """Find the runs of consecutive true values in a mask of shape (T,), in order.
+    """Find the runs of consecutive true values in a boolean array.
 
-    Example:
+    Args:
+        mask: One flag for each frame, shape (T,).
+
+    Returns:
+        A slice for each run, in order.
+
+    Examples:
         >>> find_runs(np.array([True, True, False, True]))
         [slice(0, 2, None), slice(3, 4, None)]
     """

@@ -1,7 +1,8 @@
-"""The joint angles of a pose, and the lean of its trunk and shanks. docs/exports.md lists them.
+"""Compute anatomical joint angles, and the lean of the trunk and the shanks, from a 3D pose.
 
-They follow the recommendations of the International Society of Biomechanics (ISB) as far as joint
-centres allow: Wu et al., J. Biomech. 2002 (hip, spine) and 2005 (shoulder, elbow).
+The angles follow the recommendations of the International Society of Biomechanics (ISB) as far as
+joint centres allow: Wu et al., J. Biomech. 2002 (hip, spine) and 2005 (shoulder, elbow).
+docs/exports.md lists all angles with their signs.
 """
 
 from collections.abc import Mapping
@@ -24,10 +25,10 @@ _GIMBAL_MARGIN_DEG = 20
 _MAX_FROM_FRONTAL_DEG = 30
 # and at least this far from straight up.
 _MIN_FROM_VERTICAL_DEG = 30
-# The angles at which a curve may wrap, in the order of preference. At all of these, the segment is
-# upside down.
+# The angles at which a time series may jump by 360 degrees, in the order of preference. At all of
+# them, the segment is upside down.
 _WRAP_DEG = 180, 195, 165, 210, 150, 225, 135
-# The clinical name of each angle on the page and in the API, with its angle and its joint.
+# The clinical names that the web page and the API use, each with its kind of angle and its joint.
 _NAMED_ANGLES = {
     f"{side} {joint} {name}": (angle, f"{side[0]}_{joint}")
     for joint, name, angle in (
@@ -47,20 +48,22 @@ Degrees = Float[np.ndarray, "*n"]
 def joint_angles(
     joints: Points3D, up: Float[np.ndarray, "3"] = _IMAGE_UP
 ) -> dict[str, Float[np.ndarray, "T J"]]:
-    """Compute the joint angles of a pose.
+    """Compute the anatomical joint angles of a 3D pose in each frame, in degrees.
 
-    Joint centres do not show whether a knee or elbow is hyperextended, or how the pelvis tilts. So
-    their flexion is never negative, and hip flexion is relative to the trunk.
+    Joint centres do not show whether a knee or an elbow is hyperextended, or how the pelvis tilts.
+    So the flexion of knees and elbows is never negative, and hip flexion is relative to the trunk.
 
     Args:
-        joints: METRO_14 or WITH_FEET in right-handed axes, shape (T, J, 3).
-        up: The vertical in these axes, on which only the leans depend. The default is that of a
-            level camera.
+        joints: The joints of `METRO_14`, or of `WITH_FEET` for the ankle's dorsiflexion, in any
+            right-handed axes, shape (T, J, 3).
+        up: The upward direction in those axes, shape (3,). Only the leans depend on it. The default
+            is right for the coordinates of a level camera.
 
     Returns:
-        Each of the `ANGLES` in degrees, shape (T, J). It is NaN for joints that do not have this
-        angle, and where it is undefined. The lean of the trunk is stored at the neck, and that of
-        a shank at its ankle.
+        An array of shape (T, J) for each kind of angle: "flexion" (hips, knees, ankles and elbows),
+        "adduction" (hips), "elevation" and "elevation_plane" (shoulders), and "lean_forward" and
+        "lean_right". The lean of the trunk is stored at the neck, and that of a shank at its ankle.
+        A value is NaN if the joint does not have that angle, or if the angle is undefined.
     """
     joints = joints.astype(np.float64)
     angles = np.full((len(ANGLES), *joints.shape[:2]), np.nan)
@@ -104,10 +107,15 @@ def joint_angles(
 def name_angles(
     angles: Mapping[str, Shaped[np.ndarray, "T J"]],
 ) -> dict[str, Shaped[np.ndarray, "T"]]:
-    """Select the main angles from the result of `joint_angles`, or from masks of it.
+    """Pick out the main joint angles, under clinical names such as "left knee flexion".
+
+    Args:
+        angles: An array of shape (T, J) for each kind of angle, as `joint_angles` returns them.
+            Other values in the same layout, such as masks, work too.
 
     Returns:
-        The values of each angle, shape (T,), by a clinical name such as "left knee flexion".
+        An array of shape (T,) for each of 14 named angles: six on each side of the body, and the
+        forward and sideways lean of the trunk.
     """
     return {
         name: angles[angle][:, WITH_FEET.index[joint]]
@@ -116,14 +124,21 @@ def name_angles(
 
 
 def unwrap_degrees(angle: Angle) -> Angle:
-    """Continue an angle in degrees, shape (T,), beyond 180, so that its curve does not jump there.
+    """Remove the jumps that a time series of angles has where it crosses 180 degrees.
 
-    The trunk of a handstand sways from 175 to 185 degrees, and not to -175. All values stay within
-    one turn, so an upright trunk reads about 0 also after a somersault, or after a hidden limb has
-    seemed to swing round. The curve of such a whole turn wraps once, while the segment is upside
-    down. NaN stays NaN.
+    For example, the trunk in a handstand should sway from 175 to 185 degrees, and not to -175.
+    Unlike with `np.unwrap`, all values stay within one range of 360 degrees, which is chosen to
+    give the fewest jumps. So an upright trunk reads about 0 again after a somersault, or after a
+    hidden limb has seemed to swing round. Such a full turn still has one jump, while the segment is
+    upside down.
 
-    Example:
+    Args:
+        angle: The angle in each frame in degrees, shape (T,). NaN stays NaN.
+
+    Returns:
+        The angles, each shifted by a multiple of 360 degrees.
+
+    Examples:
         >>> unwrap_degrees(np.array([160, 170, -175, np.nan, -178])).tolist()
         [160.0, 170.0, 185.0, nan, 182.0]
     """
@@ -132,15 +147,34 @@ def unwrap_degrees(angle: Angle) -> Angle:
 
 
 def angle_differences(a: Degrees, b: Degrees) -> Degrees:
-    """Compute the absolute differences between angles the short way around, 0 to 180 degrees."""
+    """Compute the absolute difference between angles, going the shorter way around the circle.
+
+    Args:
+        a: Angles in degrees, of any shape.
+        b: The angles to compare with, in degrees, of the same shape.
+
+    Returns:
+        The differences, from 0 to 180 degrees.
+
+    Examples:
+        >>> angle_differences(np.array([170.0]), np.array([-170.0])).tolist()
+        [20.0]
+    """
     return np.abs((a - b + 180) % 360 - 180)
 
 
 def _swing_angles(segment: Vectors, axes: Float[np.ndarray, "T 3 3"]) -> tuple[Angle, Angle]:
-    """Return by how many degrees a segment swings from straight down: forward, then to the right.
+    """Compute how far a body segment is swung forward and to the right from hanging straight down.
 
     These are the first two angles of the ISB's joint coordinate system of the hip, about Z and X.
-    The first is NaN near gimbal lock, where the segment points sideways.
+
+    Args:
+        segment: The direction of the segment in each frame, shape (T, 3).
+        axes: The reference axes as rows that point forward, up and to the right, shape (T, 3, 3).
+
+    Returns:
+        The forward and the rightward angle in degrees, each of shape (T,). The forward angle is NaN
+        near gimbal lock, where the segment points sideways.
     """
     x, y, z = np.einsum("tij,tj->it", axes, segment)
     forward = np.degrees(np.arctan2(x, -y))
@@ -155,5 +189,8 @@ def _swing_angles(segment: Vectors, axes: Float[np.ndarray, "T 3 3"]) -> tuple[A
 
 
 def _angle_between(a: Vectors, b: Float[np.ndarray, "... 3"]) -> Angle:
-    """Return the angle between vectors in degrees. Unlike the arccosine, it is precise near 0."""
+    """Compute the angle between two vectors in each frame, from 0 to 180 degrees.
+
+    The formula uses the arctangent, which unlike the arccosine is precise near 0.
+    """
     return np.degrees(np.arctan2(norm(np.cross(a, b)), (a * b).sum(-1)))

@@ -1,4 +1,7 @@
-"""Finding the axes of a 3D pose from its joints in the image."""
+"""Find how a 3D pose in unknown axes is rotated against the camera, from its 2D joints.
+
+This is needed for poses that are given in world axes, such as those from motion capture.
+"""
 
 import numpy as np
 from jaxtyping import Float
@@ -16,11 +19,16 @@ _KEYPOINT_SIGMA_FRACTION = 0.05
 
 
 def solve_rotation(joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera) -> Rotation:
-    """Fit one rotation for a whole sequence, with a translation for each frame.
+    """Find the single rotation that turns a 3D pose sequence from unknown axes into camera axes.
+
+    The rotation minimises a robust reprojection error in up to 60 evenly spaced frames, each of
+    which gets its own translation. The camera is assumed not to turn.
 
     Args:
-        joints_3d: A pose in m, in any fixed axes, shape (T, 14, 3).
-        joints_2d: Its joints in px of the frames, shape (T, 14, 2); NaN where unknown.
+        joints_3d: The pose in metres, in any fixed right-handed axes, shape (T, 14, 3).
+        joints_2d: The 2D positions in pixels of the cropped and scaled frames, shape (T, 14, 2);
+            NaN where unknown.
+        camera: The camera of the T frames.
 
     Returns:
         The rotation from the axes of the pose to those of the camera.
@@ -33,7 +41,10 @@ def solve_rotation(joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCame
     target_rays = camera.unproject(targets)
 
     def compute_residuals(rotvec: Float[np.ndarray, "3"], initial: Rotation) -> Values:
-        """Compute the reprojection errors, in normalised image coordinates."""
+        """Compute the reprojection errors for the rotation `initial` followed by `rotvec`.
+
+        The errors are in normalised image coordinates, and flattened into one vector.
+        """
         rotated = joints @ (Rotation.from_rotvec(rotvec) * initial).as_matrix().T
         translation = solve_translation(rotated, targets, valid, camera)
         # A pose that fits only behind the camera gets no translation, and so large errors.
@@ -41,7 +52,7 @@ def solve_rotation(joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCame
         return np.where(valid[..., None], rays - target_rays, 0).ravel()
 
     def compute_median_error(rotation: Rotation) -> float:
-        """Sum the errors of each frame that has keypoints, and take the median."""
+        """Compute the median over the frames of a rotation's summed absolute reprojection error."""
         errors = np.abs(compute_residuals(np.zeros(3), rotation)).reshape(len(frames), -1).sum(1)
         return float(np.median(errors[valid.any(1)])) if valid.any() else 0.0
 

@@ -1,22 +1,27 @@
-"""Sampling flow fields at points, and compensating the motion of a tracking crop."""
+"""Read an optical flow field at given points, and remove the motion of a moving crop from it."""
 
 import numpy as np
 from jaxtyping import Float
 from scipy.ndimage import map_coordinates
 
 from flowpose.arrays import Flow, Flows, Pixels, Points2D
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 
 
 def compensate_crop_motion(flow: Flow, transform: CropTransform | TrackingCrop, t: int) -> Flow:
-    """Subtract the flow that is caused by the motion of the crop.
+    """Remove from an optical flow the apparent motion that a moving crop causes.
+
+    If the frames are cut out by a crop that follows a person, the static background has a flow,
+    too. After this function, everything that is static in the video has a flow of zero.
 
     Args:
-        flow: The flow from frame t to frame t + 1 in px, shape (H, W, 2).
+        flow: The flow from frame t to frame t + 1 in pixels of the frames, shape (H, W, 2).
+        transform: The crop of the frames. With a fixed crop, `flow` itself is returned.
+        t: The index of the first frame of the pair.
 
     Returns:
-        The flow in px of the frames. It is zero for what is static in the video.
+        The compensated flow, with its vectors in pixels of frame t + 1, shape (H, W, 2).
     """
     if isinstance(transform, CropTransform):
         return flow
@@ -27,15 +32,15 @@ def compensate_crop_motion(flow: Flow, transform: CropTransform | TrackingCrop, 
 
 
 def sample_flow(flow: Flow, points: Pixels) -> Pixels:
-    """Sample a flow field bilinearly.
+    """Read an optical flow field at arbitrary positions, by bilinear interpolation.
 
     Args:
-        flow: The field in px, shape (H, W, 2).
-        points: Positions in px, shape (..., 2).
+        flow: The flow field in pixels, shape (H, W, 2).
+        points: The positions (x, y) in pixels, shape (..., 2).
 
     Returns:
-        The flow at the points, shape (..., 2). It is NaN for points that are not finite, or are
-        beyond the outermost pixel centres.
+        The flow at the points, shape (..., 2). It is NaN for points that are not finite, or that
+        lie beyond the outermost pixel centres.
     """
     coordinates = np.where(np.isfinite(points), points, -1).T[::-1]
     components = [
@@ -46,17 +51,19 @@ def sample_flow(flow: Flow, points: Pixels) -> Pixels:
 
 
 def sample_flow_at_joints(joints: Points2D, flows: Flows) -> Float[np.ndarray, "T-1 J 2"]:
-    """Sample the flow at the joints of every frame but the last.
+    """Read the optical flow at the joints of a sequence, in every frame but the last.
 
     Args:
-        joints: Positions in px, shape (T, J, 2).
-        flows: The T-1 fields from each frame to the next.
+        joints: Positions in pixels of the frames, shape (T, J, 2).
+        flows: The T-1 flow fields from each frame to the next, each of shape (H, W, 2).
 
     Returns:
-        The flow at the joints in px, shape (T-1, J, 2); NaN as in `sample_flow`.
+        The bilinearly interpolated flow in pixels, shape (T-1, J, 2). It is NaN for joints that are
+        missing or outside the image.
 
     Raises:
-        InputError: The number of fields is not T-1.
+        InputError: The number of flow fields is not T-1.
     """
-    check(len(flows) == len(joints) - 1, "flow", f"{len(flows)} fields for {len(joints)} frames")
+    problem = f"{format_count(len(flows), 'flow field')} for {format_count(len(joints), 'frame')}"
+    check(len(flows) == len(joints) - 1, "flow", problem, "give one for each pair of frames")
     return np.stack([sample_flow(flows[t], points) for t, points in enumerate(joints[:-1])])

@@ -1,4 +1,9 @@
-"""Skeleton definitions, and the conversion of joints between them."""
+"""The skeletons of common pose estimators and data sets, and conversions between them.
+
+A skeleton is an ordered list of joint names. flowpose computes with `METRO_14`, and converts every
+other skeleton to it by matching the names. This module also has the indices of the joints and the
+bones of `METRO_14`.
+"""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -20,11 +25,14 @@ _MIDPOINTS = {"neck": ("l_shoulder", "r_shoulder"), "head": ("l_ear", "r_ear")}
 
 @dataclass(frozen=True)
 class Skeleton:
-    """An ordered list of joints. In all skeletons, a name means the same point of the body.
+    """A named set of body joints in a fixed order, such as the 17 keypoints of COCO.
+
+    A name means the same point of the body in all skeletons, so joints are converted by name.
 
     Attributes:
-        joints: The names of the joints, such as "l_hip".
-        midpoints: Virtual joints, each with the two joints whose midpoint it is.
+        joints: The names of the joints, such as "l_hip", in the order in which arrays have them.
+        midpoints: Joints that the skeleton lacks but can derive, each with the two joints whose
+            midpoint it is. For example, COCO's neck is the midpoint of the shoulders.
     """
 
     joints: tuple[str, ...]
@@ -32,12 +40,28 @@ class Skeleton:
 
     @classmethod
     def from_names(cls, joints: str, **midpoints: tuple[str, str]) -> "Skeleton":
-        """Create a skeleton from names that are separated by spaces."""
+        """Create a skeleton from a string of joint names.
+
+        Args:
+            joints: The names in their order, separated by spaces.
+            **midpoints: Derived joints, each with the names of the two joints whose midpoint it is.
+
+        Returns:
+            The skeleton, with the names exactly as given.
+        """
         return cls(tuple(joints.split()), midpoints)
 
     @classmethod
     def with_midpoints(cls, joints: tuple[str, ...]) -> "Skeleton":
-        """Create a skeleton that derives a missing neck and head from any shoulders and ears."""
+        """Create a skeleton from joint names, and derive a neck and a head if it lacks them.
+
+        Args:
+            joints: The names of the joints in their order, such as "l_hip".
+
+        Returns:
+            The skeleton. A missing neck is the midpoint of the shoulders, and a missing head is the
+            midpoint of the ears, provided that both of those joints exist.
+        """
         midpoints = {
             name: ends
             for name, ends in _MIDPOINTS.items()
@@ -47,25 +71,56 @@ class Skeleton:
 
     @cached_property
     def index(self) -> dict[str, int]:
-        """The index of each joint by its name."""
+        """A dictionary from the name of each joint to its index in the skeleton."""
         return {joint: i for i, joint in enumerate(self.joints)}
 
     def __len__(self) -> int:
         return len(self.joints)
 
     def mirror_permutation(self) -> list[int]:
-        """List for each joint the index of its counterpart on the other side, or else its own."""
+        """Compute the order of joint indices that swaps the left and the right side of the body.
+
+        Returns:
+            For each joint, the index of its counterpart on the other side. A joint without a
+            counterpart, such as the neck, keeps its own index.
+
+        Examples:
+            >>> Skeleton.from_names("l_hip r_hip neck").mirror_permutation()
+            [1, 0, 2]
+        """
         opposite = {"l": "r", "r": "l"}
         names = [joint.split("_") for joint in self.joints]
         mirrored = ("_".join(opposite.get(word, word) for word in name) for name in names)
         return [self.index.get(name, own) for own, name in enumerate(mirrored)]
 
     def sides(self, joint: str) -> list[int]:
-        """Look up the indices of the right and the left joint of a name such as "knee"."""
+        """Look up the indices of the right and the left joint of a pair, in that order.
+
+        Args:
+            joint: The name of the joint without its side, such as "knee".
+
+        Returns:
+            The index of the right joint, and then that of the left joint.
+
+        Examples:
+            >>> METRO_14.sides("knee")
+            [1, 4]
+        """
         return [self.index[f"r_{joint}"], self.index[f"l_{joint}"]]
 
     def bones(self, *chains: str) -> tuple[tuple[int, int], ...]:
-        """Look up the two joint indices of each bone in chains such as "r_hip r_knee r_ankle"."""
+        """Convert chains of joint names to bones, which are pairs of joint indices.
+
+        Args:
+            *chains: Joint names separated by spaces. Each two neighbours in a chain form a bone.
+
+        Returns:
+            The indices of the start and the end of each bone.
+
+        Examples:
+            >>> METRO_14.bones("r_hip r_knee r_ankle")
+            ((2, 1), (1, 0))
+        """
         bones = (bone for chain in chains for bone in pairwise(chain.split()))
         return tuple((self.index[start], self.index[end]) for start, end in bones)
 
@@ -75,6 +130,7 @@ METRO_14 = Skeleton.from_names(
     "r_ankle r_knee r_hip l_hip l_knee l_ankle r_wrist r_elbow r_shoulder "
     "l_shoulder l_elbow l_wrist neck head"
 )
+# The joints of the feet. Poses that have them list them after the 14 main joints.
 FEET = ("r_heel", "r_toe", "l_heel", "l_toe")
 WITH_FEET = Skeleton((*METRO_14.joints, *FEET))
 METRO_AND_NOSE = Skeleton((*METRO_14.joints, "nose"))
@@ -83,6 +139,7 @@ COCO_17 = Skeleton.from_names(
     "l_hip r_hip l_knee r_knee l_ankle r_ankle",
     **_MIDPOINTS,
 )
+# The nose, the eyes and the ears.
 FACE = Skeleton(COCO_17.joints[:5])
 # VideoPose3D, MotionBERT and MMPose have these joints of Human3.6M.
 HUMAN36M_17 = Skeleton.from_names(
@@ -101,6 +158,7 @@ MEDIAPIPE_33 = Skeleton.from_names(
     "r_foot_index",
     **_MIDPOINTS,
 )
+# OpenPose's default skeleton.
 BODY_25 = Skeleton.from_names(
     "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist mid_hip r_hip r_knee r_ankle "
     "l_hip l_knee l_ankle r_eye l_eye r_ear l_ear l_big_toe l_small_toe l_heel r_big_toe "
@@ -108,7 +166,7 @@ BODY_25 = Skeleton.from_names(
 )
 # OpenPose's COCO model: BODY_25 without mid_hip and the feet.
 OPENPOSE_18 = Skeleton(BODY_25.joints[:8] + BODY_25.joints[9:19])
-# Users may give these by their names.
+# The skeletons that users can choose by name.
 SKELETONS = {
     "coco17": COCO_17,
     "h36m17": HUMAN36M_17,
@@ -133,9 +191,11 @@ ANKLE_OF = [METRO_14.index[f"{joint[0]}_ankle"] for joint in FEET]
 LIMBS = np.array([[HIPS, KNEES, ANKLES], [SHOULDERS, _ELBOWS, _WRISTS]])
 # The groups of joints in which an estimator may swap left and right independently.
 LIMB_GROUPS = {"hips": HIPS, "legs": KNEES + ANKLES, "arms": SHOULDERS + _ELBOWS + _WRISTS}
+# For each joint of METRO_14, the index of its counterpart on the other side of the body.
 MIRRORED = METRO_14.mirror_permutation()
 
-# The 13 bones along which the flow target is drawn. Later ones are drawn over earlier ones.
+# The 13 bones along which the paper's method draws its target flow, and figures draw a skeleton.
+# Later bones are drawn over earlier ones.
 FLOW_BONES = METRO_14.bones(
     "r_ankle r_knee r_hip r_shoulder",
     "l_ankle l_knee l_hip l_shoulder",
@@ -160,11 +220,16 @@ HEIGHT_M = 1.6
 
 @cache
 def find_sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], ...]:
-    """Find the joints of one skeleton from which those of another are computed.
+    """Match the joints of two skeletons by name, to find where each target joint comes from.
+
+    Args:
+        source: The skeleton in which joints are given.
+        target: The skeleton in which joints are wanted.
 
     Returns:
-        For each target joint, indices into `source`: one for the same joint, two for a midpoint,
-        or none if the source lacks the joint.
+        For each joint of the target, a tuple of indices into the source. It has one index if the
+        source has that joint, two if the joint is the midpoint of two source joints, and none if
+        the source lacks it.
     """
 
     def find_indices(joint: str) -> tuple[int, ...]:
@@ -179,38 +244,40 @@ def find_sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], .
 
 
 def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
-    """Create a skeleton from the joint names of any tool.
+    """Create a skeleton from the joint names that a user or another tool has given.
 
     Args:
-        names: The names in any common style, such as "l_hip", "LeftHip" or "hip-left". Or only
-            the name of one of the `SKELETONS`.
-        where: The file and the field in it, for messages.
+        names: The name of each joint in any common style, such as "l_hip", "LeftHip" or "hip-left".
+            Alternatively, a single name of a built-in skeleton, such as "coco17".
+        where: The file and the field that the names come from, for error messages.
 
     Returns:
-        The skeleton with normalized names, and with midpoints for a missing neck and head.
+        The skeleton with names in flowpose's style ("l_hip"). A missing neck and head are derived
+        from the shoulders and the ears, if possible.
 
     Raises:
-        InputError: A joint occurs twice, or none of the joints is in METRO_14.
+        InputError: Two names mean the same joint, or none of flowpose's 14 joints is among them.
     """
     if len(names) == 1 and names[0] in SKELETONS:
         return SKELETONS[names[0]]
     joints = tuple(map(_normalize_name, names))
-    check(len(set(joints)) == len(joints), where, f"duplicate name: {', '.join(names)}")
+    problem = f"two of these names mean the same joint: {', '.join(names)}"
+    check(len(set(joints)) == len(joints), where, problem, "name each joint only once")
     skeleton = Skeleton.with_midpoints(joints)
-    problem = f"none of {', '.join(METRO_14.joints)} is among {', '.join(names)}"
+    problem = f"found {', '.join(names)}, but none of the joints {', '.join(METRO_14.joints)}"
     remedy = f"name each joint, or one of the skeletons {', '.join(SKELETONS)}"
     check(any(find_sources(skeleton, METRO_14)), where, problem, remedy)
     return skeleton
 
 
 def is_mediapipe(skeleton: Skeleton) -> bool:
-    """Tell whether these are MediaPipe's 33 landmarks, in any order."""
+    """Tell whether a skeleton has exactly the 33 pose landmarks of MediaPipe, in any order."""
     names = set(map(_normalize_name, skeleton.joints))
     return names == set(map(_normalize_name, MEDIAPIPE_33.joints))
 
 
 def _normalize_name(name: str) -> str:
-    """Return a joint name with its side first: "l_hip" for "left_hip", "LHip" or "hip-left"."""
+    """Standardise the name of a joint: "left_hip", "LHip" and "hip-left" become "l_hip"."""
     words = [word.lower() for word in _WORD_PATTERN.findall(name)]
     sides = [word[0] for word in words if word in _SIDE_WORDS]
     return "_".join([*sides, *(word for word in words if word not in _SIDE_WORDS)])
@@ -219,13 +286,16 @@ def _normalize_name(name: str) -> str:
 def convert_joints(
     points: Float[np.ndarray, "*batch joints_in dim"], source: Skeleton, target: Skeleton
 ) -> Float[np.ndarray, "*batch joints_out dim"]:
-    """Convert joint positions from one skeleton to another.
+    """Convert joint positions from one skeleton to another, by matching the names of the joints.
 
     Args:
-        points: 2D or 3D positions, shape (..., len(source), d).
+        points: 2D or 3D positions in any unit, shape (..., len(source), d).
+        source: The skeleton of `points`.
+        target: The skeleton of the result.
 
     Returns:
-        Positions of shape (..., len(target), d). Joints that the source lacks are NaN.
+        Positions of shape (..., len(target), d). A derived joint, such as COCO's neck, is the
+        midpoint of two source joints. Other joints that the source lacks are NaN.
     """
     sources = find_sources(source, target)
     # A joint that the source has is the midpoint of itself and itself.
@@ -239,14 +309,16 @@ def convert_joints(
 def convert_confidence(
     confidence: Float[np.ndarray, "*batch joints_in"], source: Skeleton, target: Skeleton
 ) -> Float[np.ndarray, "*batch joints_out"]:
-    """Convert joint confidences from one skeleton to another.
+    """Convert the confidences of joints from one skeleton to another, by matching their names.
 
     Args:
-        confidence: From 0 to 1, shape (..., len(source)).
+        confidence: Values from 0 to 1, shape (..., len(source)).
+        source: The skeleton of `confidence`.
+        target: The skeleton of the result.
 
     Returns:
-        Confidences of shape (..., len(target)). A midpoint has the lower confidence of its two
-        ends. Joints that the source lacks have 0.
+        Confidences of shape (..., len(target)). A joint that is the midpoint of two source joints
+        gets the lower of their confidences. Joints that the source lacks get 0.
     """
     zeros = np.zeros_like(confidence[..., 0])
     converted = [
@@ -257,10 +329,13 @@ def convert_confidence(
 
 
 def swap_permutations(swapped: Bool[np.ndarray, "*n 3"]) -> Int[np.ndarray, "*n 14"]:
-    """Compute the permutations of METRO_14 that swap left and right in some limb groups.
+    """Compute the joint orders that swap left and right in the hips, the legs or the arms.
+
+    Pose estimators sometimes confuse the sides in only one of these groups. Indexing the 14 joints
+    of `METRO_14` with the result undoes such a swap.
 
     Args:
-        swapped: Which of the LIMB_GROUPS to swap, shape (..., 3).
+        swapped: Whether to swap the hips, the legs (knees and ankles) and the arms, shape (..., 3).
 
     Returns:
         Joint indices, shape (..., 14). Each permutation is its own inverse.

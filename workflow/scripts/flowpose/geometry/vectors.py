@@ -1,4 +1,7 @@
-"""Lengths, directions and axes of joints. Missing points are NaN."""
+"""Small vector operations on joints: lengths, directions, axes, sizes and alignments.
+
+Coordinates are always the last axis of an array, and missing points are NaN.
+"""
 
 from collections.abc import Sequence
 
@@ -10,53 +13,83 @@ from flowpose.geometry.skeletons import HIPS, LENGTH_BONES
 
 
 def norm(vectors: Float[np.ndarray, "*n d"]) -> Float[np.ndarray, "*n"]:
-    """Compute the Euclidean norm along the last axis, from shape (..., d) to (...)."""
+    """Compute the Euclidean length of vectors, from shape (..., d) to shape (...)."""
     return np.asarray(np.linalg.norm(vectors, axis=-1))
 
 
 def normalize(vectors: Float[np.ndarray, "*n d"]) -> Float[np.ndarray, "*n d"]:
-    """Scale vectors of shape (..., d) to unit length. Zero vectors become NaN."""
+    """Scale vectors of shape (..., d) to unit length. A vector of length zero becomes NaN."""
     length = norm(vectors)[..., None]
     return vectors / np.where(length > 0, length, np.nan)
 
 
 def is_finite(points: Float[np.ndarray, "*n d"]) -> Bool[np.ndarray, "*n"]:
-    """Tell which points have only finite coordinates, from shape (..., d) to (...)."""
+    """Tell which points are valid, meaning that none of their coordinates is NaN or infinite.
+
+    Points of shape (..., d) give a boolean array of shape (...).
+
+    Examples:
+        >>> is_finite(np.array([[1.0, 2.0], [np.nan, 2.0]])).tolist()
+        [True, False]
+    """
     return np.asarray(np.isfinite(points).all(-1))
 
 
 def mask_points(
     points: Float[np.ndarray, "*n d"], keep: Bool[np.ndarray, "*#n"]
 ) -> Float[np.ndarray, "*n d"]:
-    """Copy points of shape (..., d), with NaN where `keep` is false. It is broadcast to (...)."""
+    """Mark points as missing, by setting all their coordinates to NaN.
+
+    Args:
+        points: Positions, shape (..., d).
+        keep: True for the points to keep. It is broadcast to the shape (...).
+
+    Returns:
+        A copy of the points, with NaN where `keep` is false.
+    """
     return np.where(keep[..., None], points, np.nan)
 
 
 def bone_lengths(
     joints: Float[np.ndarray, "*n J 3"], bones: Sequence = LENGTH_BONES
 ) -> Float[np.ndarray, "*n bone"]:
-    """Compute the lengths (..., len(bones)) between pairs of joints (..., J, 3), in their unit."""
+    """Compute the length of each bone of a 3D pose.
+
+    Args:
+        joints: Joint positions, shape (..., J, 3).
+        bones: The two joint indices of each bone. The default is the 15 body segments of the
+            skeleton `METRO_14`.
+
+    Returns:
+        The lengths in the unit of the joints, shape (..., len(bones)).
+    """
     starts, ends = np.array(bones).T
     return norm(joints[..., starts, :] - joints[..., ends, :])
 
 
 def left_to_right(joints: Points3D, pair: Sequence[int]) -> Vectors:
-    """Compute the vector (T, 3) from the left joint of a pair to the right one, not normalized.
+    """Compute the vector from a left joint to the matching right joint, such as across the hips.
 
-    `joints` has the shape (T, J, 3). `pair` has the index of the right joint first, as HIPS does.
+    Args:
+        joints: Joint positions, shape (T, J, 3).
+        pair: The index of the right joint and then that of the left joint, as in `HIPS`.
+
+    Returns:
+        The vector in each frame, not normalised, shape (T, 3).
     """
     return joints[:, pair[0]] - joints[:, pair[1]]
 
 
 def orthonormal_axes(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
-    """Build a right-handed orthonormal basis from two vectors.
+    """Build a right-handed orthonormal coordinate system from two vectors in each frame.
 
     Args:
         first: The direction of the x axis, shape (T, 3).
         second: A vector in the xy plane, on the side of positive y, shape (T, 3).
 
     Returns:
-        Matrices whose rows are the x, y and z axes, shape (T, 3, 3). Undefined axes are NaN.
+        Matrices whose rows are the x, y and z axes, shape (T, 3, 3). An axis is NaN if the vectors
+        do not define it, as when they are parallel.
     """
     x_axis = normalize(first)
     z_axis = normalize(np.cross(first, second))
@@ -64,14 +97,18 @@ def orthonormal_axes(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 
 
 
 def body_axes(up: Vectors, right: Vectors) -> Float[np.ndarray, "T 3 3"]:
-    """Build the axes of a body segment in the convention of the ISB (Wu et al. 2002).
+    """Build the anatomical axes of a body segment, with x forward, y up and z to the right.
+
+    This is the convention of the International Society of Biomechanics (Wu et al. 2002).
 
     Args:
-        up: The exact direction of the y axis, shape (T, 3).
-        right: The approximate direction of the z axis, shape (T, 3).
+        up: The exact direction of the y axis in each frame, shape (T, 3).
+        right: The approximate direction of the z axis, shape (T, 3). It is made perpendicular to
+            `up`.
 
     Returns:
-        Matrices whose rows point forward, up and to the right, shape (T, 3, 3).
+        Matrices whose rows are unit vectors that point forward, up and to the right, shape (T, 3,
+        3).
     """
     return np.roll(orthonormal_axes(up, right), 1, axis=1)
 
@@ -79,26 +116,41 @@ def body_axes(up: Vectors, right: Vectors) -> Float[np.ndarray, "T 3 3"]:
 def transform_points(
     points: Float[np.ndarray, "*n 3"], transform: Transform
 ) -> Float[np.ndarray, "*n 3"]:
-    """Apply a rigid transform (4, 4) for homogeneous column vectors to points of shape (..., 3)."""
+    """Apply a rigid transform, a rotation followed by a translation, to 3D points.
+
+    Args:
+        points: Positions, shape (..., 3).
+        transform: A matrix that acts on homogeneous column vectors (x, y, z, 1), shape (4, 4).
+
+    Returns:
+        The transformed positions, shape (..., 3).
+    """
     return points @ transform[:3, :3].T + transform[:3, 3]
 
 
 def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:
-    """Centre poses of METRO_14 or WITH_FEET on the midpoint of the hips, shape (..., J, 3)."""
+    """Translate 3D poses so that the midpoint of the hips is at the origin in every frame.
+
+    Args:
+        joints: The joints of `METRO_14` or `WITH_FEET`, shape (..., J, 3).
+
+    Returns:
+        The centred joints, in the same shape and unit.
+    """
     return joints - joints[..., HIPS, :].mean(-2, keepdims=True)
 
 
 def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
-    """Estimate the height of a person in the image.
+    """Estimate how tall a person appears in the image, as one number for a whole sequence.
 
     This is the median over the frames of the longer side of the joints' bounding box. So a person
-    who sometimes stoops has their standing height.
+    who stoops now and then still gets their standing height.
 
     Args:
-        joints: Positions in px, shape (T, K, 2). Missing joints are ignored.
+        joints: Positions in pixels, shape (T, K, 2). NaN joints are ignored.
 
     Returns:
-        The height in px. It is NaN if no joint is valid, or if all are at one point.
+        The height in pixels. It is NaN if no joint is valid, or if the joints coincide.
     """
     valid = is_finite(joints)
     points = mask_points(joints, valid)[valid.any(1)]
@@ -109,27 +161,47 @@ def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
 
 
 def subtract_mean(values: Float[np.ndarray, "*n"], axis: int) -> Float[np.ndarray, "*n"]:
-    """Centre values on their mean along an axis, ignoring NaN."""
+    """Subtract the mean along one axis of an array, ignoring NaN values.
+
+    Args:
+        values: An array of any shape, with NaN for missing values.
+        axis: The axis along which the mean is taken.
+
+    Returns:
+        The centred values, in the same shape. NaN values stay NaN.
+    """
     n_valid = np.isfinite(values).sum(axis, keepdims=True)
     return values - np.nansum(values, axis, keepdims=True) / np.maximum(n_valid, 1)
 
 
 def measure_person_size(points: Float[np.ndarray, "*n J 2"]) -> Float[np.ndarray, "*n"]:
-    """Measure the diagonal of the bounding box of the finite joints, px."""
+    """Measure a person's size in each image, as the diagonal of their joints' bounding box.
+
+    Args:
+        points: Joint positions in pixels, shape (..., J, 2). NaN joints are ignored.
+
+    Returns:
+        The length of the diagonal in pixels, shape (...).
+    """
     return norm(np.nanmax(points, axis=-2) - np.nanmin(points, axis=-2))
 
 
 def fit_similarity(
     source: Float[np.ndarray, "*batch n 3"], target: Float[np.ndarray, "*batch n 3"]
 ) -> Float[np.ndarray, "*batch 3 3"]:
-    """Fit a scaled rotation about the origin by least squares (Umeyama, PAMI 1991).
+    """Find the rotation and scale that best map one set of 3D points onto another (Procrustes).
+
+    This is the least-squares solution of Umeyama (PAMI 1991), without reflections. No translation
+    is fitted, so centre both sets first.
 
     Args:
-        source: Finite points, shape (..., n, 3). A point at the origin does not count.
-        target: Where they should be, in the same form.
+        source: The points to be mapped, shape (..., n, 3). They must be finite. To exclude a point
+            from the fit, set it to zero.
+        target: The corresponding points to map them to, shape (..., n, 3).
 
     Returns:
-        Matrices M of shape (..., 3, 3), so that `source @ M` is near the target.
+        Scaled rotation matrices M, shape (..., 3, 3), for which `source @ M` is closest to
+        `target`.
     """
     u, singular_values, vt = np.linalg.svd(source.mT @ target)
     # Flip the last axis where the best orthogonal matrix would be a reflection.

@@ -1,4 +1,10 @@
-"""Backward warping, the two flow errors that need no ground truth, and flows in a moving crop."""
+"""Basic operations on dense optical flow.
+
+* Warping an image by a flow.
+* The photometric and the forward-backward error, which judge a flow without ground truth.
+* Fitting the motion of the camera to a flow.
+* Converting a flow's vectors between pixels of the original video and of the cropped frames.
+"""
 
 from functools import lru_cache
 
@@ -15,10 +21,21 @@ _CAMERA_GRID = 20
 ErrorMap = Float[np.ndarray, "H W"]
 
 
-# The adaptation of one pair needs about eight shapes, and three more for each further person.
+# Improving the flow of one pair needs about eight shapes, and three more for each further person.
 @lru_cache(maxsize=24)
 def pixel_grid(shape: tuple[int, int]) -> Float[np.ndarray, "H W 2"]:
-    """Return x and y in px of every pixel, for a height and a width. The array is read-only."""
+    """Return the coordinates (x, y) of every pixel of an image.
+
+    Args:
+        shape: The height H and the width W of the image.
+
+    Returns:
+        A float32 array of shape (H, W, 2). It is cached, and therefore read-only.
+
+    Examples:
+        >>> pixel_grid((2, 3))[1, 2].tolist()
+        [2.0, 1.0]
+    """
     rows, columns = np.indices(shape, np.float32)
     grid = np.dstack([columns, rows])
     grid.flags.writeable = False
@@ -26,33 +43,50 @@ def pixel_grid(shape: tuple[int, int]) -> Float[np.ndarray, "H W 2"]:
 
 
 def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, "H W *c"]:
-    """Sample the second image of a pair where the flow leads (backward warping).
+    """Warp the second image of a pair onto the first one by their optical flow (backward warping).
+
+    Each pixel of the result is read from the position to which the flow moves that pixel.
 
     Args:
-        image: The second image. Its border is replicated.
-        flow: From the first image to this one, px.
+        image: The second image, or any array of its size, shape (H, W) or (H, W, c). Its border is
+            replicated.
+        flow: The flow from the first image to the second in pixels, shape (H, W, 2).
 
     Returns:
-        The bilinearly interpolated image, aligned with the first one.
+        The bilinearly interpolated image. With a correct flow, it looks like the first image.
     """
     x, y = cv2.split(np.add(pixel_grid(flow.shape[:2]), flow, dtype=np.float32))
     return cv2.remap(image, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def photometric_error(image: Frame, next_image: Frame, flow: Flow) -> ErrorMap:
-    """Compute the absolute difference between an image and the next one, warped by a flow in px.
+    """Compute how much an image differs from the next image after warping that by the flow.
 
-    The images are RGB from 0 to 255. The result is the mean over the colours, in grey levels.
+    Args:
+        image: The first 8-bit RGB image, shape (H, W, 3).
+        next_image: The second image, in the same form.
+        flow: The flow from the first image to the second in pixels, shape (H, W, 2).
+
+    Returns:
+        The absolute difference at each pixel, averaged over the three colours, in grey levels from
+        0 to 255, shape (H, W).
     """
     difference = cv2.absdiff(image, warp(next_image, flow)).astype(np.float32)
     return cv2.transform(difference, np.full((1, 3), 1 / 3))
 
 
 def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
-    """Compute how far each pixel ends from its start if it follows a flow and then the flow back.
+    """Compute how far each pixel ends from its start after following the flow there and back.
 
-    The flows and the error are in px. The error is large where a flow is wrong, and where the pixel
-    becomes occluded (Sundaram et al., ECCV 2010).
+    The error is large where one of the flows is wrong, and where the pixel becomes occluded
+    (Sundaram et al., ECCV 2010).
+
+    Args:
+        forward: The flow from the first image to the second in pixels, shape (H, W, 2).
+        backward: The flow from the second image to the first in pixels, shape (H, W, 2).
+
+    Returns:
+        The distance in pixels for each pixel of the first image, shape (H, W).
     """
     x, y = cv2.split(forward + warp(backward, forward))
     # cv2.magnitude would round differently from run to run, depending on the memory's alignment.
@@ -60,10 +94,18 @@ def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
 
 
 def estimate_camera_flow(flow: Flow, *, perspective: bool = False) -> Flow:
-    """Fit an affine motion to a flow in px. The middle is left out, as it shows the person.
+    """Estimate the part of an optical flow that the camera's motion causes.
+
+    A global motion model is fitted robustly to the flow in the outer fifth of the image on each
+    side. The middle is left out, because it usually shows a person.
 
     Args:
-        perspective: Whether to fit a homography instead. It also explains a pan with a wide lens.
+        flow: The flow in pixels, shape (H, W, 2).
+        perspective: Whether to fit a homography, which also describes a pan with a wide lens.
+            Otherwise, or if that fit fails, the model is affine.
+
+    Returns:
+        The flow of the fitted model at every pixel, shape (H, W, 2). It is zero if no model fits.
     """
     grid = pixel_grid(flow.shape[:2])
     rows, columns = (np.linspace(0, side - 1, _CAMERA_GRID).astype(int) for side in flow.shape[:2])
@@ -80,26 +122,60 @@ def estimate_camera_flow(flow: Flow, *, perspective: bool = False) -> Flow:
 def apply_homography(
     homography: Float[np.ndarray, "*batch 3 3"], points: Float[np.ndarray, "*batch n 2"]
 ) -> Float[np.ndarray, "*batch n 2"]:
-    """Map points (..., n, 2) by a homography (..., 3, 3), which acts on columns (x, y, 1)."""
+    """Map 2D points through a homography.
+
+    Args:
+        homography: Matrices that act on homogeneous column vectors (x, y, 1), shape (..., 3, 3).
+        points: The positions to map with each matrix, shape (..., n, 2).
+
+    Returns:
+        The mapped positions, shape (..., n, 2).
+    """
     mapped = points @ homography[..., :2].mT + homography[..., None, :, 2]
     return mapped[..., :2] / mapped[..., 2:]
 
 
 def flow_to_frames(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
-    """Convert the motion at the pixels of frame t from px of the video to px of the frames.
+    """Convert the vectors of a flow from pixels of the original video to pixels of the frames.
 
-    The result also has the motion of the crop. `flow_to_video` is the inverse.
+    The frames are the cropped and scaled images. Only the vectors change, and the field is not
+    resampled. If the crop moves, the apparent motion that it causes is added. `flow_to_video` is
+    the inverse.
+
+    Args:
+        flow: The motion in pixels of the original video, given at each pixel of frame t, shape (H,
+            W, 2).
+        crop: The crop and scale of the frames.
+        t: The index of the first frame of the pair.
+
+    Returns:
+        The flow from frame t to frame t + 1 in pixels of the frames, shape (H, W, 2).
     """
     scale = np.array(crop.at(t + 1).scale, np.float32)
     return np.asarray(flow * scale + _compute_crop_motion(flow, crop, t))
 
 
 def flow_to_video(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
-    """Convert the flow of pair t to the motion in px of the video, at the same pixels."""
+    """Convert the vectors of a flow from pixels of the frames to pixels of the original video.
+
+    The frames are the cropped and scaled images. Only the vectors change, and the field is not
+    resampled. If the crop moves, the apparent motion that it causes is removed.
+
+    Args:
+        flow: The flow from frame t to frame t + 1 in pixels of the frames, shape (H, W, 2).
+        crop: The crop and scale of the frames.
+        t: The index of the first frame of the pair.
+
+    Returns:
+        The motion in pixels of the original video, at each pixel of frame t, shape (H, W, 2).
+    """
     return np.asarray((flow - _compute_crop_motion(flow, crop, t)) / np.array(crop.at(t + 1).scale))
 
 
 def _compute_crop_motion(like: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
-    """Compute the flow of pair t if everything in the video rests, in px of the frames."""
+    """Compute the apparent flow from frame t to frame t + 1 that the crop's own movement causes.
+
+    The result is in pixels of the frames, and zero for a fixed crop. `like` gives only its shape.
+    """
     grid = pixel_grid(like.shape[:2])
     return np.asarray(crop.to_next_frame(t, grid) - grid, np.float32)

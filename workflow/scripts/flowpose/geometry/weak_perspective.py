@@ -1,7 +1,8 @@
-"""The weak-perspective camera of a person crop, as HMR and METRO estimate it.
+"""The weak-perspective camera that the pose estimators HMR and METRO predict for a person crop.
 
-The image is scaled by `scale`, and a square of `CROP_SIZE` px with its centre at `start` is cut
-out. A camera (s, tx, ty) projects a joint to s (X_xy + t) in the crop, whose sides are at -1 and 1.
+These estimators scale the image and cut out a square of 224 pixels around the person. Their camera
+(s, tx, ty) projects a joint (x, y, z) to s (x + tx, y + ty) in that square, whose edges are at -1
+and 1. The paper's method optimises this camera together with the pose.
 """
 
 from collections.abc import Callable
@@ -18,12 +19,14 @@ CROP_SIZE = 224
 
 @dataclass(frozen=True)
 class SquareCrop:
-    """The square crop around the person in each frame.
+    """The square region around the person that a pose estimator such as METRO saw in each frame.
+
+    The image is first scaled, and the square is then cut out of the scaled image.
 
     Attributes:
-        scale: Crop px per image px, shape (T,).
-        start: x and y of the crop's centre in px of the scaled image, shape (T, 2).
-        size: The side of the crop that `start` refers to, in px.
+        scale: The factor by which each image was scaled, shape (T,).
+        start: x and y of the square's centre, in pixels of the scaled image, shape (T, 2).
+        size: The side in pixels of the square that `start` refers to.
     """
 
     scale: Float[np.ndarray, "T"]
@@ -32,25 +35,36 @@ class SquareCrop:
 
     @property
     def inverse_scale(self) -> Float[np.ndarray, "T 1 1"]:
-        """Image px per crop px, in float32."""
+        """The factor from pixels of the crop to pixels of the image, float32, shape (T, 1, 1)."""
         return (1 / self.scale.astype(float)).astype(np.float32)[:, None, None]
 
 
 @dataclass(frozen=True)
 class WeakCamera:
-    """A weak-perspective camera for each frame.
+    """A weak-perspective camera for each of T frames, as the pose estimator METRO predicts it.
+
+    Such a camera ignores the depth of the joints, and only shifts and scales their x and y.
 
     Attributes:
-        parameters: s, tx and ty of each frame, shape (T, 3).
+        parameters: The scale s and the translation (tx, ty) of each frame, shape (T, 3). A joint is
+            projected to s (x + tx, y + ty) in the crop, whose edges are at -1 and 1.
+        crop: Where that square crop lies in each image.
     """
 
     parameters: Float[np.ndarray, "T 3"]
     crop: SquareCrop
 
     def project(self, joints: Points3D) -> Points2D:
-        """Project joints in m (T, J, 3) to px of the image (T, J, 2), in float32.
+        """Project 3D joints into the uncropped image with the weak-perspective camera.
 
-        The order of operations is that of the paper's code (docs/paper.md, 4).
+        The arithmetic is in float32 and in the same order as in the paper's original code, so that
+        the results agree exactly (docs/paper.md, 4).
+
+        Args:
+            joints: Positions in metres, shape (T, J, 3). The depth is ignored.
+
+        Returns:
+            Positions in pixels of the image from which the crop was cut, shape (T, J, 2).
         """
         joints, camera = joints.astype(np.float32), self.parameters.astype(np.float32)
         normalized = camera[:, None, :1] * (joints[..., :2] + camera[:, None, 1:])
@@ -58,6 +72,13 @@ class WeakCamera:
         return (shifted - self.crop.size // 2) * self.crop.inverse_scale
 
     def apply(self, function: Callable[[np.ndarray], np.ndarray]) -> "WeakCamera":
-        """Select or resample the frames, with a function that gets each array."""
+        """Apply a function to each per-frame array of the camera, to select or resample its frames.
+
+        Args:
+            function: Takes an array whose first axis is the frames, and returns the new array.
+
+        Returns:
+            A camera with the new parameters, crop scales and crop positions.
+        """
         crop = SquareCrop(function(self.crop.scale), function(self.crop.start), self.crop.size)
         return WeakCamera(function(self.parameters), crop)

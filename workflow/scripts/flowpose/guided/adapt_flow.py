@@ -1,4 +1,9 @@
-"""The stage that improves the flow on people, with their poses as a guide (docs/method.md)."""
+"""Improve the optical flow on the people of a video, using their 3D poses as a guide.
+
+This is the last step of the guided method (docs/method.md). This module reads the video, cuts out a
+zoomed crop of each person, and distributes the pairs of frames over threads. The work on a single
+pair is done in the package `adaptation`.
+"""
 
 import math
 from collections.abc import Callable, Generator, Iterable
@@ -29,7 +34,15 @@ _Finisher = Callable[[], FlowResult]
 
 
 class _Images(NamedTuple):
-    """Frame t and the crops of the people in it, each also as the estimator has encoded it."""
+    """The images that are cut from one video frame for estimating its flow.
+
+    Attributes:
+        t: The index of the frame among the frames selected for processing.
+        frame: The cropped and scaled RGB frame.
+        encoded: The frame as the flow estimator has encoded it. None if an initial flow is given.
+        crops: For each person who has a pose in this frame, by their index: their zoomed RGB crop,
+            and that crop as the estimator has encoded it.
+    """
 
     t: int
     frame: Frame
@@ -38,23 +51,30 @@ class _Images(NamedTuple):
 
 
 class GuidedFlow:
-    """Estimates the flow again on zoomed crops, and fuses it with the motion of the poses.
+    """Computes the optical flow of a video, improved around each person by using their pose.
 
-    The flows are computed while they are read, so the video's length does not matter.
+    The flow is estimated again on a zoomed crop of each person. A small network then fuses that
+    estimate with the initial flow and with the motion of the person's limbs. `run` computes the
+    flows one by one while they are consumed, so the video may be of any length.
 
     Args:
-        header: Where the T frames are in the video.
-        poses: Each person's own frames, and their pose in px of these. It is interpolated.
-        settings: Its keys `crop_area_px`, `use_pose_motion` and `fusion` apply.
-        fps: A frame rate, Hz, that replaces that of the video.
-        initial: The T-1 flows to improve, in px of the frames. Their forward-backward errors are
-            updated, too. With None, the estimator of the crops also gives the initial flows,
-            and a pair across a cut has a flow of zero.
-        is_dis: Whether `initial` is from dense inverse search. The fusion then replaces it in the
-            whole frames, unless nobody has a pose.
+        video: A video file, a folder of images, or images in memory.
+        header: The frame numbers, timestamps and crop of the T frames selected for processing. The
+            flow is computed between these frames.
+        poses: For each person, the header of the frames in which their pose was estimated, and the
+            pose in pixels of those frames. The pose is interpolated to the frames of `header`.
+        settings: The flow settings, of which `crop_area_px`, `use_pose_motion` and `fusion` apply.
+        fps: A frame rate in Hz that overrides the video's own.
+        initial: The T-1 flows to improve, in pixels of the frames. Their forward-backward errors
+            are updated, too. If None, the initial flows are estimated as well, and a pair of frames
+            across a cut gets a flow of zero.
+        is_dis: Whether `initial` comes from dense inverse search. If so, the fusion network
+            replaces that flow in the whole image and not only around the people, unless there is no
+            pose at all.
 
     Attributes:
-        has_pose: For each pair, whether anybody has a pose in both frames.
+        has_pose: For each pair of frames, whether at least one person has a pose in both frames,
+            shape (T-1,).
     """
 
     def __init__(
@@ -88,14 +108,22 @@ class GuidedFlow:
     def run(
         self, estimator: Estimator, pairs: range | None = None, *, backward: bool = False
     ) -> Generator[list[FlowResult], None, None]:
-        """Yield the forward flow of each pair, and perhaps the backward one, in px of the frames.
+        """Compute the pose-guided optical flow for each pair of consecutive frames.
 
         Args:
-            pairs: Some pairs, in ascending order. None is all.
-            backward: This works only without initial flows.
+            estimator: The flow estimator that runs on the crops of the people. If there are no
+                initial flows and it is a network, it also runs on the whole frames.
+            pairs: The indices of the pairs to compute, ascending. Pair t goes from frame t to frame
+                t + 1. None computes all pairs.
+            backward: Whether to compute the backward flow, too. This works only without initial
+                flows.
+
+        Yields:
+            For each pair, a list with the forward flow and, if requested, the backward flow. The
+            flows are in pixels of the cropped and scaled frames, shape (H, W, 2).
 
         Raises:
-            InputError: The video is damaged.
+            InputError: The video is damaged, or a flow has values that are not finite.
         """
         pairs = range(len(self.has_pose)) if pairs is None else pairs
         guide = FlowGuide(estimator, self._settings)
@@ -123,12 +151,16 @@ class GuidedFlow:
             with closing(map_pairs(lambda *pair: finish(start(*pair)))) as results:
                 yield from filter(None, results)
         else:
-            # Other threads finish each pair, so that the GPU need not wait for that.
+            # Other threads finish each pair on the CPU, while the GPU starts on the next pair.
             with closing(map_pairs(start)) as finishers:
                 yield from prefetch_map(finish, filter(None, finishers), estimator.threads)
 
     def _crop_and_encode(self, estimator: Estimator, t: int, image: RgbImage) -> _Images:
-        """Cut the frame and everybody's crop out of an image of the video, and encode them."""
+        """Cut frame t and each person's zoomed crop out of a video image, for the flow estimator.
+
+        The crops are encoded by the estimator. The frame is encoded only if there is no initial
+        flow.
+        """
         frame, crops = np.ascontiguousarray(self._header.crop.at(t).apply(image)), {}
         for n in self._present[t]:
             crop = np.ascontiguousarray(self._people[n].locate(t).apply(image))
@@ -138,11 +170,19 @@ class GuidedFlow:
     def _start(
         self, guide: FlowGuide, estimator: Estimator, first: _Images, second: _Images
     ) -> _Finisher:
-        """Begin the flow from a frame to its neighbour; see `FlowGuide.start`."""
+        """Start computing the guided flow from the frame `first` to its neighbour `second`.
+
+        All calls of the flow estimator happen here. The remaining work needs only the CPU, and is
+        returned as a function, so that another thread can do it while a GPU starts on the next
+        pair.
+
+        Returns:
+            A function without arguments that finishes the flow and returns it.
+        """
         t, u, frames, fb_error = first.t, second.t, (first.frame, second.frame), None
         if self._initial is not None:
             flow, fb_error = self._initial[t]
-            # A flow without this error counts as consistent everywhere.
+            # A flow without a forward-backward error counts as consistent everywhere.
             fb_error = np.zeros((1, 1), np.float32) if fb_error is None else fb_error
         elif self._is_cut[min(t, u)]:
             return partial(_make_zero_flow, first.frame, None)
@@ -158,7 +198,18 @@ class GuidedFlow:
 
 
 class _Person:
-    """A pose and its crops in a `span` of the frames."""
+    """One person's zoomed crops and body model, for the frames in which the person appears.
+
+    Args:
+        pose: The person's pose, with one row for each frame of `span`.
+        header: The frame numbers, timestamps and crop of those frames.
+        span: The indices of those frames among all selected frames. The methods take such indices.
+        area_px: The area in pixels to which the crops are zoomed. None chooses a default.
+
+    Attributes:
+        crops: The box of the original video that is cut out in each frame, and the size of the
+            crops.
+    """
 
     def __init__(self, pose: Pose, header: FramesHeader, span: range, area_px: int | None) -> None:
         self._span = span
@@ -170,25 +221,50 @@ class _Person:
         self._shape = halved.size[::-1]
 
     def get_distance(self, t: int) -> float:
+        """Return the distance of the person from the camera in frame t, in metres."""
         return float(self._distances_m[t - self._span.start])
 
     def locate(self, t: int) -> CropTransform:
+        """Return the transform from the original video to the person's zoomed crop in frame t."""
         return self.crops.at(t - self._span.start)
 
     def view(
         self, t: int, first: tuple[Frame, Encoded], u: int, second: tuple[Frame, Encoded]
     ) -> PersonView:
+        """Collect what the flow fusion needs of this person for one pair of frames.
+
+        Args:
+            t: The index of the frame at which the flow starts.
+            first: The person's crop in frame t, as an RGB image and in the estimator's encoding.
+            u: The index of the frame at which the flow ends, t + 1 or t - 1.
+            second: The person's crop in frame u, in both forms.
+
+        Returns:
+            The two crops, their places in the video, and the limbs drawn in frame t with their
+            motion to frame u.
+        """
         crops = self.locate(t), self.locate(u)
         limbs = self._body.render(t - self._span.start, self._shape, step=u - t)
         return PersonView((first[0], second[0]), crops, (first[1], second[1]), limbs)
 
 
 def _make_zero_flow(frame: Frame, fb_error: FbErrorMap | None) -> FlowResult:
+    """Create a flow of zeros with the size of a frame, with the given forward-backward error."""
     return FlowResult(np.zeros((*frame.shape[:2], 2), np.float32), fb_error)
 
 
 def _resample_pose(pose: Pose, own: FramesHeader, header: FramesHeader) -> Pose:
-    """Interpolate a pose from its own frames in others, and convert it to their px."""
+    """Interpolate a pose to other frames of the same video, and convert it to their crop and scale.
+
+    Args:
+        pose: The pose in the frames that `own` describes.
+        own: The frame numbers and crop for which the pose was estimated.
+        header: The frame numbers and crop of the result.
+
+    Returns:
+        A pose with only the joints, in the axes of each frame's camera. A frame counts as missing
+        if it is interpolated from a missing one.
+    """
     pose = pose.in_moving_camera()
 
     def resample(values: np.ndarray) -> np.ndarray:

@@ -1,4 +1,4 @@
-"""What a video shows about its own camera: how it turns, and its focal length."""
+"""The data class for what is estimated about a video's camera: its rotation and focal length."""
 
 from dataclasses import dataclass, replace
 
@@ -12,19 +12,29 @@ Rotations = Float[np.ndarray, "T 3 3"]
 
 @dataclass(frozen=True)
 class CameraEstimate:
-    """The camera of T frames, as the background shows it.
+    """The camera's rotation in T frames and its focal length, estimated from the background.
 
     Attributes:
-        rotation: The point p in the axes of frame t is at `rotation[t] @ p` in the axes of the
-            first frame; shape (T, 3, 3). None if the camera is not seen to move.
-        focal_length_px: In px of the video. None if it was given, or if the video does not show it.
+        rotation: The rotation of each frame's camera, shape (T, 3, 3). A point p in the camera
+            coordinates of frame t is `rotation[t] @ p` in those of the first frame. None if no
+            camera motion was detected.
+        focal_length_px: The focal length in pixels of the original video. None if the user has
+            given the focal length, or if the camera does not pan enough to reveal it.
     """
 
     rotation: Rotations | None = None
     focal_length_px: float | None = None
 
     def apply_focal_length(self, header: FramesHeader) -> FramesHeader:
-        """Copy a header with the estimated focal length. Without one, return the header itself."""
+        """Put the estimated focal length into the metadata of a sequence, for projections.
+
+        Args:
+            header: The frame numbers, timestamps, crop and video properties of the sequence.
+
+        Returns:
+            A copy of the header whose video has the estimated focal length. If none was estimated,
+            the header itself.
+        """
         if self.focal_length_px is None:
             return header
         video = replace(header.video, focal_length=f"{self.focal_length_px} px")

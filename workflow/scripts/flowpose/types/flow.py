@@ -1,4 +1,4 @@
-"""Dense optical flow, and the flow at the joints, each with its forward-backward error."""
+"""The data classes for optical flow: dense flow fields, keypoint tracks and background motion."""
 
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -10,30 +10,36 @@ from flowpose._utils.rounding import choose_flow_unit
 from flowpose.arrays import FbErrorMap, Flow, Joints2D
 from flowpose.geometry.frames import FramesHeader
 
-# A keypoint is tracked for this many frames, so that its track leads past two missing keypoints.
+# A keypoint is tracked for this many frames, so that its track can bridge two missed detections.
 TRACK_STEPS = 3
-# A confident keypoint votes in this many frames before and after its own.
+# A confident keypoint is tracked this many frames in each direction, to repair low-confidence ones.
 VOTE_STEPS = 6
 
-Tracks = Float[np.ndarray, "steps T 14 2"]  # see JointFlow
+Tracks = Float[np.ndarray, "steps T 14 2"]  # the tracked keypoint positions of a JointFlow
 
 
 class FlowResult(NamedTuple):
-    """The result of estimating the flow between two frames.
+    """The dense optical flow between two frames, with a map of how unreliable it is.
 
     Attributes:
-        flow: The flow from the first frame to the second in px, shape (H, W, 2).
-        fb_error: Its forward-backward error in px, on a coarser grid. None if not computed.
+        flow: The motion (x, y) of each pixel from the first frame to the second, in pixels, shape
+            (H, W, 2).
+        fb_error: The forward-backward error of the flow in pixels, on a coarser grid: how far a
+            pixel ends from its start after following the flow there and back. None if it was not
+            computed.
     """
 
     flow: Flow
     fb_error: FbErrorMap | None = None
 
     def round(self) -> "FlowResult":
-        """Round the flow and its error to the precision of flow_k.h5.
+        """Round the flow and its error to the precision with which flow files store them.
+
+        Rounding before saving gives the Python API and the workflow identical numbers.
 
         Returns:
-            The flow in multiples of 1/128 px, and the error with 11 significant bits.
+            A float32 copy. The flow is in multiples of 1/128 pixel, or of a coarser unit if it
+            exceeds 255 pixels. The forward-backward error has the precision of float16.
         """
         unit = choose_flow_unit(self.flow)
         flow = (np.rint(self.flow / unit) * unit).astype(np.float32)
@@ -44,15 +50,19 @@ class FlowResult(NamedTuple):
 
 @dataclass(frozen=True)
 class JointFlow:
-    """The optical flow at the keypoints of one person, which is all that the pose needs of it.
+    """The optical flow at one person's keypoints, as short tracks that start in every frame.
+
+    The pose refinement needs only these tracks, and no dense flow. All values are in pixels of the
+    cropped and scaled frames.
 
     Attributes:
-        tracks: Where the flow moves each keypoint in the next frames, px of these frames, shape
-            (steps, T, 14, 2). Element [k, t] starts at the keypoints of frame t, and is in frame
-            t + k + 1. It is NaN if the track is lost, or if the sequence has ended.
-        fb_error: The forward-backward error of the first step, px, shape (T-1, 14).
-        votes: Where the confident keypoints of the frames around it put each doubtful keypoint, px,
-            shape (T, 14, 2). It is NaN or None if they do not agree.
+        tracks: The tracked positions, shape (steps, T, 14, 2). Element [k, t] is where the
+            keypoints of frame t have moved to in frame t + k + 1. It is NaN if the track is lost,
+            or if the sequence ends before that frame.
+        fb_error: The forward-backward error of each track into the next frame, shape (T-1, 14).
+        votes: For each low-confidence keypoint, the position predicted by tracking confident
+            keypoints from neighbouring frames, shape (T, 14, 2). It is NaN for the other keypoints,
+            and where the predictions disagree. None if no predictions were made.
     """
 
     tracks: Tracks
@@ -68,17 +78,29 @@ class JointFlow:
         fb_error: Float[np.ndarray, "T 14"],
         votes: Joints2D,
     ) -> "JointFlow":
-        """Convert a flow that was measured in the video to px of the frames.
+        """Create keypoint tracks in pixels of the frames from displacements in the original video.
 
         Args:
-            keypoints: Where the tracks start, px of the frames, shape (T, 14, 2).
-            flow: As in `People`, like `fb_error` and `votes`.
+            keypoints: The starts of the tracks in pixels of the cropped and scaled frames, shape
+                (T, 14, 2).
+            header: The frame numbers, timestamps and crop of the T frames selected for processing.
+            flow: The displacement of each keypoint after 1, 2 and 3 frames, in pixels of the
+                original video, shape (T, 3, 14, 2).
+            fb_error: The forward-backward error of each track into the next frame, in pixels of the
+                original video, shape (T, 14).
+            votes: The offset from each low-confidence keypoint to the position that its
+                neighbouring frames predict, in pixels of the original video, shape (T, 14, 2).
+
+        Returns:
+            The tracks and predictions as absolute positions in pixels of the cropped and scaled
+            frames.
         """
         transform = header.crop
         starts = transform.to_video(keypoints).astype(np.float32)
         tracks = np.empty((TRACK_STEPS, *keypoints.shape), np.float32)
         for step in range(TRACK_STEPS):
-            # Each end is converted by the crop of its own frame. Those that wrap around are NaN.
+            # A track ends in a later frame, whose crop may differ. So the ends are shifted to that
+            # frame, converted, and shifted back. Ends beyond the last frame become NaN.
             ends = np.roll(starts + flow[:, step], step + 1, 0)
             ends[: step + 1] = np.nan
             tracks[step] = transform.to_frame(ends)
@@ -90,15 +112,16 @@ class JointFlow:
 
 @dataclass(frozen=True)
 class BackgroundFlow:
-    """The flow of the background into each of T frames from the frame before, in px of the video.
+    """The motion of the background in T frames, as one homography from each previous frame.
 
-    A row is NaN if the flow is not known, as with a blank background or after a cut. The first row
-    is never used, so any range of consecutive rows is valid, too.
+    All values are in pixels of the original video. A frame's values are NaN if the motion is
+    unknown, as with a blank background or after a cut. The values of the first frame are never
+    used, so any range of consecutive frames is valid on its own.
 
     Attributes:
-        homography: Maps points of the background from frame t-1 to frame t, shape (T, 3, 3).
-        centre: The mean of the points to which it was fitted, shape (T, 2).
-        spread: Their standard deviation in x and y, shape (T, 2).
+        homography: Maps background points from frame t-1 to frame t, shape (T, 3, 3).
+        centre: The mean (x, y) of the points to which each homography was fitted, shape (T, 2).
+        spread: The standard deviation of those points in x and y, shape (T, 2).
     """
 
     homography: Float[np.ndarray, "T 3 3"]
@@ -106,12 +129,17 @@ class BackgroundFlow:
     spread: Float[np.ndarray, "T 2"]
 
     def select_frames(self, frames: slice) -> "BackgroundFlow":
-        """Select consecutive frames."""
+        """Return the background motion of only the consecutive frames that a slice selects."""
         return BackgroundFlow(*(values[frames] for values in vars(self).values()))
 
 
 class SparseFlow(NamedTuple):
-    """All the optical flow that the pose of a sequence needs."""
+    """The optical flow that the pose refinement needs: at the keypoints, and of the background.
+
+    Attributes:
+        joints: The tracks of one person's keypoints.
+        background: The motion of the background, which shows how the camera moves.
+    """
 
     joints: JointFlow
     background: BackgroundFlow

@@ -1,4 +1,8 @@
-"""The ground truth of joints and flow."""
+"""The data classes for ground truth: the true joints and the true optical flow.
+
+A reader of a data set returns `Labels` for a whole video. They are converted to a `GroundTruth` for
+the frames selected for processing, against which the estimates are evaluated.
+"""
 
 from dataclasses import dataclass
 
@@ -12,19 +16,22 @@ from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints
 
 @dataclass(frozen=True)
 class Labels:
-    """The true joints of a whole video, as a dataset provides them. Missing joints are NaN.
+    """The ground-truth joints of a whole video, in the skeletons in which a data set provides them.
+
+    Missing joints are NaN.
 
     Attributes:
-        source: Where the labels come from, for messages.
-        joints_3d: The coordinates of each frame's camera in m, shape (F, J, 3).
-        skeleton_3d: The J joints.
-        joints_2d: Positions in px of the video, shape (F, K, 2). (0, 0) also means missing.
-        skeleton_2d: The K joints.
-        video_size: Width and height of the labelled video in px, if known.
-        may_end_early: Whether the last frames of the video may have no labels.
-        remarks: Messages for the log.
-        time: The increasing time of each row, in s after the first frame of the video. None if
-            there is one row for every frame.
+        source: The file or folder that the labels come from, for messages.
+        joints_3d: Positions in metres, in the camera coordinates of each frame, shape (F, J, 3).
+        skeleton_3d: The names of the J joints of `joints_3d`.
+        joints_2d: Positions in pixels of the original video, shape (F, K, 2). The position (0, 0)
+            also means that a joint is missing.
+        skeleton_2d: The names of the K joints of `joints_2d`.
+        video_size: The width and height in pixels of the video that was labelled, if known.
+        may_end_early: Whether it is acceptable that the last frames of the video have no labels.
+        remarks: Notes from the reader, which are written to the log.
+        time: The time of each of the F samples, in seconds after the first frame of the video,
+            increasing. None if there is exactly one sample for each frame.
     """
 
     source: str
@@ -40,13 +47,17 @@ class Labels:
 
 @dataclass(frozen=True)
 class GroundTruth:
-    """The true joints in the frames that are used. Missing joints are NaN.
+    """The ground-truth joints of one person in the T frames selected for processing.
+
+    Missing joints are NaN.
 
     Attributes:
-        joints_3d: The METRO_14 joints in each frame's camera coordinates, m, shape (T, 14, 3).
-        joints_2d: The joints of any skeleton in px of the frames, shape (T, K, 2).
-        names_2d: The names of these K joints.
-        time: The time of each frame, in s after the first frame of the video.
+        joints_3d: The 14 joints of `METRO_14` in metres, in the camera coordinates of each frame,
+            shape (T, 14, 3).
+        joints_2d: The joints of any skeleton in pixels of the cropped and scaled frames, shape (T,
+            K, 2).
+        names_2d: The names of the K joints of `joints_2d`.
+        time: The time of each frame in seconds after the first frame of the video, shape (T,).
     """
 
     joints_3d: Joints3D
@@ -55,22 +66,37 @@ class GroundTruth:
     time: Times
 
     def in_first_camera(self, rotation: Float[np.ndarray, "T 3 3"] | None) -> Joints3D:
-        """Return the 3D joints in the axes of the first frame, given a pose's camera `rotation`."""
+        """Rotate the true 3D joints into the first frame's camera axes, like a refined pose.
+
+        Args:
+            rotation: The rotations from each frame's camera axes to those of the first frame, shape
+                (T, 3, 3). None means a static camera, and leaves the joints unchanged.
+
+        Returns:
+            The joints in metres, shape (T, 14, 3).
+        """
         return self.joints_3d if rotation is None else self.joints_3d @ rotation.mT
 
     def metro_joints_2d(self) -> Joints2D:
-        """Convert the 2D joints to METRO_14 in px, shape (T, 14, 2). Missing joints are NaN."""
+        """Convert the true 2D joints to flowpose's skeleton of 14 joints, `METRO_14`.
+
+        Returns:
+            Positions in pixels of the cropped and scaled frames, shape (T, 14, 2). Joints that the
+            labels lack are NaN.
+        """
         return convert_joints(self.joints_2d.astype(float), Skeleton(self.names_2d), METRO_14)
 
 
 @dataclass(frozen=True)
 class GroundTruthFlow:
-    """The true flow between two frames.
+    """The ground-truth optical flow between two frames, with the masks that the data set provides.
 
     Attributes:
-        flow: The flow in px of the frames, shape (H, W, 2). Invalid pixels are NaN.
-        person: The mask of the person, if known.
-        occluded: The mask of the pixels that the second frame does not show, if known.
+        flow: The flow in pixels of the cropped and scaled frames, shape (H, W, 2); NaN where
+            invalid.
+        person: The mask of the person in the first frame, shape (H, W). None if unknown.
+        occluded: The mask of the pixels that are not visible in the second frame, shape (H, W).
+            None if unknown.
     """
 
     flow: Flow
@@ -79,5 +105,12 @@ class GroundTruthFlow:
 
 
 def without_masks(true_flows: Stream[GroundTruthFlow]) -> Flows:
-    """Select the flows of a ground truth, to treat them like estimated ones."""
+    """Strip the masks from a sequence of ground-truth flows, to use them like estimated flows.
+
+    Args:
+        true_flows: The ground truth of each pair of frames, with its person and occlusion masks.
+
+    Returns:
+        Only the flow fields, each of shape (H, W, 2). Each is read when it is accessed.
+    """
     return LazyStream(lambda t: true_flows[t].flow, range(len(true_flows)))

@@ -1,4 +1,7 @@
-"""What is known of one person before the method begins."""
+"""The data classes for what is known about one person before their pose is refined.
+
+An `InitialEstimate` is the input of both the paper's method and the guided method.
+"""
 
 from dataclasses import dataclass, field
 
@@ -13,18 +16,21 @@ from flowpose.types.pose import Keypoints, Pose
 
 @dataclass(frozen=True)
 class TrackInfo:
-    """Who somebody is among the people of a video.
+    """Which of a video's people an estimate belongs to, and how reliably the person was tracked.
 
     Attributes:
-        person: Their number. None if nobody was found.
-        n_other_people: How many other people were found, without the unsure tracks.
-        ends_at_crossing: Whether they cannot be told from another person after the last frame.
-        doubt: Why the track is unsure, as a clause. It is empty for a sure one.
-        scores: How sure the tracker's pose is in each frame, from 0 to 1, shape (T,). It is 0
-            where there is none. None if another tool has found the person.
-        face: x and y in px of the video, and the confidence, of the FACE, shape (T, 5, 3). It is
-            0 where it is not detected. None if the keypoints have no face.
-        tool_id: The person's ID in the keypoints of another tool. It is empty if they have none.
+        person: The person's number in the video, from 1. None if no person was found.
+        n_other_people: How many other people were found, not counting low-confidence tracks.
+        ends_at_crossing: Whether the track ends because the person can no longer be told apart from
+            another person.
+        doubt: The reason why the track may not be a real person, as a clause for messages. It is
+            empty for a high-confidence track.
+        scores: The tracker's confidence in the pose of each frame, from 0 to 1, shape (T,). It is 0
+            in frames without a pose. None if another tool has found the person.
+        face: The keypoints of the nose, the eyes and the ears, shape (T, 5, 3): x and y in pixels
+            of the original video, and the confidence. Undetected ones are 0. None if the detector
+            has no keypoints on the face.
+        tool_id: The person's ID in the file of another tool. It is empty if there is no such ID.
     """
 
     person: int | None = None
@@ -38,12 +44,15 @@ class TrackInfo:
 
 @dataclass(frozen=True)
 class InitialEstimate:
-    """The estimates of one person in the T frames that are used.
+    """The unrefined 3D pose, 2D keypoints and sparse flow of one person: the input of a method.
 
     Attributes:
-        keypoints: The detected 2D joints, in px of the frames.
-        joint_flow: The optical flow at the keypoints.
-        background: The flow of the background. If None, the camera is taken to be at rest.
+        header: The frame numbers, timestamps and crop of the T frames selected for processing.
+        pose: The 3D pose as the pose estimator has given it.
+        keypoints: The detected 2D joints, in pixels of the cropped and scaled frames.
+        joint_flow: The optical flow at the keypoints. None if it was not measured.
+        background: The motion of the background. If None, the camera is assumed to be static.
+        track: Which of the video's people this is, and how reliably they were tracked.
     """
 
     header: FramesHeader
@@ -55,5 +64,5 @@ class InitialEstimate:
 
     @property
     def camera(self) -> PinholeCamera:
-        """The camera of each frame, in its px."""
+        """The pinhole camera that projects 3D points to pixels of the cropped and scaled frames."""
         return PinholeCamera.from_header(self.header)

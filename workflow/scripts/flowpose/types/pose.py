@@ -1,4 +1,8 @@
-"""The 3D pose and the 2D keypoints of one person in a sequence."""
+"""The data classes for one person in a sequence of frames: the 3D pose and the 2D keypoints.
+
+`Pose` holds both initial and refined poses, and `Keypoints` holds the output of a 2D detector. The
+other classes are attributes of a `Pose`.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -8,6 +12,7 @@ from jaxtyping import Bool, Float
 
 from flowpose._utils.rounding import round_joints
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Transform, Values, Vectors, Weights
+from flowpose.errors import format_count
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14, swap_permutations
 from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean, transform_points
@@ -15,21 +20,24 @@ from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.types.camera import CameraEstimate, Rotations
 
 _LEGS = list(LIMB_GROUPS).index("legs")
-# For each term of an energy: its value at the first step, and at the last step.
+# For each term of an energy: its value at the first and at the last optimiser step.
 TermValues = Mapping[str, tuple[float, float]]
 
 
 @dataclass(frozen=True)
 class EstimateTraits:
-    """What the guided method has to mend in an estimate.
+    """The known shortcomings of an initial pose estimate, which the guided method corrects.
 
     Attributes:
-        in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the
-            person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
-        needs_lifting: Whether the lifting network must supply the depth. This is so for
-            MediaPipe's joints, and for joints that were detected only in 2D.
-        bad_frames: The frames in which another tool's estimate is impossible. They are among the
-            pose's `missing`, but keep their joints until `bridge_bad_frames` interpolates them.
+        in_crop_camera: Whether the joints are in the axes of a virtual camera that looks straight
+            at the person, because the estimator saw only a crop. They must then be rotated into the
+            real camera's axes.
+        needs_lifting: Whether the depth of the joints must come from the lifting network, which
+            predicts it from 2D keypoints. This is the case for MediaPipe's joints, and for joints
+            that were detected only in 2D.
+        bad_frames: The indices of the frames in which another tool's estimate is physically
+            impossible. They are listed in the pose's `missing`, too, but keep their joints until
+            `bridge_bad_frames` interpolates them.
     """
 
     in_crop_camera: bool = False
@@ -39,12 +47,14 @@ class EstimateTraits:
 
 @dataclass(frozen=True)
 class PaperVariables:
-    """What the paper's energy optimises, apart from the 3D joints.
+    """The variables, other than the 3D joints, that the paper's pose optimisation adjusts.
 
     Attributes:
-        weak_camera: METRO's weak-perspective camera. It projects to px of the video.
-        keypoints: If there is no 3D pose: x, y and confidence of METRO_AND_NOSE, in px of the
-            frames, shape (T, 15, 3). Undetected keypoints are 0.
+        weak_camera: The weak-perspective camera of the pose estimator METRO, which projects the
+            joints to pixels of the original video.
+        keypoints: The optimised 2D keypoints, for data without a 3D pose, shape (T, 15, 3): x and y
+            in pixels of the cropped and scaled frames, and the confidence. The joints are those of
+            `METRO_14` and the nose. Undetected keypoints are 0.
     """
 
     weak_camera: WeakCamera | None = None
@@ -53,15 +63,19 @@ class PaperVariables:
 
 @dataclass(frozen=True)
 class Repairs:
-    """What the refinement has repaired in its inputs.
+    """A record of the errors that the pose refinement has found and corrected in its inputs.
+
+    Left/right swaps are recorded for three groups of joints: the hips, the legs and the arms.
 
     Attributes:
-        keypoints_swapped: In which LIMB_GROUPS the keypoints are swapped, shape (T, 3).
-        pose_swapped: In which LIMB_GROUPS the 3D estimate is swapped, shape (T, 3).
-        outliers: Which keypoints are outliers, shape (T, 14). The joints are in their order after
-            the swaps are undone.
-        carried: Likewise, which were lost, and have been carried to their limb by the flow.
-        depth_mirrored: The frames in which the depth of the 3D estimate is mirrored, shape (T,).
+        keypoints_swapped: Where left and right were swapped in the 2D keypoints, shape (T, 3).
+        pose_swapped: Where left and right were swapped in the 3D estimate, shape (T, 3).
+        outliers: Which keypoints were ignored as outliers, shape (T, 14). The joints are in their
+            order after the swaps are undone.
+        carried: Which keypoints had lost their limb, and were moved back onto it by tracking from
+            neighbouring frames with optical flow, shape (T, 14). The order is that of `outliers`.
+        depth_mirrored: The frames in which the 3D estimate was mirrored in depth, shape (T,), or
+            None.
     """
 
     keypoints_swapped: Bool[np.ndarray, "T 3"]
@@ -72,18 +86,25 @@ class Repairs:
 
     @property
     def repaired(self) -> FrameMask:
-        """The mask of the frames with a left/right swap in the keypoints or in the pose."""
+        """Whether each frame had a left/right swap in its keypoints or 3D pose, shape (T,)."""
         return (self.keypoints_swapped | self.pose_swapped).any(1)
 
     def summary(self) -> list[str]:
-        """Describe each swapped limb group and each repaired joint in a line of the log."""
+        """Describe the repairs in words, for the log.
+
+        Returns:
+            One line for each group of joints with left/right swaps, and for each joint with
+            outliers or with keypoints moved by optical flow. Each line lists the indices of the
+            frames.
+        """
         lines = []
         swaps = {"keypoints": self.keypoints_swapped, "pose": self.pose_swapped}
         for source, swapped in swaps.items():
             for group, mask in zip(LIMB_GROUPS, swapped.T, strict=True):
                 if frames := np.flatnonzero(mask).tolist():
                     lines.append(f"{source}: left and right {group} swapped in frames {frames}")
-        for repair, masks in ("ignored as an outlier", self.outliers), ("carried", self.carried):
+        repairs = {"ignored as an outlier": self.outliers, "moved by optical flow": self.carried}
+        for repair, masks in repairs.items():
             for joint, mask in zip(METRO_14.joints, masks.T, strict=True):
                 if frames := np.flatnonzero(mask).tolist():
                     lines.append(f"keypoints: {joint} is {repair} in frames {frames}")
@@ -92,32 +113,56 @@ class Repairs:
 
 @dataclass(frozen=True)
 class Pose:
-    """The 3D pose of one person in T frames.
+    """The 3D pose of one person in T frames, either as initially estimated or after refinement.
+
+    The 14 joints are those of the METRO skeleton, in this order: right ankle, knee and hip; left
+    hip, knee and ankle; right wrist, elbow and shoulder; left shoulder, elbow and wrist; neck;
+    head. Camera coordinates have x to the right, y down and z forward. Pixels are those of the
+    cropped and scaled frames. For joint angles and exports, use `flowpose.Person(clip, pose)`.
 
     Attributes:
-        joints_3d: The METRO_14 joints relative to the root in m, shape (T, 14, 3). Joints that
-            were never estimated are NaN.
-        root_translation: The root, a point near the hips, in camera coordinates, shape (T, 3).
-        joints_2d: The projected joints in px of the frames, shape (T, 14, 2).
-        missing: The frames without a usable estimate. They are interpolated, but see `bad_frames`.
-        fused_2d: `joints_2d` blended with the detected keypoints; see `with_detections`.
-        feet: The FEET, each relative to its ankle in m, shape (T, 4, 3).
-        confidence: The detector's confidence in the joints and feet, from 0 to 1, shape (T, J).
-            It is NaN for joints that the detector does not have.
-        camera_to_world: The rigid transform from `joints_camera` to the world, shape (4, 4). There
-            y is up, the ground is at y = 0, and the person mostly faces +x. The refinement finds
-            it; an initial estimate has none.
-        camera_estimate: How the camera turns, and its estimated focal length. The 3D joints are in
-            the axes of the first frame's camera, and the 2D joints in the moving frames. An
-            estimate has no rotation, and is in the axes of each frame's camera.
-        residual: How far each refined joint is from its keypoint, in m at the person, shape
-            (T, 14). It is NaN without a keypoint. An initial estimate has none.
-        repairs: What the refinement has repaired. None if it has not searched for faults.
-        traits: What is still to be mended, if this is an estimate.
-        paper: What only the paper's method needs.
-        loss: The energy at the start of the refinement, and after each of its iterations.
-        terms: The weighted value of each term of the energy, at the first and at the last step, by
-            the name of the term. The values add up to the first and the last `loss`.
+        joints_3d: The joints relative to the root in metres, shape (T, 14, 3). Joints that were
+            never estimated are NaN.
+        root_translation: The position of the root, a point near the hips, in camera coordinates in
+            metres, shape (T, 3).
+        joints_2d: The 3D joints projected into the frames, in pixels, shape (T, 14, 2).
+        missing: The indices of the frames without a usable estimate. Their joints are interpolated,
+            except in the `traits.bad_frames` of an initial estimate.
+        fused_2d: The projected joints blended with the detected keypoints, in pixels, shape (T, 14,
+            2), or None.
+        feet: The right heel and toe and the left heel and toe, each relative to its ankle in
+            metres, shape (T, 4, 3). None if the pose has no feet.
+        confidence: The detector's confidence in each joint, from 0 to 1, shape (T, 14), or (T, 18)
+            with the feet. It is NaN for joints that the detector does not have.
+        camera_to_world: The rigid transform from camera to world coordinates, shape (4, 4). In the
+            world, y points up, the ground is at y = 0, and the person mostly faces +x. The
+            refinement finds this transform, so it is None in an initial estimate.
+        camera_estimate: The estimated rotation and focal length of the camera. If it has a
+            rotation, the 3D joints of all frames are in the camera axes of the first frame, while
+            the 2D joints stay in each frame's own image. An initial estimate has no rotation, and
+            its 3D joints are in the camera axes of each frame.
+        residual: The distance in the image between each refined joint and its keypoint, converted
+            to metres at the person's depth, shape (T, 14). It is NaN where there is no keypoint,
+            and None in an initial estimate.
+        repairs: The left/right swaps and bad keypoints that the refinement has corrected. None if
+            it has not searched for them.
+        traits: The shortcomings of an initial estimate that the refinement has yet to correct.
+        paper: Further variables that only the paper's method uses.
+        loss: The energy that the refinement minimises, at the start and after each iteration. None
+            in an initial estimate.
+        terms: For each term of that energy, by name, its weighted value at the first and at the
+            last iteration. The values add up to the first and the last `loss`.
+
+    Examples:
+        >>> import numpy as np
+        >>> import flowpose
+        >>> # A pose usually comes from refine_pose. This one has 3 frames, 4 m from the camera.
+        >>> root = np.tile([0.0, 0.0, 4.0], (3, 1))
+        >>> pose = flowpose.Pose(np.zeros((3, 14, 3)), root, np.zeros((3, 14, 2)), missing=(1,))
+        >>> pose.joints_camera[0, 0].tolist()
+        [0.0, 0.0, 4.0]
+        >>> pose.estimated.tolist()
+        [True, False, True]
     """
 
     joints_3d: Joints3D
@@ -137,19 +182,29 @@ class Pose:
     terms: TermValues | None = None
 
     def __repr__(self) -> str:
-        lines = [f"Pose of {len(self.joints_3d)} frames, of which {len(self.missing)} are missing"]
+        lines = [
+            f"Pose of {format_count(len(self.joints_3d), 'frame')} ({len(self.missing)} missing)"
+        ]
         for name, unit in ("joints_3d", "m"), ("root_translation", "m"), ("joints_2d", "px"):
             lines.append(f"  {name}: shape {getattr(self, name).shape}, in {unit}")
-        return "\n".join([*lines, "  flowpose.Person(clip, pose) has its angles, and saves it."])
+        return "\n".join([*lines, "  For joint angles and exports: flowpose.Person(clip, pose)"])
 
     @property
     def joints_camera(self) -> Joints3D:
-        """The joints in camera coordinates in m, shape (T, 14, 3)."""
+        """The absolute joint positions in camera coordinates, in metres, shape (T, 14, 3).
+
+        These are the root-relative joints plus the position of the root. x points right, y down and
+        z forward.
+        """
         return self.joints_3d + self.root_translation[:, None]
 
     @property
     def joints_and_feet(self) -> Float[np.ndarray, "T _ 3"]:
-        """`joints_camera`, followed by the FEET if there are any, shape (T, 14 or 18, 3)."""
+        """The positions of the joints, heels and toes in camera coordinates, in metres.
+
+        The shape is (T, 18, 3), with the right heel and toe and the left heel and toe last. For a
+        pose without feet, it is (T, 14, 3).
+        """
         joints = self.joints_camera
         if self.feet is None:
             return joints
@@ -157,28 +212,37 @@ class Pose:
 
     @property
     def joints_world(self) -> Joints3D | None:
-        """The joints in the world in m, shape (T, 14, 3). None without `camera_to_world`."""
+        """The joint positions in world coordinates, in metres, shape (T, 14, 3).
+
+        y points up, and the ground is at y = 0. The value is None if the pose has no
+        `camera_to_world`, as in an initial estimate.
+        """
         if self.camera_to_world is None:
             return None
         return transform_points(self.joints_camera, self.camera_to_world)
 
     @property
     def estimated(self) -> FrameMask:
-        """The mask of the frames that have a usable estimate."""
+        """Whether each frame has a usable pose estimate, and is not `missing`, shape (T,)."""
         return ~np.isin(np.arange(len(self.joints_3d)), self.missing)
 
     @property
     def px_per_m(self) -> Float[np.ndarray, "T"]:
-        """The scale of the person in each frame: the least-squares fit of 3D to 2D joints."""
+        """How many pixels of the frames make one metre at the person, in each frame, shape (T,).
+
+        This is the least-squares scale from the x and y of the 3D joints to the 2D joints.
+        """
         centred_m = subtract_mean(self.in_moving_camera().joints_3d[..., :2], axis=1)
         centred_px = subtract_mean(self.joints_2d, axis=1)
         return np.nansum(centred_m * centred_px, axis=(1, 2)) / np.nansum(centred_m**2, axis=(1, 2))
 
     def round(self) -> "Pose":
-        """Round the joints far below their errors, to save disk and memory.
+        """Round the pose to a precision far finer than its errors, so that its files compress well.
 
         Returns:
-            A copy in multiples of 0.015 mm and 0.008 px, in single precision.
+            A copy in which the 3D joints and feet are multiples of about 0.015 mm, the 2D joints of
+            about 0.008 pixels, and the confidences and residuals of about 0.001, all in float32.
+            The root translation is not rounded.
         """
 
         def round_optional(values: np.ndarray | None, unit: str) -> np.ndarray | None:
@@ -195,19 +259,29 @@ class Pose:
         )
 
     def in_first_camera(self, camera: CameraEstimate) -> "Pose":
-        """Convert a pose from the axes of each frame's camera to those of the first frame's.
+        """Remove the camera's rotation from the pose, by rotating it into the first frame's axes.
+
+        The pose must be in the camera axes of each frame. The 2D joints do not change.
+
+        Args:
+            camera: The estimated rotation of each frame's camera. Without a rotation, the joints
+                stay as they are.
 
         Returns:
-            A copy with this `camera_estimate`.
+            A copy with the rotated 3D joints, root and feet, and with `camera` as its
+            `camera_estimate`.
         """
         pose = self if camera.rotation is None else self._rotate(camera.rotation)
         return replace(pose, camera_estimate=camera)
 
     def in_moving_camera(self) -> "Pose":
-        """Convert the pose to the axes of each frame's camera, in which it projects to `joints_2d`.
+        """Rotate the pose from the first frame's camera axes into each frame's own camera axes.
+
+        Only in these axes do the 3D joints project to `joints_2d`. This undoes `in_first_camera`.
 
         Returns:
-            A copy without a rotation and `camera_to_world`, or the pose if its camera rests.
+            A copy without a camera rotation and without `camera_to_world`. If the camera is static,
+            the pose itself.
         """
         camera = self.camera_estimate
         if camera.rotation is None:
@@ -216,7 +290,7 @@ class Pose:
         return replace(pose, camera_estimate=resting, camera_to_world=None)
 
     def _rotate(self, rotation: Rotations) -> "Pose":
-        """Rotate the 3D joints and the feet of each frame about the camera."""
+        """Rotate the joints, root and feet about the camera's centre, by one matrix per frame."""
         return replace(
             self,
             joints_3d=self.joints_3d @ rotation.mT,
@@ -225,14 +299,16 @@ class Pose:
         )
 
     def with_detections(self, detections: Joints2D, confidence: Weights) -> "Pose":
-        """Blend the projected joints with detected keypoints.
+        """Blend the projected joints with detected 2D keypoints, to get `fused_2d`.
 
         Args:
-            detections: The keypoints in px of the frames, shape (T, 14, 2); NaN if undetected.
-            confidence: Their weights, shape (T, 14). 0 gives the projected joint, 1 the keypoint.
+            detections: The keypoints in pixels of the cropped and scaled frames, shape (T, 14, 2).
+                Where they are NaN, the projected joint is used.
+            confidence: The weight of each keypoint, shape (T, 14). 0 gives the projected joint, and
+                1 gives the keypoint.
 
         Returns:
-            A copy with the result in `fused_2d`.
+            A copy of the pose in which only `fused_2d` has changed.
         """
         offset = np.nan_to_num(confidence[..., None] * (detections - self.joints_2d))
         return replace(self, fused_2d=self.joints_2d + offset)
@@ -240,16 +316,16 @@ class Pose:
     def with_joints(
         self, joints: Joints3D, root_translation: Vectors, camera: PinholeCamera
     ) -> "Pose":
-        """Replace the 3D joints, and project them.
+        """Copy the pose with new 3D joints, and project them to get its new 2D joints.
 
         Args:
-            joints: The new joints relative to the root in m, shape (T, 14, 3).
-            root_translation: The new root in camera coordinates in m, shape (T, 3).
-            camera: The camera of the frames.
+            joints: The new joints relative to the root in metres, shape (T, 14, 3).
+            root_translation: The new root in camera coordinates in metres, shape (T, 3).
+            camera: The camera that projects to pixels of the cropped and scaled frames.
 
         Returns:
-            A copy with the new joints in 3D and 2D, without `loss` and `terms`. Joints that were
-            NaN stay NaN.
+            The new pose, without the `loss` and `terms` of an earlier refinement. Joints that were
+            NaN in the old pose stay NaN.
         """
         joints = mask_points(joints, is_finite(self.joints_3d))
         joints_2d = camera.project(joints + root_translation[:, None])
@@ -265,15 +341,19 @@ class Pose:
 
 @dataclass(frozen=True)
 class Keypoints:
-    """The METRO_14 joints of one person, as a 2D detector has found them in T frames.
+    """The 2D keypoints of one person in T frames, as a detector has found them.
+
+    The 14 joints are those of the skeleton `METRO_14`.
 
     Attributes:
-        joints_2d: Positions in px of the frames, shape (T, 14, 2). Joints that the detector does
-            not have are NaN.
-        confidence: From 0 to 1, shape (T, 14). It is 0 where nothing was detected.
-        feet: x, y and confidence of the FEET, shape (T, 4, 3). None if none were detected.
-        raw_confidence: The confidence before bad frames and keypoints at the edge of the video
-            were removed. None if there are none.
+        joints_2d: Positions in pixels of the cropped and scaled frames, shape (T, 14, 2). Joints
+            that the detector does not have are NaN.
+        confidence: The detector's confidence from 0 to 1, shape (T, 14). It is 0 where a joint was
+            not detected.
+        feet: x, y and the confidence of the right heel and toe and the left heel and toe, shape (T,
+            4, 3). None if no feet were detected.
+        raw_confidence: The confidence as it was before it was set to 0 in implausible frames and
+            for keypoints at the edge of the video. None if nothing was removed.
     """
 
     joints_2d: Joints2D
@@ -282,17 +362,22 @@ class Keypoints:
     raw_confidence: Weights | None = None
 
     def detected_joints(self) -> Joints2D:
-        """Return `joints_2d`, with NaN where the confidence is 0."""
+        """Return the keypoint positions in pixels, shape (T, 14, 2), with NaN where undetected.
+
+        A joint is undetected if its confidence is 0.
+        """
         return np.where(self.confidence[..., None] > 0, self.joints_2d, np.nan)
 
     def weights(self) -> Float[np.ndarray, "T 14"]:
-        """Return 1 for detected keypoints and 0 for the others, shape (T, 14)."""
+        """Return a weight of 1 for each detected keypoint and 0 for the others, shape (T, 14)."""
         return is_finite(self.detected_joints()).astype(np.float64)
 
     def pose_confidence(self) -> Float[np.ndarray, "T J"]:
-        """Give the confidence as a `Pose` has it: from 0 to 1, with the feet last.
+        """Combine the confidences of joints and feet into one array, as a `Pose` stores them.
 
-        It is NaN for joints that the detector does not have.
+        Returns:
+            Confidences from 0 to 1, shape (T, 14), or (T, 18) with the heels and toes last. A joint
+            that has no position in any frame is NaN, because the detector does not have it.
         """
         rows = np.dstack([self.joints_2d, self.confidence])
         if self.feet is not None:
@@ -300,7 +385,14 @@ class Keypoints:
         return np.where(np.isfinite(rows[..., 0]).any(0), rows[..., 2].clip(0, 1), np.nan)
 
     def without_frames(self, frames: FrameMask) -> "Keypoints":
-        """Give all keypoints of some frames the confidence 0. The mask has the shape (T,)."""
+        """Mark all keypoints of some frames as undetected, by setting their confidence to 0.
+
+        Args:
+            frames: True for the frames to discard, shape (T,).
+
+        Returns:
+            A copy with the same positions. The original confidence is retained in `raw_confidence`.
+        """
         feet = self.feet
         if feet is not None:
             feet = feet.copy()
@@ -310,7 +402,17 @@ class Keypoints:
         return Keypoints(self.joints_2d, confidence, feet, raw)
 
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
-        """Undo swaps, and drop outliers and the feet of lost ankles. None changes nothing."""
+        """Correct the keypoints by the left/right swaps and outliers that the refinement has found.
+
+        Swapped joints are swapped back, and outliers get the confidence 0. The heel and toe also
+        get the confidence 0 if their ankle was an outlier or had to be moved by optical flow.
+
+        Args:
+            repairs: The errors that were found. With None, the keypoints are returned unchanged.
+
+        Returns:
+            The corrected keypoints, without `raw_confidence`.
+        """
         if repairs is None:
             return self
         swapped = repairs.keypoints_swapped

@@ -1,11 +1,11 @@
-"""Tracking the background of a video, whose flow shows how the camera moves.
+"""Track the background of a video, to measure how the camera moves.
 
 Corners outside the people are tracked by the Lucas-Kanade method, and a homography is fitted to
-them. They are tracked from a keyframe, and not from the previous frame, so that errors add up only
-when the keyframe changes.
+them. The corners are tracked from a keyframe, and not from the previous frame, so that errors add
+up only when the keyframe changes.
 
-Captions and logos stay in place while the camera moves. In a blurred pan, they may have the only
-corners that can be tracked. So corners that stay count only if most of the picture stays, too.
+Captions and logos stay in place while the camera moves, and in a blurred pan they may have the only
+corners that can be tracked. So static corners are used only if most of the image is static, too.
 """
 
 from array import array
@@ -20,9 +20,9 @@ from flowpose.geometry.vectors import norm
 from flowpose.geometry.warping import apply_homography
 from flowpose.types.flow import BackgroundFlow
 
-# The longer side of the images that are tracked. The other px of this module refer to them.
+# Images are scaled down to this longer side. The constants below are in pixels of that size.
 BACKGROUND_SIDE_PX = 480
-# Each cell of a grid gives one corner, so that a logo or a patterned object has few votes.
+# Each cell of a grid gives one corner, so that a logo or a patterned object cannot dominate.
 _CELL_PX = 36
 # The weakest texture that can be tracked, in grey levels per px. Sensor noise stays below it.
 _MIN_GRADIENT = 0.6
@@ -30,11 +30,11 @@ _MIN_GRADIENT = 0.6
 _WINDOW_PX = 16
 # With this many halvings of the image, a corner is found up to 60 px from its predicted place.
 _PYRAMID_LEVELS = 3
-# The tracking of a corner ends after this many steps, or with a step of this length in px.
+# The tracking of a corner ends after 10 iterations, or when it moves by less than 0.02 px.
 _STOP_CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 10, 0.02)
 # Head, hands and clothes reach beyond the joints by this fraction of their box's longer side.
 _BOX_MARGIN = 0.15
-# Four corners fit any homography. If three times as many do, it is no accident.
+# Any four corners fit some homography. If three times as many fit, that is no accident.
 _MIN_CORNERS = 12
 # Fewer are enough to show that nothing moves, as on a bare wall with a socket and a skirting board.
 _MIN_CORNERS_AT_REST = 4
@@ -46,13 +46,13 @@ _REST_PX = 0.15
 _CHANGED_GREY_LEVELS = 4
 # A cell has changed if this fraction of its pixels has.
 _CHANGED_CELL_FRACTION = 0.05
-# The corners of a caption move by less than this, although the picture behind it drags them along.
+# The corners of a caption move by less than this, although the moving scene behind it drags them.
 _CAPTION_PX = 1.0
 # The keyframe is replaced when a smaller fraction of its corners fits the homography,
 _MIN_INLIER_FRACTION = 0.7
 # or when they have moved this far, because perspective then deforms their windows.
 _MAX_SHIFT_PX = 60
-# The numbers that are kept of each frame: 9 of the homography, the centre and the spread.
+# Each frame's record: the homography (9), and the inliers' mean (2) and standard deviation (2).
 _ROW_LENGTH = 13
 
 _Grey = UInt8[np.ndarray, "h w"]
@@ -63,7 +63,14 @@ _Homography = Float[np.ndarray, "3 3"]
 
 @dataclass
 class _Keyframe:
-    """An image with its people and corners, and their homography up to the latest frame."""
+    """The reference image from which the corners of the background are currently tracked.
+
+    Attributes:
+        image: The grey image. All coordinates below are in its pixels.
+        boxes: Left, top, right and bottom of each person in the image, shape (people, 4).
+        corners: The background corners that were detected in the image, shape (n, 2).
+        homography: Maps the background from this image to the latest frame, shape (3, 3).
+    """
 
     image: _Grey
     boxes: _Boxes
@@ -72,23 +79,30 @@ class _Keyframe:
 
 
 class BackgroundTracker:
-    """Measures the flow of the background, frame by frame. The video's size is in px."""
+    """Measures the motion of a video's background as a homography between consecutive frames.
+
+    Call `update` with each frame in order, and then `result`.
+
+    Args:
+        video_size: The width and height of the original video in pixels. The boxes of the people
+            and the results are in these pixels.
+    """
 
     def __init__(self, video_size: Size) -> None:
         self._video_size = video_size
         self._keyframe: _Keyframe | None = None
-        self._last_motion = np.eye(
-            3
-        )  # the latest homography between two frames predicts the next one
+        # The latest homography between two consecutive frames predicts the next one.
+        self._last_motion = np.eye(3)
         self._rows = array("f")
 
     def update(self, grey: _Grey, boxes: _Boxes) -> None:
-        """Track the background into the next frame that is used.
+        """Track the background from the previous frame into a new frame, and record its motion.
 
         Args:
-            grey: The whole image, scaled so that no side exceeds `BACKGROUND_SIDE_PX`.
-            boxes: Left, top, right and bottom of the joints of each person in px of the video,
-                shape (people, 4).
+            grey: The whole new image in grey, scaled down so that no side exceeds
+                `BACKGROUND_SIDE_PX`.
+            boxes: Left, top, right and bottom of each person's joints, in pixels of the original
+                video, shape (people, 4). These regions and a margin around them are ignored.
         """
         scale = np.divide(grey.shape[::-1], self._video_size)
         margins = _BOX_MARGIN * (boxes[:, 2:] - boxes[:, :2]).max(1, keepdims=True)
@@ -109,16 +123,25 @@ class BackgroundTracker:
                 self._keyframe = _Keyframe(grey.copy(), boxes, corners, np.eye(3))
 
     def result(self) -> BackgroundFlow:
-        """Collect the flow, with a row for each call of `update`."""
+        """Return the background motion that has been recorded so far.
+
+        Returns:
+            One homography in pixels of the original video for each call of `update`. It is NaN for
+            the first frame, and wherever the background could not be tracked.
+        """
         rows = np.array(self._rows, np.float32).reshape(-1, _ROW_LENGTH)
         homography = rows[:, :9].reshape(-1, 3, 3)
         return BackgroundFlow(homography, rows[:, 9:11], rows[:, 11:])
 
     def _track(self, keyframe: _Keyframe, grey: _Grey, boxes: _Boxes) -> _Corners | None:
-        """Find the step to this image, and drop the keyframe if it is used up.
+        """Track the keyframe's corners into a new image, and update the frame-to-frame homography.
+
+        The keyframe is discarded if the tracking fails, if too few of its corners remain, or if
+        they have moved too far. `boxes` are the people in the new image.
 
         Returns:
-            The inliers in this image. None if it fails.
+            The positions in the new image of the corners that fit the homography, or None if no
+            homography was found.
         """
         predicted = apply_homography(self._last_motion @ keyframe.homography, keyframe.corners)
         n_changed = _count_changed_cells(keyframe, grey, boxes)
@@ -146,7 +169,10 @@ class BackgroundTracker:
 
 
 def _detect_corners(grey: _Grey) -> _Corners:
-    """Find the best corner in each cell of a grid, by the measure of Shi and Tomasi (1994)."""
+    """Detect the strongest Shi-Tomasi corner in each cell of a grid over a grey image.
+
+    Cells without enough texture give no corner. The result has x and y in pixels, shape (n, 2).
+    """
     if min(grey.shape) < _CELL_PX:
         return np.empty((0, 2))
     # Half the resolution is four times as fast, and has less noise.
@@ -167,19 +193,23 @@ def _detect_corners(grey: _Grey) -> _Corners:
 
 
 def _is_background(points: _Corners, boxes: _Boxes, grey: _Grey) -> Bool[np.ndarray, "_"]:
-    """Tell which points are inside the image, and outside all boxes."""
+    """Tell which points lie outside all people's boxes, and well inside the image."""
     in_image = (points >= _WINDOW_PX / 2) & (points < np.array(grey.shape[::-1]) - _WINDOW_PX / 2)
     in_box = (points[:, None] > boxes[:, :2]) & (points[:, None] < boxes[:, 2:])
     return np.all(in_image, axis=1) & ~np.all(in_box, axis=2).any(1)
 
 
 def _count_changed_cells(keyframe: _Keyframe, grey: _Grey, boxes: _Boxes) -> int:
-    """Count the cells outside the people that look different than in the keyframe."""
+    """Count the grid cells of the background in which a new image differs from the keyframe.
+
+    Many changed cells mean that the camera has moved. Cells on people are not counted, and changes
+    of exposure and shifts of a pixel or two are ignored.
+    """
     before, after = cv2.pyrDown(keyframe.image), cv2.pyrDown(grey)
-    # A new exposure is no change. The median ignores something dark that enters the picture.
+    # A change of exposure is compensated. The median ignores a dark object that enters the image.
     gain = np.median((after[::4, ::4] + 1.0) / (before[::4, ::4] + 1.0))
     before = cv2.convertScaleAbs(before, alpha=float(gain))
-    # Nor is a tremor, so each pixel is compared with its neighbours, too.
+    # A slight camera shake should not count either, so each pixel may match one of its neighbours.
     around = np.ones((3, 3), np.uint8)
     brighter = cv2.subtract(after, cv2.dilate(before, around))
     darker = cv2.subtract(cv2.erode(before, around), after)
@@ -194,7 +224,18 @@ def _count_changed_cells(keyframe: _Keyframe, grey: _Grey, boxes: _Boxes) -> int
 def _track_corners(
     keyframe: _Keyframe, grey: _Grey, predicted: _Corners, boxes: _Boxes, levels: int
 ) -> tuple[_Corners, _Corners]:
-    """Return the corners that are found again: in the keyframe, and in this image."""
+    """Track the keyframe's corners into a new image with Lucas-Kanade.
+
+    Args:
+        keyframe: The reference image with its corners.
+        grey: The new image.
+        predicted: The expected position of each corner in the new image, where the search starts.
+        boxes: The people in the new image. Corners that end on a person are dropped.
+        levels: The number of coarser pyramid levels to search. More levels find larger motions.
+
+    Returns:
+        The positions of the successfully tracked corners in the keyframe, and in the new image.
+    """
     end, found, _ = cv2.calcOpticalFlowPyrLK(
         keyframe.image,
         grey,
@@ -211,7 +252,13 @@ def _track_corners(
 
 
 def _fit_homography(start: _Corners, end: _Corners) -> _Homography | None:
-    """Fit the homography that a majority of the corners follows. None if there is none."""
+    """Fit a homography from the points `start` to the points `end` with RANSAC.
+
+    Returns:
+        The homography, which is exactly the identity if at least half of the points have not moved.
+        None if there are too few points, if fewer than half of them agree, or if the homography
+        would mirror the image.
+    """
     if (norm(end - start) < _REST_PX).sum() >= max(_MIN_CORNERS_AT_REST, len(start) / 2):
         return np.eye(3)
     if len(start) < _MIN_CORNERS:

@@ -1,4 +1,7 @@
-"""Measuring the flow at the keypoints of one person, frame by frame."""
+"""Measure the optical flow at the keypoints of one person, while a video is read frame by frame.
+
+The pose refinement of the guided method uses these tracks as evidence of how each joint moves.
+"""
 
 from collections.abc import Sequence
 
@@ -11,25 +14,27 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.types.flow import TRACK_STEPS, VOTE_STEPS
 
-# The votes use a person's median size in several frames. It is seldom below this fraction.
+# The votes are tracked at the person's median size over several frames, which is seldom below this
+# fraction of the current size. Pyramid levels that only a smaller person would need are freed.
 _MIN_SIZE_FRACTION = 2 / 3
 
 
 class JointTracker:
-    """Follows the keypoints of one person from each frame through the next `TRACK_STEPS` frames.
+    """Tracks one person's keypoints from each frame into the next three frames with Lucas-Kanade.
 
-    It also counts the votes for the doubtful keypoints; see votes.py.
+    The tracker also computes *votes*: for each low-confidence keypoint, a position that is
+    predicted by tracking confident detections of the same joint from neighbouring frames.
 
-    Call `update` with each frame in order, and then `result`. While the tracker is not active,
-    frames without keypoints may be left out.
+    Call `update` with each frame in order, and then `result`. While `is_active` is false, frames
+    without keypoints may be skipped.
 
     Attributes:
-        n_frames: How often `update` has been called.
+        n_frames: The number of frames that `update` has received.
     """
 
     def __init__(self) -> None:
         self.n_frames = 0
-        # The latest frames. The last of them have not got their votes yet.
+        # The latest frames. The last `_n_waiting` of them have no votes yet.
         self._frames: list[VotingFrame] = []
         self._n_waiting = 0
         self._size = 0.0
@@ -43,7 +48,7 @@ class JointTracker:
 
     @property
     def is_active(self) -> bool:
-        """Whether any point is being followed."""
+        """Whether any keypoint is still being tracked, so that the tracker needs the next frame."""
         return bool(np.isfinite(self._positions).any())
 
     def update(
@@ -52,11 +57,13 @@ class JointTracker:
         keypoints: Float[np.ndarray, "14 2"],
         confidence: Float[np.ndarray, "14"],
     ) -> None:
-        """Move the points on to the next frame, and add its keypoints.
+        """Advance the running tracks into a new frame, and start new tracks at its keypoints.
 
         Args:
-            keypoints: Positions in that frame, px, shape (14, 2); NaN where undetected.
-            confidence: Theirs, from 0 to 1, shape (14,).
+            pyramid: The grey image pyramid of the new frame, from `build_image_pyramid`.
+            keypoints: The person's keypoints in pixels of that image, shape (14, 2); NaN where
+                undetected.
+            confidence: The detector's confidence in each keypoint, from 0 to 1, shape (14,).
         """
         previous = self._frames[-1].pyramid if self._frames else pyramid
         moved = track_points(previous, pyramid, self._positions, self._size)
@@ -81,13 +88,17 @@ class JointTracker:
             self._frames = self._frames[-2 * VOTE_STEPS :]
 
     def result(self, frames: Sequence[int]) -> dict[str, np.ndarray]:
-        """Collect the flow.
+        """Return the motion that was measured at the keypoints of the given frames.
 
         Args:
-            frames: The frames whose keypoints are wanted, counted by the calls of `update`.
+            frames: The n frames to return. Frame 0 is the first call of `update`.
 
         Returns:
-            `flow`, `fb_error` and `votes` as in `People`, with a row for each of these frames.
+            Three float16 arrays in pixels of the images, with NaN where there is no value. "flow"
+            is the displacement of each keypoint after 1, 2 and 3 frames, shape (n, 3, 14, 2).
+            "fb_error" is the forward-backward error of the track into the next frame, shape (n,
+            14). "votes" is the offset from each low-confidence keypoint to the position that the
+            neighbouring frames predict for it, shape (n, 14, 2).
         """
 
         def pad(stored: bytearray, *shape: int) -> np.ndarray:
@@ -95,7 +106,7 @@ class JointTracker:
             return np.concatenate([rows, np.full((TRACK_STEPS, *shape), np.nan, np.float16)])
 
         self._count_votes(self._n_waiting)
-        # A step is stored with the frame in which it ends.
+        # Each displacement is stored with the frame in which it ends, not the one where it starts.
         steps, rows = np.arange(TRACK_STEPS), np.array(frames)
         ends = rows[:, None] + steps + 1
         return {
@@ -105,7 +116,11 @@ class JointTracker:
         }
 
     def _count_votes(self, n_frames: int) -> None:
-        """Store the votes of the next frames that wait for them, relative to their keypoints."""
+        """Predict the low-confidence keypoints of the `n_frames` oldest frames that are pending.
+
+        The predictions ("votes") come from tracking confident keypoints of the neighbouring frames.
+        They are stored as offsets from the detected keypoints.
+        """
         if n_frames:
             start = len(self._frames) - self._n_waiting
             wanted = slice(start, start + n_frames)

@@ -1,6 +1,7 @@
-"""Sparse optical flow at the joints, by the pyramidal method of Lucas and Kanade (1981).
+"""Track points on a person with the pyramidal optical flow of Lucas and Kanade (1981).
 
-It is as exact there as dense inverse search, and takes a tenth of the time.
+The resolution and the window size are adapted to the size of the person. At the joints, this is as
+accurate as dense inverse search, and takes a tenth of the time.
 """
 
 import cv2
@@ -14,11 +15,11 @@ _MIN_PERSON_PX = 160
 # The side of the window around a point, as a fraction of the person's size: about a limb's width.
 _WINDOW_FRACTION = 0.07
 _MIN_WINDOW_PX = 7
-# The search begins this many levels higher. It then finds motions of a third of the person's size.
+# The search begins this many levels coarser. It then finds motions of a third of the person's size.
 _SEARCH_LEVELS = 3
 # Only this margin around the points is searched, as a fraction of the person's size.
 _MARGIN_FRACTION = 0.35
-# The search at each level ends after 10 iterations, or at a step of 0.03 px.
+# The search at each level ends after 10 iterations, or when the point moves by less than 0.03 px.
 _CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 10, 0.03)
 
 # A grey image, and copies of it that have half the size of the one before.
@@ -26,9 +27,14 @@ Pyramid = list[UInt8[np.ndarray, "_ _"]]
 
 
 def build_image_pyramid(image: RgbImage) -> Pyramid:
-    """Convert an RGB image to grey, and halve it until no person is too large for tracking.
+    """Build a pyramid of grey images for tracking, each half the size of the one before.
 
-    The image has the shape (h, w, 3). The first level has its full size.
+    Args:
+        image: An RGB image, shape (h, w, 3).
+
+    Returns:
+        The levels, beginning with the full size. The last level is the first whose longer side is
+        below 320 pixels, so that even a person who fills the image is small enough there.
     """
     levels = [cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)]
     while max(levels[-1].shape) >= 2 * _MIN_PERSON_PX and min(levels[-1].shape) > 1:
@@ -39,13 +45,27 @@ def build_image_pyramid(image: RgbImage) -> Pyramid:
 
 
 def drop_fine_levels(pyramid: Pyramid, size: float) -> Pyramid:
-    """Empty the levels that are too fine for a person of this size in px, to save memory."""
+    """Free the high-resolution levels of an image pyramid that tracking a person will not need.
+
+    Large people are tracked at a reduced resolution, so the finer levels only take up memory.
+
+    Args:
+        pyramid: Grey images, each half the size of the one before.
+        size: The size of the person in pixels of the full-size image.
+
+    Returns:
+        A pyramid with the same number of levels, in which the unneeded levels are empty arrays.
+    """
     level = _choose_level(pyramid, size)
     return [np.empty((0, 0), np.uint8)] * level + pyramid[level:]
 
 
 def _choose_level(pyramid: Pyramid, size: float) -> int:
-    """Choose the level for a person of this size in px, or the next one that is not empty."""
+    """Choose the pyramid level at which to track a person who is `size` pixels tall at level 0.
+
+    This is the level at which the person measures 160 to 320 pixels, or level 0 for a smaller
+    person. If that level has been freed, the finest remaining level is chosen.
+    """
     level = min(int(np.log2(max(size / _MIN_PERSON_PX, 1))), len(pyramid) - 1)
     return max(level, sum(not image.size for image in pyramid))
 
@@ -53,14 +73,17 @@ def _choose_level(pyramid: Pyramid, size: float) -> int:
 def track_points(
     pyramid: Pyramid, next_pyramid: Pyramid, points: Float[np.ndarray, "*n 2"], size: float
 ) -> Float[np.ndarray, "*n 2"]:
-    """Follow points on a person from one image to another.
+    """Track points on a person from one image to another with pyramidal Lucas-Kanade.
 
     Args:
-        points: Positions in the first image, px, shape (..., 2). They may be NaN.
-        size: The height of the person, px.
+        pyramid: The grey image pyramid of the first image, from `build_image_pyramid`.
+        next_pyramid: The pyramid of the second image.
+        points: Positions in pixels of the full-size first image, shape (..., 2). They may be NaN.
+        size: The height of the person in pixels, which sets the resolution and the window size.
 
     Returns:
-        The positions in the second image, px; NaN for points that are outside the first or lost.
+        The positions in the second image in pixels, shape (..., 2). Points that were NaN, were
+        outside the first image or could not be tracked are NaN.
     """
     level = max(_choose_level(pyramid, size), _choose_level(next_pyramid, size))
     scale = 0.5**level

@@ -1,6 +1,7 @@
-"""The optical flow that the pose needs: at the keypoints, and of the background.
+"""Read a video and measure its sparse optical flow: at the keypoints, and of the background.
 
-The search for people measures both. For the keypoints of another tool, the video is read again.
+flowpose's own tracker measures both while it searches for people. If the keypoints come from
+another tool, the functions here read the video again to measure them.
 """
 
 from collections.abc import Sequence
@@ -29,18 +30,22 @@ def track_sparse_flow(
     fps: float | None = None,
     progress: Progress = iter,
 ) -> SparseFlow:
-    """Measure the flow at given keypoints, and that of the background.
+    """Measure the optical flow at one person's given keypoints, and the motion of the background.
 
     Args:
-        video: A video file, or a folder of images.
-        keypoints: In px of the frames.
-        fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
+        video: A video file, a folder of images, or images in memory.
+        keypoints: The person's 2D keypoints in T frames, in pixels of the cropped and scaled
+            frames.
+        header: The frame numbers, timestamps and crop of the T frames selected for processing.
+        fps: A frame rate in Hz that overrides the video's own.
+        progress: Wraps the loop over the frames to show its progress, like `tqdm`.
 
     Returns:
-        The flow at the keypoints in px of the frames, and that of the background.
+        The tracks of the keypoints in pixels of the cropped and scaled frames, and the homographies
+        of the background in pixels of the original video.
 
     Raises:
-        InputError: The video is damaged, or is not the one of the header.
+        InputError: The video is damaged, or is not the video that the header describes.
     """
     info = header.video
     source = VideoSource(video, fps=fps, progress=progress)
@@ -59,15 +64,21 @@ def track_sparse_flow(
 def track_background(
     video: VideoInput, header: FramesHeader, frames: Indices, keypoints: Float[np.ndarray, "n K 2"]
 ) -> BackgroundFlow:
-    """Measure the flow of the background around all people, in the frames that are used.
+    """Measure the motion of a video's background, ignoring the regions that people cover.
 
     Args:
-        video: A video file, or a folder of images.
-        frames: The frame number of each row of keypoints, ascending, shape (n,).
-        keypoints: A row for each person in each frame, px of the video, shape (n, K, 2).
+        video: A video file, a folder of images, or images in memory.
+        header: The frame numbers, timestamps and crop of the T frames selected for processing.
+        frames: For each row of `keypoints`, its frame number in the video, ascending, shape (n,).
+        keypoints: One row for each person in each frame, in pixels of the original video, shape (n,
+            K, 2).
+
+    Returns:
+        For each of the T frames, the homography of the background from the previous frame, in
+        pixels of the original video.
 
     Raises:
-        InputError: The video is damaged, or is not the one of the header.
+        InputError: The video is damaged, or is not the video that the header describes.
     """
     info, tracker = header.video, BackgroundTracker(header.video.size)
     images = VideoSource(video, fps=info.fps).read_images(info, header.frame_range, info.size)
@@ -79,14 +90,18 @@ def track_background(
 def update_background(
     tracker: BackgroundTracker, pyramid: Pyramid, people: Sequence[Float[np.ndarray, "K 2"]]
 ) -> None:
-    """Give the next frame to a tracker of the background.
+    """Feed the next frame to a background tracker, with a bounding box around each person.
 
     Args:
-        people: The joints of everybody in the frame, px of the video. They may be NaN.
+        tracker: The tracker, which records the motion of the background into this frame.
+        pyramid: The grey image pyramid of the whole frame. A suitable level is scaled to the
+            tracker's resolution.
+        people: The joints of each person in the frame, in pixels of the original video, each of
+            shape (K, 2). Missing joints are NaN.
     """
     detected = [joints[is_finite(joints)] for joints in people]
     boxes = [[*joints.min(0), *joints.max(0)] for joints in detected if len(joints)]
-    # From less than twice the size, bilinear scaling skips no pixels.
+    # Bilinear scaling by less than a factor of two skips no pixels, so it causes no aliasing.
     grey = next(level for level in pyramid if max(level.shape) < 2 * BACKGROUND_SIDE_PX)
     if (scale := BACKGROUND_SIDE_PX / max(grey.shape)) < 1:
         grey = cv2.resize(grey, [max(1, round(scale * side)) for side in grey.shape[::-1]])

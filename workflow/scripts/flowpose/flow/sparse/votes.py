@@ -1,9 +1,13 @@
-"""Where the flow carries confident keypoints, to mend the doubtful ones (docs/method.md).
+"""Repair low-confidence keypoints by tracking confident ones with Lucas-Kanade (docs/method.md).
 
-An estimator loses a limb for some frames, above all the far one, and its confidence falls. The flow
-at such a keypoint is that of something else. But the limb can be followed from the frames in which
-it was found. So each confident keypoint is carried forward and backward, and votes where it
-arrives. If all keypoints voted and moved, the pose would get worse.
+A keypoint detector often loses a limb for a few frames, above all the limb on the far side of the
+body, and its confidence drops. The flow at such a keypoint belongs to something else. But the limb
+can be tracked from the frames in which it was detected well. So each confident keypoint is tracked
+forward and backward in time, and the position that it reaches in another frame is a *vote* for
+where the joint is there. The strongest cluster of votes is the proposed repair.
+
+Only confident keypoints vote, and only low-confidence keypoints receive votes. Applying this to all
+keypoints makes the pose worse.
 """
 
 from collections.abc import Sequence
@@ -18,20 +22,26 @@ from flowpose.flow.sparse.lucas_kanade import Pyramid, track_points
 from flowpose.geometry.vectors import mask_points, norm, person_height
 from flowpose.types.flow import VOTE_STEPS
 
-# Keypoints above the first confidence vote, and those below the second get votes. Both are
-# fractions of the highest one in these frames, because each tool has its own scale.
+# Keypoints above the high confidence cast votes, and those below the low one receive votes. Both
+# are fractions of the highest confidence in the frames, because each detector has its own scale.
 _HIGH_CONFIDENCE, _LOW_CONFIDENCE = 0.7, 0.6
-# A vote has half of its weight if the forward-backward errors on its way add up to this. Like all
-# distances here, it is a fraction of the person's size.
+# A vote has half of its weight if the forward-backward errors of its track add up to this. Like
+# all distances here, it is a fraction of the person's size.
 _FB_ERROR_SCALE = 0.02
 # Votes within about this distance form a cluster.
 _CLUSTER_SIGMA = 0.06
-# A cluster wins if its weights add up to this. So a single vote never does.
+# A cluster is accepted if its weights add up to this. A single vote weighs at most 1.
 _MIN_SUPPORT = 1.2
 
 
 class VotingFrame(NamedTuple):
-    """An image, with its keypoints in px and their confidence. Undetected ones are NaN."""
+    """One frame of a person, with what is needed to track their keypoints into other frames.
+
+    Attributes:
+        pyramid: The grey image pyramid of the frame.
+        keypoints: The detected keypoints in pixels, shape (14, 2); NaN where undetected.
+        confidence: The detector's confidence in each keypoint, from 0 to 1, shape (14,).
+    """
 
     pyramid: Pyramid
     keypoints: Float[np.ndarray, "14 2"]
@@ -39,14 +49,20 @@ class VotingFrame(NamedTuple):
 
 
 def count_votes(frames: Sequence[VotingFrame], wanted: slice) -> Float[np.ndarray, "n 14 2"]:
-    """Find the strongest cluster of votes for each doubtful keypoint.
+    """Predict where low-confidence keypoints really are, from confident ones in nearby frames.
+
+    Each confident keypoint is tracked by optical flow through up to `VOTE_STEPS` (6) frames in both
+    directions. Each position that it reaches is a "vote" for that joint in that frame. The
+    prediction is the centre of the strongest cluster of votes.
 
     Args:
         frames: Consecutive frames of one person.
-        wanted: The n frames that get votes. `VOTE_STEPS` frames on each side give votes, too.
+        wanted: Selects the n frames for which predictions are made. The other frames only cast
+            votes.
 
     Returns:
-        Their centres, px. They are NaN for keypoints that are not doubtful, or have too few votes.
+        The predicted positions in pixels, shape (n, 14, 2). They are NaN for keypoints that are
+        undetected or not of low confidence, and where too few votes agree.
     """
     confidence = np.array([frame.confidence for frame in frames])
     keypoints, highest = np.array([frame.keypoints for frame in frames]), confidence.max()
@@ -70,11 +86,19 @@ def _propagate(
     needs_votes: Bool[np.ndarray, "T 14"],
     size: float,
 ) -> Float[np.ndarray, "T 14 steps 3"]:
-    """Follow the confident keypoints into the next frames, as far as these have doubtful ones.
+    """Track confident keypoints by optical flow into the following frames of a sequence.
+
+    Args:
+        pyramids: The grey image pyramids of the T frames.
+        voters: The confident keypoints in pixels, shape (T, 14, 2). All others are NaN.
+        needs_votes: Marks the low-confidence keypoints, shape (T, 14). A track is continued only
+            while it can still reach one of them.
+        size: The height of the person in pixels.
 
     Returns:
-        For each frame, where those of 1, 2, ... frames before have arrived: x, y and the sum of
-        their forward-backward errors, px.
+        An array of shape (T, 14, VOTE_STEPS, 3). Element [t, j, k] describes the track of joint j
+        from frame t - k - 1: its x and y in frame t, and the sum of its forward-backward errors,
+        all in pixels. It is NaN if there is no such track.
     """
     votes = np.full((*needs_votes.shape, VOTE_STEPS, 3), np.nan)
     for t, (before, after) in enumerate(pairwise(pyramids), 1):
@@ -91,7 +115,16 @@ def _propagate(
 
 
 def _find_cluster(votes: Float[np.ndarray, "n votes 3"], size: float) -> Float[np.ndarray, "n 2"]:
-    """Average the votes near the one that has the most support. A weak cluster gives NaN."""
+    """Find the centre of the densest cluster among the predicted positions of each keypoint.
+
+    Args:
+        votes: For each of n keypoints, the predictions: x, y and the forward-backward error of the
+            track, in pixels. A larger error gives a lower weight, and NaN gives none.
+        size: The height of the person in pixels, which sets the radius of a cluster.
+
+    Returns:
+        The weighted mean of each cluster, shape (n, 2); NaN if its total weight is too small.
+    """
     weights = np.nan_to_num(1 / (1 + (votes[..., 2] / size / _FB_ERROR_SCALE) ** 2))
     points = np.nan_to_num(votes[..., :2])
     distances = norm(points[:, :, None] - points[:, None]) / size

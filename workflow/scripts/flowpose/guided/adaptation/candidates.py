@@ -1,6 +1,7 @@
-"""The flows that the images and the pose propose. The fusion network chooses among them.
+"""Compute candidate optical flows, among which the fusion network chooses at each pixel.
 
-A flow is in px of its own size. The results have the size of the images.
+Each function makes another guess: a local search, block matching, the motion of the camera, and so
+on. A flow may have any resolution, and its vectors are always in pixels of that resolution.
 """
 
 import cv2
@@ -13,16 +14,17 @@ from flowpose.guided.adaptation.features import ImagePair, extract_texture
 
 GreyImage = UInt8[np.ndarray, "H W"]
 
+# The box [[top, left], [bottom, right]], in fractions of the image, that covers all of it.
 WHOLE_IMAGE = np.array([[0.0, 0.0], [1.0, 1.0]])
 # Dense inverse search needs images with at least this side.
 _MIN_BOX_SIDE_PX = 24
 # Block matching tries all offsets up to this distance in x and y.
 _SEARCH_RADIUS_PX = 7
-# Its cost adds the differences of colour and texture, and the length of the offset in px.
+# The weights in the cost of a match: of the differences of colour and texture, and of the offset.
 _COLOUR_COST, _TEXTURE_COST, _OFFSET_COST = 8, 6, 2
-# The homography is fitted to this many pixels, and its inliers are this near.
+# The camera's homography is fitted to this many pixels, with this threshold for RANSAC's inliers.
 _N_BACKGROUND_POINTS, _INLIER_PX = 200, 0.3
-# A background is blank if fewer points have this eigenvalue of the structure tensor.
+# A background is blank if fewer points than this exceed this eigenvalue of the structure tensor.
 _MIN_TEXTURED_POINTS, _MIN_TEXTURE = 20, 1e-6
 
 
@@ -31,12 +33,19 @@ def search_near(
     start: Float[np.ndarray, "h w 2"],
     box: Float[np.ndarray, "2 2"] = WHOLE_IMAGE,
 ) -> Flow:
-    """Warp the second image by a flow, and find the remaining motion by dense inverse search.
+    """Refine an optical flow by a local search at full resolution.
 
-    The search has no coarse scales, at which it would lose thin limbs.
+    The second image is warped by the given flow, and the remaining motion is found by dense inverse
+    search. The search uses no coarse scales, because thin limbs would be lost there.
 
     Args:
-        box: A result of `find_box`. The flow stays as it is outside of it.
+        images: The two grey images, each of shape (H, W).
+        start: The flow to refine, at any resolution and in pixels of that resolution.
+        box: The region to refine, as [[top, left], [bottom, right]] in fractions of the image.
+            Outside of it, the flow is only resized.
+
+    Returns:
+        The refined flow in pixels of the images, shape (H, W, 2).
     """
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
     search.setFinestScale(0)
@@ -53,9 +62,14 @@ def search_near(
 
 
 def find_box(mask: Mask) -> Float[np.ndarray, "2 2"]:
-    """Find the top, left, bottom and right of a mask, as fractions of its height and width.
+    """Find the bounding box of a mask, as the region in which to refine a flow.
 
-    If that box is too small for `search_near`, the result is the whole image.
+    Args:
+        mask: A boolean image, shape (H, W).
+
+    Returns:
+        [[top, left], [bottom, right]] as fractions of the height and width. If a side of the box is
+        below 24 pixels, which is too small for dense inverse search, the whole image is returned.
     """
     left, top, width, height = cv2.boundingRect(mask.astype(np.uint8))
     if min(width, height) < _MIN_BOX_SIDE_PX:
@@ -64,9 +78,18 @@ def find_box(mask: Mask) -> Float[np.ndarray, "2 2"]:
 
 
 def match_blocks(images: ImagePair, start: Float[np.ndarray, "h w 2"]) -> Flow:
-    """Try all offsets from a smoothed flow, and take the best one for each block of 6 x 6 px.
+    """Estimate optical flow by exhaustive block matching around an initial flow.
 
-    This finds small, fast things that both the pose and a search from coarse to fine have missed.
+    For each block of 6 x 6 pixels, all whole offsets of up to 7 pixels from the smoothed initial
+    flow are tried, and the one with the best match of colour and texture is taken. This finds
+    small, fast objects that both the pose and a coarse-to-fine search have missed.
+
+    Args:
+        images: The two images, of height H and width W. Both numbers must be even.
+        start: The initial flow, at any resolution and in pixels of that resolution.
+
+    Returns:
+        The flow in pixels of the images, shape (H, W, 2).
     """
     (height, width), radius = images.shape, _SEARCH_RADIUS_PX
     start = cv2.blur(resize_flow(start, images.shape), (15, 15))
@@ -93,17 +116,33 @@ def match_blocks(images: ImagePair, start: Float[np.ndarray, "h w 2"]) -> Flow:
 
 
 def refine_variationally(images: list[GreyImage], flow: Flow) -> Flow:
-    """Fit a flow to two images within a pixel or so (Brox et al., ECCV 2004)."""
+    """Improve a flow by up to about a pixel with variational refinement (Brox et al., ECCV 2004).
+
+    Args:
+        images: The two grey images, each of shape (H, W).
+        flow: The flow from the first image to the second in pixels, shape (H, W, 2).
+
+    Returns:
+        A refined copy of the flow.
+    """
     refinement = cv2.VariationalRefinement.create()
     refinement.setFixedPointIterations(3)
     return refinement.calc(images[0], images[1], flow.copy())
 
 
 def invert_flow(flow: Flow, foreground: Mask) -> Flow:
-    """Approximate the backward flow, by moving each pixel's negative flow to where it arrives.
+    """Approximate the flow in the opposite direction, without looking at the images.
+
+    Each pixel's negated flow is written to the position at which the pixel arrives. A position at
+    which nothing arrives gets its own negated flow, and a median filter smooths the result.
 
     Args:
-        foreground: These pixels cover others that arrive at the same place.
+        flow: The flow from a first image to a second one in pixels, shape (H, W, 2).
+        foreground: The mask of the pixels that win if several arrive at the same position, shape
+            (H, W).
+
+    Returns:
+        The flow from the second image to the first in pixels, shape (H, W, 2).
     """
     height, width = foreground.shape
     x, y = cv2.split(np.rint(pixel_grid((height, width)) + flow).astype(np.int32))
@@ -117,14 +156,21 @@ def invert_flow(flow: Flow, foreground: Mask) -> Flow:
 
 
 def fit_camera_motion(image: GreyImage, flow: Flow, background: Mask, still: Flow) -> Flow:
-    """Fit a homography to the flow of the background, where that has the most texture.
+    """Estimate the flow that the camera's motion causes, by fitting a homography to the background.
+
+    The homography is fitted with RANSAC to the flow at 200 well-textured background pixels.
 
     Args:
-        still: The flow of a resting camera, which is returned for a blank background. Any other
-            flow there has spread from the foreground.
+        image: The first image of the pair in grey, shape (H, W).
+        flow: The estimated flow in pixels, shape (H, W, 2).
+        background: The mask of the pixels that may be used, shape (H, W).
+        still: The flow that a static camera would give, shape (H, W, 2). It is zero unless the
+            images are cut out by a moving crop.
 
     Returns:
-        The flow of the homography. If none fits, it is the given flow.
+        The flow of the homography in pixels, shape (H, W, 2). For a background without texture, the
+        result is `still`, because any estimated motion there has bled from the foreground. If the
+        background is too small or no homography fits, the result is `flow` itself.
     """
     pixels, grid = np.flatnonzero(background), pixel_grid(background.shape)
     if len(pixels) < _N_BACKGROUND_POINTS:
@@ -145,7 +191,16 @@ def fit_camera_motion(image: GreyImage, flow: Flow, background: Mask, still: Flo
 
 
 def find_nearest(mask: Mask) -> tuple[Float[np.ndarray, "H W"], Int[np.ndarray, "H W"]]:
-    """Find each pixel's distance to a mask in px, and the flat index of its nearest pixel."""
+    """Find the nearest pixel of a mask for every pixel of the image (a distance transform).
+
+    Args:
+        mask: A boolean image, shape (H, W).
+
+    Returns:
+        The distance to the nearest true pixel in pixels, and the index of that pixel in the
+        flattened image, both of shape (H, W). For an empty mask, the distances are infinite and the
+        indices are 0.
+    """
     if not mask.any():
         return np.full(mask.shape, np.inf, np.float32), np.zeros(mask.shape, np.intp)
     distance, labels = cv2.distanceTransformWithLabels(
@@ -156,12 +211,29 @@ def find_nearest(mask: Mask) -> tuple[Float[np.ndarray, "H W"], Int[np.ndarray, 
 
 
 def take_pixels(flow: Flow, indices: Int[np.ndarray, "*shape"]) -> Float[np.ndarray, "*shape 2"]:
-    """Read a flow at the flat indices of pixels."""
+    """Look up the vectors of a flow at pixels that are given by their flat indices.
+
+    Args:
+        flow: A flow field, shape (H, W, 2).
+        indices: Indices into the flattened image (y * W + x), of any shape.
+
+    Returns:
+        The vectors, with the shape of `indices` and a last axis of length 2.
+    """
     return flow.reshape(-1, 2).take(indices, axis=0)
 
 
 def resize_flow(flow: Float[np.ndarray, "h w 2"], shape: tuple[int, ...]) -> Flow:
-    """Resize a flow and its vectors to a height and a width."""
+    """Resize a flow field, and scale its vectors so that they are in pixels of the new size.
+
+    Args:
+        flow: The flow in its own pixels, shape (h, w, 2).
+        shape: The new height and width.
+
+    Returns:
+        The bilinearly resized flow. If the size is already right, this is `flow` itself and not a
+        copy.
+    """
     if flow.shape[:2] == shape:
         return flow
     y_scale, x_scale = np.divide(shape, flow.shape[:2]).tolist()

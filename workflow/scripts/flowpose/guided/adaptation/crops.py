@@ -1,9 +1,13 @@
-"""Zoomed crops that follow the person.
+"""Place zoomed crops that follow a person, on which their optical flow is estimated again.
 
-There are three kinds of pixels. The *video* is the original. *Frames* are its cropped and scaled
-images, on which flows and poses are computed. *Crops* are cut from the video, too, but closely
-around the person. A `CropTransform` or a `TrackingCrop` converts between px of the video and px of
-its own images. Its method `to_frame` leads to these images, also if they are crops.
+The flow adaptation works with three kinds of images, each with its own pixel coordinates:
+
+* The *video* is the original.
+* The *frames* are the video's images after cropping and scaling. Flows and poses are given in them.
+* The *crops* are cut from the original video, too, but closely around one person.
+
+A `CropTransform` or a `TrackingCrop` converts between pixels of the video and pixels of the images
+that it cuts out. Its method `to_frame` leads to those images, whether they are frames or crops.
 """
 
 import numpy as np
@@ -13,7 +17,7 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import fill_gaps
 from flowpose.types.pose import Pose
 
-# Around the joints. Hands, feet and hair reach beyond them, and the estimator needs context.
+# The margin around the joints, for hands, feet and hair, and as context for the estimator.
 _MARGIN_M = 0.3
 # The crop contains the joints with this margin in this fraction of the frames.
 _COVERED_FRACTION = 0.95
@@ -30,15 +34,22 @@ _MIN_SIDE_PX = 64
 
 
 def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) -> TrackingCrop:
-    """Place a crop around the person in each frame, and choose the size to which it is scaled.
+    """Place a crop around a person in each frame, and choose a common size for the crops.
+
+    The crop is centred on the joints and has a constant size in metres, so it grows as the person
+    comes nearer. It shows the person at least as large as the frames do.
 
     Args:
-        pose: The pose in px of the frames. At least one of them must have an estimate.
-        area_px: The area to which the crops are zoomed. None is the default of `crop_area_px`.
+        pose: The person's pose, with 2D joints in pixels of the cropped and scaled frames. At least
+            one frame must have an estimate.
+        header: The frame numbers, timestamps and crop of the T frames selected for processing.
+        area_px: The area in pixels to which the crops are zoomed, approximately. None chooses it
+            from the size of the frames, up to 110,000.
 
     Returns:
-        The crops in px of the video. They show the person at least as large as the frames do.
-        A crop that would reach beyond the video is cut, so the person may be somewhat stretched.
+        The box of each frame in pixels of the original video, and the common size of the scaled
+        crops. A box that is larger than the video is cut to fit, which may stretch the person a
+        little.
     """
     video_size = np.array(header.video.size)
     joints = np.clip(header.crop.to_video(pose.joints_2d), 0, video_size)
@@ -63,7 +74,11 @@ def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) 
 
 
 def _choose_area(header: FramesHeader) -> float:
-    """Choose the area of the crops. Frames that are cropped themselves show little else."""
+    """Choose the default area of a person's zoomed crops in pixels, from the size of the frames.
+
+    If the frames show the whole image, the crops get 36 % of their area. Frames that are already
+    cropped show little but the person, so the crops get their full area. The limit is 110,000.
+    """
     area = float(np.prod(header.crop.size))
     if isinstance(header.crop, CropTransform) and header.crop.box[2:] == header.video.size:
         area *= _MAX_DEFAULT_AREA_PX / _AREA_OF_480P_PX

@@ -1,7 +1,9 @@
-"""The last step, at the full size: pixels at motion edges choose among the flows around them.
+"""Sharpen the motion boundaries of an optical flow, as the last step of the flow adaptation.
 
-A perceptron does that for each pixel alone, so the rest of the image costs nothing. The factors in
-this module only bring its features to a range of about 0 to 3.
+The earlier steps work at a reduced resolution, which blurs the boundaries. Here, at the full
+resolution, each pixel near a boundary chooses among the flows of nine pixels around it. A tiny
+perceptron makes that choice for each pixel separately, so the rest of the image costs no time. The
+constant factors in this module only scale its input features to a range of about 0 to 3.
 """
 
 from collections.abc import Iterator
@@ -29,10 +31,18 @@ _BLOCK = 32, 64
 
 
 def sharpen_edges(images: tuple[Frame, Frame], flow: Flow, choose: Chooser) -> Flow:
-    """Move the edges of a flow (px) to those of its two RGB images.
+    """Align the motion boundaries of an optical flow with the edges of the images.
+
+    Each pixel near a boundary gets a weighted mean of the flows around it. A trained network
+    chooses the weights by how well each of those flows matches the images.
 
     Args:
-        choose: A `FusionNetwork` with the `EDGE_WEIGHTS`.
+        images: The two RGB images, each of shape (H, W, 3).
+        flow: The flow from the first image to the second in pixels, shape (H, W, 2).
+        choose: The network that weights the flows: a `FusionNetwork` with the `EDGE_WEIGHTS`.
+
+    Returns:
+        A copy of the flow with sharper boundaries.
     """
     result = flow.copy()
     for pixels, candidates, features in describe_edges(images, flow):
@@ -43,14 +53,27 @@ def sharpen_edges(images: tuple[Frame, Frame], flow: Flow, choose: Chooser) -> F
 def describe_edges(
     images: tuple[Frame, Frame], flow: Flow
 ) -> Iterator[tuple[Int[np.ndarray, "h w"], Candidates, Features]]:
-    """Yield blocks of edge pixels: their flat indices, candidates in px, and features."""
+    """Compute the inputs of the edge-sharpening network for the pixels near motion boundaries.
+
+    The candidates for a pixel are its own flow and the flows of eight pixels around it. The pixels
+    are packed into blocks of 32 x 64, in which their position has no meaning.
+
+    Args:
+        images: The two RGB images, each of shape (H, W, 3).
+        flow: The flow from the first image to the second in pixels, shape (H, W, 2).
+
+    Yields:
+        For each block: the indices of its pixels in the flattened image, shape (32, 64); the
+        candidate flows in pixels, shape (2, 9, 32, 64); and five features for each candidate, shape
+        (45, 32, 64).
+    """
     pixels, block_size = _find_edges(flow), int(np.prod(_BLOCK))
     first, second = (cv2.GaussianBlur(image, (3, 3), 0) for image in stretch_contrast(images))
     for start in range(0, len(pixels), block_size):
-        # The last block is filled with repetitions.
+        # The last block is filled up by repeating its pixels.
         block = np.resize(pixels[start : start + block_size], block_size)
         y, x = np.array(np.divmod(block, flow.shape[1]), np.float32)
-        # These have a row for each offset.
+        # The following arrays have a row for each offset, and a column for each pixel.
         here = np.tile(np.column_stack([x, y]), (len(OFFSETS), 1, 1))
         there = cv2.merge([x + OFFSETS[:, :1], y + OFFSETS[:, 1:]])
         flows, colours = (sample(item, there, cv2.INTER_NEAREST) for item in (flow, first))
@@ -62,7 +85,7 @@ def describe_edges(
             compute_colour_residual(own_colours, sample(second, here + flows)),
             compute_colour_residual(colours, sample(second, there + flows)),
             np.log(1 + u * u + v * v) / 2,
-            # Where the two move toward each other, one of them gets hidden.
+            # If the pixel and its neighbour move toward each other, one of them becomes occluded.
             np.tanh((u * OFFSETS[:, :1] + v * OFFSETS[:, 1:]) / 10),
         ]
         shape = -1, *_BLOCK
@@ -70,7 +93,11 @@ def describe_edges(
 
 
 def _find_edges(flow: Flow) -> Int[np.ndarray, "n"]:
-    """Find the flat indices of the pixels near the strongest motion edges."""
+    """Find the pixels near the strongest motion boundaries of a flow, as flat indices.
+
+    These are the pixels around which the flow varies by at least 1.5 pixels, limited to about 8 %
+    of the image.
+    """
     halved = cv2.resize(flow, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_NEAREST)
     ranges = cv2.morphologyEx(halved, cv2.MORPH_GRADIENT, np.ones((5, 5)))
     jumps = ranges[..., 0] + ranges[..., 1]

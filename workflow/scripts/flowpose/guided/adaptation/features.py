@@ -1,7 +1,8 @@
-"""What the fusion network sees: how well each candidate flow explains the images.
+"""Compute the inputs of the fusion network: how well each candidate flow matches the images.
 
-No feature has the direction or the size of a motion, so the network works for any motion. The
-factors in this module only bring the features to a range of about 0 to 3.
+The fusion network chooses each pixel's optical flow among several candidates. No feature contains
+the direction or the magnitude of the motion itself, so the network works for any motion. The
+constant factors in this module only scale the features to a range of about 0 to 3.
 """
 
 from typing import Any
@@ -13,9 +14,9 @@ from jaxtyping import Float, Shaped, UInt8
 from flowpose.arrays import Flow, Frame, Mask
 from flowpose.geometry.warping import pixel_grid
 
-# The flows of these neighbours are candidates, too: x and y, px.
+# The offsets (x, y) in pixels of the neighbours whose flows are candidates for a pixel, too.
 NEIGHBOURS = (2, 0), (-2, 0), (0, 2), (0, -2), (5, 5), (-5, 5), (5, -5), (-5, -5)
-# Each candidate has an error of colour, an error of texture, and a distance from the present flow.
+# The features of each candidate: colour error, texture error, and distance from the current flow.
 N_CUES = 3
 
 _LOG_OF_DIFFERENCE = np.log1p(np.arange(256, dtype=np.float32) / 5)
@@ -26,16 +27,16 @@ _Colours = UInt8[np.ndarray, "H W c"]  # RGB or RGBA
 
 
 class ImagePair:
-    """Two images at one level of a pyramid.
+    """Two consecutive images at one level of an image pyramid, prepared for scoring flows.
 
     Args:
-        finer: The RGB images at twice the size of this level.
+        finer: The two RGB images at twice the size of this level.
 
     Attributes:
-        colour: The images at this level, RGB.
-        grey: The same in grey.
-        fine_grey: The finer images in grey.
-        shape: The height and the width of this level, px.
+        colour: The two RGB images at this level, which is half the size of `finer`.
+        grey: The two images at this level, in grey.
+        fine_grey: The two images of `finer`, in grey.
+        shape: The height and the width of this level in pixels.
     """
 
     def __init__(self, finer: list[Frame]) -> None:
@@ -51,7 +52,16 @@ class ImagePair:
     def describe_candidate(
         self, candidate: Flow, present: Flow, out: Float[np.ndarray, "3 H W"]
     ) -> None:
-        """Write the `N_CUES` maps of a candidate to `out`. Both flows are in px of this level."""
+        """Compute three feature maps that tell the fusion network how good a candidate flow is.
+
+        The maps are the colour error and the texture error after warping by the candidate, and the
+        candidate's distance from the current flow. All three are on a logarithmic scale.
+
+        Args:
+            candidate: The flow to score, in pixels of this pyramid level, shape (H, W, 2).
+            present: The current flow estimate, in the same form.
+            out: The array into which the maps are written, shape (3, H, W).
+        """
         colour_error, texture_error, distance = out
         ends = pixel_grid(self.shape) + candidate
         colour_error[:] = compute_colour_residual(self._padded[0], sample(self._padded[1], ends))
@@ -61,7 +71,12 @@ class ImagePair:
         np.multiply(np.log(1 + 16 * (x + y)), 0.25, out=distance)
 
     def describe_edges(self) -> list[Map]:
-        """Compare each colour of the first image with its neighbours, and with the local mean."""
+        """Compute feature maps that show the fusion network where the first image has colour edges.
+
+        Returns:
+            Eleven maps of shape (H, W). The first eight are each pixel's colour difference from its
+            eight `NEIGHBOURS`. The last three are its red, green and blue minus their local means.
+        """
         image = self.colour[0]
         contrast = cv2.subtract(image, cv2.blur(image, (15, 15)), dtype=cv2.CV_32F) / 40
         return [
@@ -71,24 +86,50 @@ class ImagePair:
 
 
 def list_neighbours(image: Shaped[np.ndarray, "H W c"]) -> list[Shaped[np.ndarray, "H W c"]]:
-    """Shift an image or a flow once for each of the `NEIGHBOURS`. The border is repeated."""
+    """Make shifted copies of an image or a flow, so that each pixel sees its neighbours' values.
+
+    Args:
+        image: An image or a flow, shape (H, W, c). Its border is replicated.
+
+    Returns:
+        One array of the same shape for each of the eight offsets in `NEIGHBOURS`. At each pixel, it
+        has the value that `image` has at that offset from the pixel.
+    """
     (height, width), pad = image.shape[:2], int(np.max(NEIGHBOURS))
     padded = cv2.copyMakeBorder(image, pad, pad, pad, pad, cv2.BORDER_REPLICATE)
     return [padded[pad + y :, pad + x :][:height, :width] for x, y in NEIGHBOURS]
 
 
 def extract_texture(grey: UInt8[np.ndarray, "H W"]) -> UInt8[np.ndarray, "H W"]:
-    """Keep the detail of an image, with values from 0 to 80.
+    """Extract the fine texture of a grey image, by a high-pass filter with soft saturation.
 
-    Like the census transform, it hardly depends on the light, and faint edges count almost as much
-    as strong ones.
+    Like the census transform, the result hardly depends on the lighting, and faint edges count
+    almost as much as strong ones.
+
+    Args:
+        grey: An 8-bit grey image, shape (H, W).
+
+    Returns:
+        An 8-bit image of the same shape, with values from 0 to 80. Flat regions have 40.
     """
     detail = cv2.subtract(grey, cv2.blur(grey, (5, 5)), dtype=cv2.CV_32F)
     return cv2.convertScaleAbs(detail / (np.abs(detail) + 6), alpha=40, beta=40)
 
 
 def classify_colours(image: Frame, person: Mask, background: Mask) -> Map:
-    """Estimate the probability that a pixel shows the person, from histograms of two regions."""
+    """Estimate from its colour alone how likely each pixel is to belong to the person.
+
+    The estimate compares the colour histograms of a region on the person and of a background
+    region.
+
+    Args:
+        image: An RGB image, shape (H, W, 3).
+        person: The mask of pixels known to show the person or another moving object, shape (H, W).
+        background: The mask of pixels known to show the background, shape (H, W).
+
+    Returns:
+        A probability from 0 to 1 for each pixel, shape (H, W).
+    """
     red, green, blue = cv2.split(image // 32)
     bins = (red.astype(np.intp) * 8 + green) * 8 + blue
     in_person, in_background = (
@@ -99,7 +140,17 @@ def classify_colours(image: Frame, person: Mask, background: Mask) -> Map:
 
 
 def stretch_contrast(images: tuple[Frame, Frame]) -> list[Frame]:
-    """Spread the values of dark or hazy images over the range of 8 bits, in both alike."""
+    """Stretch the contrast of two dark or hazy images toward the full 8-bit range.
+
+    Both images get the same gain and offset, which are chosen from the first image. The gain is at
+    most 4.
+
+    Args:
+        images: The two RGB images of a pair.
+
+    Returns:
+        The two stretched images.
+    """
     low, high = np.percentile(images[0][::4, ::4], [0.2, 99.8])
     gain = 255 / max(high - low, 255 / _MAX_CONTRAST_GAIN)
     offset = (255 - gain * (low + high)) / 2
@@ -107,24 +158,42 @@ def stretch_contrast(images: tuple[Frame, Frame]) -> list[Frame]:
 
 
 def _gather_blocks(image: UInt8[np.ndarray, "H W"]) -> UInt8[np.ndarray, "H W 4"]:
-    """Give each pixel the block of 2 x 2 px that starts at it, as four channels."""
+    """Stack each pixel with its right, lower and lower-right neighbours, as four channels."""
     padded = cv2.copyMakeBorder(image, 0, 1, 0, 1, cv2.BORDER_REPLICATE)
     return cv2.merge([padded[:-1, :-1], padded[:-1, 1:], padded[1:, :-1], padded[1:, 1:]])
 
 
 def compute_colour_residual(image: _Colours, other: _Colours) -> Map:
-    """Compute the logarithm of the difference between two RGB images."""
+    """Compute the colour difference of two images at each pixel, on a logarithmic scale.
+
+    Args:
+        image: An 8-bit RGB or RGBA image, shape (H, W, 3) or (H, W, 4).
+        other: A second image of the same shape.
+
+    Returns:
+        log(1 + d / 5), where d is the absolute difference converted to grey levels, shape (H, W).
+    """
     return cv2.LUT(_to_grey(cv2.absdiff(image, other)), _LOG_OF_DIFFERENCE)
 
 
 def sample(
     image: np.ndarray, points: np.ndarray, interpolation: int = cv2.INTER_LINEAR
 ) -> np.ndarray:
-    """Read an image at points in px, shape (h, w, 2). Its border is repeated."""
+    """Sample an image or a flow at arbitrary positions, replicating its border.
+
+    Args:
+        image: The array to sample, shape (H, W) or (H, W, c).
+        points: The positions (x, y) in pixels as float32, shape (h, w, 2).
+        interpolation: One of OpenCV's interpolation flags. The default is bilinear.
+
+    Returns:
+        The sampled values, shape (h, w) or (h, w, c).
+    """
     # OpenCV's types ask for an array, but see findings/opencv-remap-empty-map.sh.
     no_map: Any = None
     return cv2.remap(image, points, no_map, interpolation, borderMode=cv2.BORDER_REPLICATE)
 
 
 def _to_grey(image: _Colours) -> UInt8[np.ndarray, "H W"]:
+    """Convert an 8-bit RGB or RGBA image to grey."""
     return cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)

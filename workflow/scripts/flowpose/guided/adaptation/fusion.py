@@ -1,8 +1,11 @@
-"""A small network chooses each pixel's flow among candidates, in a few rounds (docs/fusion.md).
+"""Fuse candidate optical flows with a small network that weights them at each pixel.
 
-image_fusion.py runs such rounds on the whole image, and person_fusion.py on the crop of a person.
+One *round* collects 19 candidate flows, measures how well each matches the images, and lets the
+network return their weighted mean (docs/fusion.md). `image_fusion` runs such rounds on the whole
+image, and `person_fusion` on the crop of a person.
+
 The weights in fusion.onnx were trained on exactly these candidates and features. If you change
-them, run `make train-fusion`.
+either, retrain the network with `make train-fusion`.
 """
 
 import threading
@@ -28,7 +31,7 @@ from flowpose.guided.adaptation.features import (
 )
 
 WEIGHTS = Path(__file__).with_suffix(".onnx")
-# `run_round` lists them.
+# `run_round` assembles the candidates and the features.
 N_CANDIDATES = 11 + len(NEIGHBOURS)
 N_FEATURES = N_CUES * N_CANDIDATES + len(NEIGHBOURS) + 11
 
@@ -42,28 +45,50 @@ FlowOrigin = Literal["pose", "dis", "network", "image"]
 
 
 class FusionNetwork(threading.local):
-    """The trained network in OpenCV. Each thread has its own copy, because it has a state."""
+    """A small trained network that merges candidate optical flows into one flow, run by OpenCV.
+
+    An OpenCV network cannot be used by two threads at once, so each thread loads its own copy.
+
+    Args:
+        weights: The ONNX file of the network. The default is the main fusion network. The network
+            that sharpens motion boundaries is loaded with this class, too.
+    """
 
     def __init__(self, weights: Path = WEIGHTS) -> None:
-        # A copy for each size of the input would keep all their buffers, and take too much memory.
+        # One copy serves all input sizes. A copy for each size would take too much memory.
         self._network = cv2.dnn.readNetFromONNX(np.fromfile(weights, np.uint8))
 
     def __call__(self, candidates: Candidates, features: Features) -> Float[np.ndarray, "h w 2"]:
-        """Compute a weighted mean of the candidates at each pixel and near it, px."""
+        """Merge candidate flows into one flow, as a weighted mean at each pixel and near it.
+
+        Args:
+            candidates: The x and y components of K candidate flows in pixels, shape (2, K, h, w).
+            features: The maps from which the network computes the weights, shape (C, h, w).
+
+        Returns:
+            The fused flow in pixels, shape (h, w, 2).
+        """
         self._network.setInput(candidates[None], "candidates")
         self._network.setInput(features[None], "features")
         return cv2.merge(list(self._network.forward("flow")[0]))
 
 
 class Proposals(NamedTuple):
-    """What a person's pose proposes, or on the whole image, the things that move.
+    """The candidate flows and features that describe the foreground for the flow fusion network.
+
+    On the crop of a person, the foreground is the limbs of the pose. On the whole image, it is
+    whatever moves differently from the camera.
 
     Attributes:
-        flows: Six candidates. The first is the initial flow, and the last two are the motion of the
-            camera, and none.
-        maps: How far each pixel is from the person, and how well it fits their colours.
-        disagreement: A number that grows as they fit the initial flow less.
-        box: Where the search for a better flow is worth its time; see `find_box`.
+        flows: Six candidate flows: the initial flow, three guesses for the foreground's motion, the
+            flow that the camera causes, and the flow of a static scene.
+        maps: Two feature maps: each pixel's distance from the foreground, and how well its colour
+            fits the foreground.
+        disagreement: A single feature. For a person, it grows with the difference between the
+            pose's motion and the initial flow. For the whole image, it grows with the area that
+            moves.
+        box: The region in which a better flow is searched for, as [[top, left], [bottom, right]] in
+            fractions of the image.
     """
 
     flows: list[SmallFlow]
@@ -81,12 +106,23 @@ def run_round(
     proposals: Proposals,
     choose: Chooser,
 ) -> SmallFlow:
-    """Collect the candidates and the features at the size of the images, and choose.
+    """Improve an optical flow once, by letting the fusion network choose among 19 candidate flows.
+
+    The candidates are the current flow, two local refinements of it, its values at eight
+    neighbouring pixels, the two `estimates`, and the six flows of the `proposals`. The flows may
+    have any resolution, and are resized to that of the images.
 
     Args:
-        present: The flow to improve.
-        estimates: Two further candidates, which come from the `source`.
-        is_coarse: Whether a finer round follows.
+        images: The two images, at the resolution at which this round works.
+        present: The current flow, which is to be improved.
+        estimates: Two further candidate flows.
+        source: What has produced the `estimates`. The network gets this as a feature.
+        is_coarse: Whether a round at a finer resolution will follow. This is a feature, too.
+        proposals: The candidates and features that describe the person or the moving foreground.
+        choose: The network that weights the candidates: a `FusionNetwork`, or one in training.
+
+    Returns:
+        The fused flow in pixels of `images`, shape (h, w, 2).
     """
     searched = search_near(images.fine_grey, present, proposals.box)
     flows = [present, searched, *estimates, *proposals.flows]

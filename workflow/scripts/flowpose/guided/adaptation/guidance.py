@@ -1,6 +1,9 @@
-"""The pose proposes a flow, and the images decide (docs/method.md, "Adapting the flow").
+"""Improve the optical flow of one pair of frames with the poses of the people in it.
 
-crops.py explains the px of the video, the frames and the crops.
+The pose only proposes a motion for each limb, and that motion is used where it matches the images
+better than the alternatives (docs/method.md, "Adapting the flow"). This module runs the fusion on
+each person's zoomed crop, and pastes the results into the flow of the whole frame. `crops.py`
+explains the pixel coordinates of the video, the frames and the crops.
 """
 
 from collections.abc import Callable, Iterable
@@ -24,16 +27,23 @@ from flowpose.guided.adaptation.person_fusion import BODY_REACH_M, PersonFusion
 from flowpose.settings import FlowSettings
 from flowpose.types.flow import FlowResult
 
-# The new flow fades into the old one over this distance at the person.
+# A crop's flow fades into the frame's flow over this distance, measured at the person's depth.
 _FADE_M = 0.05
-# A real limb is about this much thicker than a drawn one, and hides whoever is behind it.
+# A real limb is about this much thicker than a drawn one, and hides any person behind it.
 _LIMB_MARGIN_M = 0.04
 
 _Map = Float[np.ndarray, "H W"]
 
 
 class PersonView(NamedTuple):
-    """A person's two crops, also as an estimator has encoded them, and their limbs."""
+    """What the flow fusion needs to know about one person in one pair of frames.
+
+    Attributes:
+        images: The person's zoomed RGB crops in the two frames.
+        crops: The transforms from the original video to each of the two crops.
+        encoded: The two crops as the flow estimator has encoded them.
+        limbs: The mask and the motion of the person's limbs, drawn at half the size of the crops.
+    """
 
     images: tuple[Frame, Frame]
     crops: TransformPair
@@ -42,11 +52,13 @@ class PersonView(NamedTuple):
 
 
 class FlowGuide:
-    """The guided method for a pair of frames. Several threads can use it at the same time.
+    """Improves the optical flow of single pairs of frames with the help of the people's poses.
+
+    The object holds the flow estimator and the fusion networks. Several threads can use it at once.
 
     Args:
-        estimator: That of the crops.
-        settings: Its keys `use_pose_motion` and `fusion` apply.
+        estimator: The flow estimator that runs on the zoomed crops of the people.
+        settings: The flow settings, of which `use_pose_motion` and `fusion` apply.
     """
 
     def __init__(self, estimator: Estimator, settings: FlowSettings) -> None:
@@ -61,17 +73,27 @@ class FlowGuide:
         people: Iterable[PersonView],
         fb_error: FbErrorMap | None = None,
     ) -> Callable[[], FlowResult]:
-        """Do the steps up to the estimator's. A GPU need not wait for the rest.
+        """Begin to improve the flow of one pair of frames, and return a function that finishes it.
+
+        This method does the work up to and including the flow estimator's run on each person's
+        crops. The returned function fuses those estimates and pastes them into the frame. It needs
+        only the CPU, so a GPU can go on to the next pair meanwhile.
 
         Args:
-            initial: A flow in px of the frames, which changes only around the people. Or the two
-                RGB frames: then the fusion runs on these first, and their edges are sharpened last.
-            frames: Where the frames are in the video.
-            people: Those with a pose, from the back to the front.
-            fb_error: If given, this forward-backward error is updated around the people, px.
+            initial: Either a flow in pixels of the frames, shape (H, W, 2), which then changes only
+                around the people. Or the two RGB frames: their flow is then estimated by dense
+                inverse search and fusion, and its motion boundaries are sharpened at the end.
+            frames: The transforms from the original video to each of the two frames.
+            people: The people who have a pose in both frames, from the farthest to the nearest.
+            fb_error: The forward-backward error of the initial flow in pixels, on any grid. If
+                given, it is updated around the people.
 
         Returns:
-            A function that finishes the flow, in px of the frames.
+            A function without arguments that returns the improved flow in pixels of the frames, and
+            the updated error.
+
+        Raises:
+            InputError: The initial flow has values that are not finite around a person.
         """
         search = fuse_image if self._settings.fusion == "full" else preview_image
         old = search(initial, self._network) if isinstance(initial, tuple) else initial
@@ -96,7 +118,7 @@ class FlowGuide:
                 fused = fusion.fuse(estimated, coarse_rounds=int(self._settings.fusion == "full"))
                 canvas.paste(crops, fusion, fused)
             if isinstance(initial, tuple):
-                # This step knows no pose, and would erode thin limbs.
+                # The sharpening ignores the pose and would erode thin limbs, so they are restored.
                 sharp = sharpen_edges(initial, canvas.flow, self._edge_network)
                 sharp[canvas.on_limbs] = canvas.flow[canvas.on_limbs]
                 return FlowResult(sharp, canvas.fb_error)
@@ -106,7 +128,16 @@ class FlowGuide:
 
 
 class _Canvas:
-    """The flow of the frames. Where crops overlap, each pixel gets that of the nearest person."""
+    """The flow of a whole frame, into which the improved flows of people's crops are pasted.
+
+    Where crops overlap, each pixel gets the flow from the person whose limbs are closest to it in
+    the image. In a tie, the person who is pasted later wins.
+
+    Attributes:
+        flow: The flow so far, in pixels of the frame, shape (H, W, 2).
+        fb_error: The forward-backward error of that flow in pixels, on a coarser grid, or None.
+        on_limbs: The mask of the pixels that the drawn limbs of any person cover, shape (H, W).
+    """
 
     def __init__(self, frames: TransformPair, flow: Flow, fb_error: FbErrorMap | None) -> None:
         self._frames, self.flow, self.fb_error = frames, flow.copy(), fb_error
@@ -114,7 +145,17 @@ class _Canvas:
         self.on_limbs = np.zeros(flow.shape[:2], bool)
 
     def paste(self, crops: TransformPair, fusion: PersonFusion, flow: Flow) -> None:
-        """Put in the flow of a person's crops, which is in their px."""
+        """Blend the flow of one person's crop into the flow of the whole frame.
+
+        The new flow fades out toward the border of the crop. The forward-backward error, if there
+        is one, is blended in the same way.
+
+        Args:
+            crops: The transforms from the original video to the person's crops in the two frames.
+            fusion: The fusion that has produced `flow`. It knows each pixel's distance from the
+                limbs.
+            flow: The flow from the first crop to the second, in pixels of the crops.
+        """
         frames, grid = self._frames, pixel_grid(flow.shape[:2])
         starts = cv2.transform(grid, affine_map(crops[0], frames[0]))
         motion = cv2.transform(grid + flow, affine_map(crops[1], frames[1])) - starts
@@ -144,7 +185,15 @@ class _Canvas:
 
 
 def _weigh_crop(distance_m: _Map, px_per_m: float) -> _Map:
-    """The weight of the new flow: 1 in the crop, and 0 at its edge unless the person is there."""
+    """Compute the weight, from 0 to 1, with which a crop's flow is blended into the frame's flow.
+
+    The weight is 1 inside the crop, and falls to 0 over the last 5 cm before its border. It stays 1
+    where the person reaches the border.
+
+    Args:
+        distance_m: Each pixel's distance from the person's limbs in metres, shape (H, W).
+        px_per_m: How many pixels of that map make one metre at the person.
+    """
     from_edges_px = [np.minimum(np.arange(n), np.arange(n)[::-1]) for n in distance_m.shape]
     from_edge_m = np.minimum.outer(*from_edges_px) / px_per_m
     weight = np.maximum(from_edge_m, BODY_REACH_M + _FADE_M - distance_m) / _FADE_M

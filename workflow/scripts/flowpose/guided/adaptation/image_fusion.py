@@ -1,4 +1,8 @@
-"""The fusion on the whole image, from coarse to fine. It needs no pose."""
+"""Estimate the optical flow of a whole image by dense inverse search, improved by fusion.
+
+The fusion network chooses among candidate flows from coarse to fine. This step needs no pose, and
+it runs before the flow is improved on the crop of each person.
+"""
 
 import cv2
 import numpy as np
@@ -19,27 +23,30 @@ from flowpose.guided.adaptation.candidates import (
 from flowpose.guided.adaptation.features import ImagePair, classify_colours, stretch_contrast
 from flowpose.guided.adaptation.fusion import Chooser, Proposals, SmallFlow, run_round
 
-# The halved images have sides that are multiples of the first, and at least the second.
+# The sides of the half-size images are rounded to multiples of this step, and have this minimum.
 _SIDE_STEP_PX, _MIN_SIDE_PX = 8, 64
 # A pixel moves if its flow differs from the camera's by more than this, in px of its round.
 _MIN_MOTION_PX = 0.4
-# The flow of a thing is mixed with that of its background within this distance of its outline.
+# Near an object's outline, its flow is mixed with the background's. This kernel erodes that zone.
 _OUTLINE_KERNEL = np.ones((5, 5), np.uint8)
-# A preview takes a motion fully if it lowers a window's mean error by this many grey levels.
+# The preview fully accepts a motion that lowers the mean error in a window by so many grey levels.
 _GAIN_WINDOW_PX, _CLEAR_GAIN = (15, 15), 0.5
-# A camera nearly rests if its mean flow is below this.
+# The camera counts as static if its mean flow is below this.
 _MAX_RESTING_PX = 0.2
 
 
 def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
-    """Estimate a flow by dense inverse search, and improve it at 1/8 and at 1/4 of the size.
+    """Estimate the optical flow of two frames by dense inverse search, and improve it by fusion.
+
+    A small network chooses each pixel's flow among several candidates, first at 1/8 and then at 1/4
+    of the image size.
 
     Args:
-        images: Two RGB frames of any size.
-        choose: A `FusionNetwork`, or a network that is being trained.
+        images: The two RGB frames, each of any shape (H, W, 3).
+        choose: The network that weights the candidates: a `FusionNetwork`, or one in training.
 
     Returns:
-        The flow from the first frame to the second, in their px.
+        The flow from the first frame to the second in pixels, shape (H, W, 2).
     """
     shape = images[0].shape[:2]
     size = [max(_SIDE_STEP_PX * round(n / 2 / _SIDE_STEP_PX), _MIN_SIDE_PX) for n in shape[::-1]]
@@ -47,7 +54,7 @@ def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
     quarter = ImagePair(halved)
     eighth = ImagePair(quarter.colour)
     forward = resize_flow(search_flow(*images), quarter.shape)
-    # It fails in other places than the forward flow does.
+    # The backward flow fails in other places than the forward flow, so it is a useful candidate.
     backward = resize_flow(search_flow(quarter.colour[1], quarter.colour[0]), eighth.shape)
     inverted = invert_flow(backward, np.zeros(eighth.shape, bool))
     matched = search_near(quarter.grey, match_blocks(eighth, forward))
@@ -62,10 +69,18 @@ def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
 
 
 def preview_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
-    """Do the same for a picture. A camera that nearly rests needs no fusion.
+    """Estimate the optical flow of two frames quickly, well enough for display.
 
-    Dense inverse search invents motion on blank walls. So the camera's motion takes its place
-    wherever it fits the images as well.
+    If the camera moves, this is the full `fuse_image`. If the camera is nearly static, the fusion
+    network is skipped and dense inverse search is used. That method invents motion on blank walls,
+    so the camera's own motion replaces it wherever it matches the images equally well.
+
+    Args:
+        images: The two RGB frames, each of shape (H, W, 3).
+        choose: The fusion network, which is used only if the camera moves.
+
+    Returns:
+        The flow from the first frame to the second in pixels, shape (H, W, 2).
     """
     flow = search_flow(*images)
     # The middle mostly shows a person.
@@ -86,10 +101,20 @@ def preview_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
 def _propose(
     images: ImagePair, flow: Flow, initial: SmallFlow, matched: SmallFlow
 ) -> tuple[Proposals, Flow]:
-    """Let whatever moves against the camera take the place of a person's limbs.
+    """Build the fusion network's foreground candidates for a whole image, without using a pose.
+
+    The foreground is whatever moves differently from the camera. It plays the role that the limbs
+    of the pose play on the crop of a person.
+
+    Args:
+        images: The two images at the resolution of this round.
+        flow: The current flow at that resolution.
+        initial: The flow from dense inverse search, which becomes a candidate.
+        matched: The flow from block matching, which becomes a candidate.
 
     Returns:
-        The proposals, and the flow of the nearest background at each pixel.
+        The candidates and features, and a further flow that extends the motion of the nearest
+        background pixel across the foreground.
     """
     still = np.zeros_like(flow)
     camera = fit_camera_motion(images.grey[0], flow, np.ones(images.shape, bool), still)

@@ -1,4 +1,8 @@
-"""The body in the image: limbs with the width of a person's, drawn with correct occlusion."""
+"""Draw the limbs of a pose into an image, to get a mask of the person and the flow of the limbs.
+
+Each limb is a capsule: a line between two joints, with a radius in metres. A z-buffer lets nearer
+limbs hide farther ones. The guided method uses the drawn flow as a candidate for the real flow.
+"""
 
 from typing import NamedTuple
 
@@ -35,12 +39,13 @@ _RADII_M = np.array([_TORSO_RADIUS_M] * _N_TORSO_CAPSULES + [radius for *_, radi
 
 
 class RenderedLimbs(NamedTuple):
-    """The limbs in the first frame of a pair.
+    """A person's limbs drawn into the first frame of a pair, with their motion to the second frame.
 
     Attributes:
-        mask: The pixels that show a limb.
-        flow: Their motion, px; 0 elsewhere.
-        px_per_m: The scale of the person.
+        mask: True for the pixels that show a limb, shape (H, W).
+        flow: The motion of those pixels according to the pose, in pixels, shape (H, W, 2). It is 0
+            outside the mask.
+        px_per_m: How many pixels make one metre at the person.
     """
 
     mask: Mask
@@ -49,10 +54,14 @@ class RenderedLimbs(NamedTuple):
 
 
 class Body:
-    """The limbs of a pose in px of the images, as capsules (paper section 3.2).
+    """A simple body model of capsules, which draws a pose sequence as masks and optical flow.
 
-    They are drawn at the detected joints (`Pose.fused_2d`) if these are known. Their motion is that
-    of the pose. Nothing is drawn in frames with an interpolated pose.
+    This follows section 3.2 of the paper. The limbs are drawn at the joints that are blended with
+    the detected keypoints (`Pose.fused_2d`), if the pose has them. Their motion is always that of
+    the projected 3D joints. Nothing is drawn in frames whose pose is only interpolated.
+
+    Args:
+        pose: The pose in T frames, with its 2D joints in pixels of the images to be drawn.
     """
 
     def __init__(self, pose: Pose) -> None:
@@ -64,13 +73,15 @@ class Body:
         self._joints_3d = pose.in_moving_camera().joints_3d
 
     def render(self, t: int, shape: tuple[int, int], step: int = 1) -> RenderedLimbs:
-        """Draw the person in frame t, with the motion to frame t + step.
+        """Draw the person's limbs in one frame, with their motion to another frame.
 
         Args:
-            shape: Height and width of the images, px.
+            t: The index of the frame to draw.
+            shape: The height and the width of the image in pixels.
+            step: The motion leads to frame t + step. Use -1 for the backward flow.
 
         Returns:
-            The limbs whose joints are known in both frames.
+            The mask and the flow of the limbs whose joints are known in both frames.
         """
         point_motion = _sample_limbs(self._joints[t + step]) - _sample_limbs(self._joints[t])
         px_per_m = float(self._px_per_m[t])
@@ -82,21 +93,30 @@ class Body:
 
 
 def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) -> Stream[Mask]:
-    """Draw the person at the detected keypoints, for data without masks of the person.
+    """Draw approximate masks of a person from their keypoints, for data that come without masks.
+
+    The limbs are drawn as capsules, which are a little narrower than real limbs.
 
     Args:
-        pose: The initial estimate. Like the keypoints, it is in px of the frames.
-        shape: Height and width of the frames, px.
+        pose: The initial pose estimate in T frames. It gives the depth and the width of the limbs,
+            and the positions of joints that were not detected.
+        keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames like the
+            pose.
+        shape: The height and the width of the frames in pixels.
 
     Returns:
-        For each pair of frames, the limbs in its first frame. They are narrower than real ones.
+        For each of the T-1 pairs of frames, the mask of the person in its first frame, shape (H,
+        W). A mask is drawn when it is accessed.
     """
     body = Body(pose.with_detections(keypoints.joints_2d, keypoints.weights()))
     return LazyStream(lambda t: body.render(t, shape).mask, range(len(pose.joints_2d) - 1))
 
 
 def _find_limb_ends(joints: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "14 2 dim"]:
-    """Find the start and end of each capsule: first those of the torso, then the other limbs."""
+    """Compute the two end points of each of the body's 14 capsules from the joints of one frame.
+
+    The five capsules of the torso come first, followed by the legs, the arms and the head.
+    """
     position = dict(zip(METRO_14.joints, joints, strict=True))
     right = np.stack([position["r_shoulder"], position["r_hip"]])
     left = np.stack([position["l_shoulder"], position["l_hip"]])
@@ -106,7 +126,10 @@ def _find_limb_ends(joints: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "1
 
 
 def _sample_limbs(joints: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "308 dim"]:
-    """Space points evenly along each limb, from end to end, limb after limb."""
+    """Place 22 evenly spaced points along each of the body's 14 capsules, given one frame's joints.
+
+    The points of all capsules are concatenated, so the result has 308 rows.
+    """
     starts, ends = np.split(_find_limb_ends(joints), 2, axis=1)
     fractions = np.linspace(0, 1, _POINTS_PER_LIMB, dtype=joints.dtype)[:, None]
     return (starts + fractions * (ends - starts)).reshape(-1, joints.shape[-1])
@@ -115,11 +138,17 @@ def _sample_limbs(joints: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "308
 def _rasterize_limbs(
     joints: Pixels, depth: Values, shape: tuple[int, int], px_per_m: float
 ) -> Int16[np.ndarray, "H W"]:
-    """Draw the limbs with a z-buffer, from joints in px and their depths in m.
+    """Draw the limbs of one frame with a z-buffer, and record which body point each pixel shows.
+
+    Args:
+        joints: The 14 joints in pixels, shape (14, 2). Limbs with a NaN joint are left out.
+        depth: The depth of each joint in metres, shape (14,).
+        shape: The height and the width of the image in pixels.
+        px_per_m: How many pixels make one metre at the person, which sets the width of the limbs.
 
     Returns:
-        For each pixel, the index in `_sample_limbs` of the nearest point of the limb that it shows,
-        or -1 for the background. Limbs with an end that is not finite are left out.
+        For each pixel, the nearest point on the axis of the visible limb, as an index into the
+        result of `_sample_limbs`. Background pixels have -1.
     """
     index_map = np.full(shape, -1, np.int16)
     z_buffer = np.full(shape, np.inf)

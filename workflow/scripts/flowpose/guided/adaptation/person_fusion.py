@@ -1,4 +1,8 @@
-"""The fusion on the zoomed crops of a person, whose pose proposes how the limbs move."""
+"""Improve the optical flow on the zoomed crop of one person, with their pose as a guide.
+
+The motion of the pose's limbs is one of several candidate flows, and the fusion network chooses
+among them at each pixel. So a wrong pose does little harm where the images contradict it.
+"""
 
 from functools import partial
 
@@ -31,27 +35,33 @@ BODY_REACH_M = 0.15
 
 
 class PersonFusion:
-    """The fusion of one pair of crops.
+    """Improves the optical flow between two zoomed crops of a person, guided by their pose.
 
-    Give `start` to an estimator as its initial flow, and then give its result to `fuse`.
-    The last round works at half the size of the crops, and the earlier ones at a quarter.
+    A small network chooses each pixel's flow among candidates, such as the old flow, the motion of
+    the nearest limb and the motion of the camera. The constructor makes a first such choice,
+    `start`. Pass that to a flow estimator as its initial flow, and pass the estimator's result to
+    `fuse`. The last choice is made at half the size of the crops, and the earlier ones at a
+    quarter.
 
     Args:
-        images: The two crops, RGB. Their sides are multiples of 8 px, and at least 64 px.
-        limbs: Drawn at half the size of the crops. Their mask must not be empty.
-        old_flow: The flow to improve, in px of the crops.
-        still_flow: The flow between the crops if nothing moves in the video, px.
-        choose: A `FusionNetwork`, or a network that is being trained.
-        is_network: Whether the estimator is a flow network, and not dense inverse search. Its flows
-            are better, so each round starts from one of them, and there is no block matching.
-        use_pose_motion: Without it, the limbs move with the old flow. That is a control.
+        images: The two RGB crops. Their sides must be multiples of 8 pixels, and at least 64.
+        limbs: The person's limbs, drawn at half the size of the crops. The mask must not be empty.
+        old_flow: The flow to improve, in pixels of the crops, shape (H, W, 2).
+        still_flow: The flow that the movement of the crop alone causes, in the same form.
+        choose: The network that weights the candidates: a `FusionNetwork`, or one in training.
+        is_network: Whether the estimator is a flow network, and not dense inverse search. A
+            network's flows are better, so each choice then starts from one of them, and block
+            matching is skipped.
+        use_pose_motion: If false, the pose only says where the limbs are, and they move with the
+            old flow. This is a control experiment for the benefit of the pose's motion.
 
     Attributes:
-        start: The result of the first round, in px of the crops.
-        distance_m: Each pixel's distance from the limbs, at half the size of the crops.
+        limbs: The drawn limbs, as given.
+        start: The result of the first choice, in pixels of the crops, shape (H, W, 2).
+        distance_m: Each pixel's distance from the limbs in metres, shape (H / 2, W / 2).
 
     Raises:
-        InputError: The old flow, or later the estimator's, is not finite.
+        InputError: The old flow has values that are not finite.
     """
 
     def __init__(
@@ -100,10 +110,18 @@ class PersonFusion:
         self.start = resize_flow(self._first_result, old_flow.shape[:2])
 
     def fuse(self, estimated: Flow, *, coarse_rounds: int = 1) -> Flow:
-        """Choose again, with the estimator's flow as a candidate. Flows are in px of the crops.
+        """Compute the final flow of the crops, with a flow estimator's result as a candidate.
 
         Args:
-            coarse_rounds: How many rounds run at a quarter of the size before the last round.
+            estimated: The estimator's flow between the two crops in their pixels, shape (H, W, 2).
+            coarse_rounds: How many times the fusion network runs at a quarter of the crops' size
+                before its last run at half the size. This is ignored if the estimator is a network.
+
+        Returns:
+            The fused flow in pixels of the crops, shape (H, W, 2).
+
+        Raises:
+            InputError: The estimator's flow has values that are not finite.
         """
         _check_finite(estimated, "crop_flow")
         estimates = self._add_fine_search(estimated)
@@ -117,17 +135,34 @@ class PersonFusion:
         return resize_flow(flow, estimated.shape[:2])
 
     def compute_fb_error(self, flow: Flow) -> Float[np.ndarray, "h w"]:
-        """Compute a flow's forward-backward error in px of the crops, at half of their size."""
+        """Compute the forward-backward error of a flow between the two crops.
+
+        The backward flow is approximated, by inverting the given flow and refining the inverse on
+        the images. So the error can miss a flow that is far off.
+
+        Args:
+            flow: The forward flow in pixels of the crops, shape (H, W, 2).
+
+        Returns:
+            The error in pixels of the crops, on a grid of half their size, shape (H / 2, W / 2).
+        """
         forward = resize_flow(flow, self._half.shape)
         backward = self._search(self._half.grey[::-1], invert_flow(forward, self.limbs.mask))
         return 2 * forward_backward_error(forward, backward)
 
     def _add_fine_search(self, flow: Flow) -> list[SmallFlow]:
-        """List a flow before and after a search at the full size of the crops."""
+        """Make two candidates from a flow: the flow itself, and a copy refined at full size.
+
+        Both are returned at half the size of the crops.
+        """
         refined = self._search(self._half.fine_grey, flow)
         return [resize_flow(item, self._half.shape) for item in (flow, refined)]
 
 
 def _check_finite(flow: Flow, key: str) -> None:
-    """The rounds would spread a single bad value over the whole crop."""
-    check(np.isfinite(flow).all(), key, "it has values that are not finite", "check its weights")
+    """Raise an `InputError` if a flow has NaN or infinity, naming the config key of its source.
+
+    The fusion would otherwise spread a single bad value over the whole crop.
+    """
+    problem = "the estimated flow has values that are not finite"
+    check(np.isfinite(flow).all(), key, problem, "check the weights of the flow network")
