@@ -543,7 +543,7 @@ def test_the_lifting_network_can_be_left_out(walk, monkeypatch):
     # The equalised joints must not count as those of another tool.
     monkeypatch.setattr(
         "flowpose.guided.refine_pose.remove_keypoint_offsets",
-        lambda x, *_: (x, Rotation.identity()),
+        lambda *x: x[:2],
     )
     monkeypatch.setattr("flowpose.guided.refine_pose.weigh_pose_and_keypoints", lambda *x: x[:2])
     monkeypatch.setattr("flowpose.guided.refine_pose._scale_sigmas", lambda x, *_: x)

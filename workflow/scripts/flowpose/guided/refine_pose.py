@@ -1,18 +1,16 @@
 """The stage that refines the pose against the keypoints and the flow (docs/method.md)."""
 
 from dataclasses import replace
-from typing import NamedTuple
 
 import numpy as np
 
 from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
-from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors, Weights
+from flowpose.arrays import FbErrorMap, Flows, Joints2D, Joints3D, Progress, Vectors
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
 from flowpose.guided.lifting.feet import add_feet
-from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flow_weights import add_foot_contact, sample_joint_flow
 from flowpose.guided.refinement.initialisation import initialise_pose
 from flowpose.guided.refinement.other_tools import (
@@ -21,12 +19,10 @@ from flowpose.guided.refinement.other_tools import (
 )
 from flowpose.guided.refinement.preparation import compute_prior_weights, repair_estimate
 from flowpose.guided.refinement.smoothing import bridge_bad_frames
-from flowpose.guided.refinement.solver import EnergyHistory
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.ground import add_world_frame
 from flowpose.settings import PoseSettings
-from flowpose.types.camera import Rotations
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Pose
@@ -83,84 +79,47 @@ def refine_pose(
     # 2. The flow shows where the estimator has swapped left and right, or has lost a limb.
     flow = _get_joint_flow(initial, flows, fb_errors)
     estimate = bridge_bad_frames(estimate, time)
-    repaired, observations, repairs = repair_estimate(
+    repaired, detections, repairs = repair_estimate(
         estimate, initial.keypoints, flow, camera, time, repair=settings.repair
     )
 
-    # 3. Lift the pose to the person's size, and minimise the energy from there.
-    error_mm = error_mm or _get_default_error(estimate)
-    settings = _scale_sigmas(settings, estimate, error_mm)
+    # 3. Lift the pose to the person's size.
+    default_error_mm = _MEDIAPIPE_ERROR_MM if estimate.traits.needs_lifting else _DEFAULT_ERROR_MM
+    error_mm = error_mm or default_error_mm
+    settings = _scale_sigmas(settings, error_mm, default_error_mm)
     joints, root = initialise_pose(
-        repaired, observations, camera, height=height, network=settings.network, error_mm=error_mm
-    )
-    start = _Start(joints, root, compute_prior_weights(estimate, repairs))
-    pose, history = _fit_pose(
-        estimate, start, observations, camera, motion.rotation, settings, progress
+        repaired, detections, camera, height=height, network=settings.network, error_mm=error_mm
     )
 
-    # 4. Add the feet, take the camera's rotation out of the pose, and find the ground.
+    # 4. Minimise the energy from there.
+    observations, weights = detections, compute_prior_weights(estimate, repairs)
+    # A pose that is lifted from the keypoints has their definition of the joints already.
+    if not estimate.traits.needs_lifting:
+        observations, tilted = remove_keypoint_offsets(observations, joints, root, camera, settings)
+        observations, weights = weigh_pose_and_keypoints(
+            observations, weights, tilted, root, camera
+        )
+    observations = add_foot_contact(observations, joints, root, camera, motion.rotation)
+    if not settings.follow_flow:
+        observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
+    joints, root, history = minimise_stabilised_energy(
+        joints, root, weights, observations, camera, motion.rotation, settings, progress
+    )
+    pose = _build_pose(estimate, joints, root, observations.keypoints, camera)
+
+    # 5. Add the feet, take the camera's rotation out of the pose, and find the ground.
     keypoints = initial.keypoints.apply_repairs(repairs)
     pose = add_feet(pose, keypoints, camera, time)
-    pose = pose.with_detections(observations.keypoints, observations.confidence)
+    pose = pose.with_detections(detections.keypoints, detections.confidence)
     pose = add_world_frame(pose.in_first_camera(motion))
     return replace(pose.round(), repairs=repairs, loss=history.total, terms=history.terms)
 
 
-def _get_default_error(estimate: Pose) -> float:
-    return _MEDIAPIPE_ERROR_MM if estimate.traits.needs_lifting else _DEFAULT_ERROR_MM
-
-
-def _scale_sigmas(settings: PoseSettings, estimate: Pose, error_mm: float) -> PoseSettings:
+def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: float) -> PoseSettings:
     """Let a worse estimate change more, and turn farther."""
-    prior = settings.sigma_prior_m * error_mm / _get_default_error(estimate)
+    prior = settings.sigma_prior_m * error_mm / default_error_mm
     rotation = settings.sigma_rotation_deg * (error_mm / _DEFAULT_ERROR_MM) ** _TILT_EXPONENT
     return settings.model_copy(update={"sigma_prior_m": prior, "sigma_rotation_deg": rotation})
-
-
-class _Start(NamedTuple):
-    """The pose at which the solver starts, in m, and the weight of each of its joints."""
-
-    joints: Joints3D
-    root: Vectors
-    weights: Weights
-
-
-def _fit_pose(
-    estimate: Pose,
-    start: _Start,
-    observations: Observations,
-    camera: PinholeCamera,
-    rotation: Rotations | None,
-    settings: PoseSettings,
-    progress: Progress,
-) -> tuple[Pose, EnergyHistory]:
-    """Minimise the energy. Return the pose with its residuals, and how the energy has fallen."""
-    joints, root, weights = start
-    # A pose that is lifted from the keypoints has their definition of the joints already.
-    if not estimate.traits.needs_lifting:
-        observations, tilt = remove_keypoint_offsets(observations, joints, root, camera, settings)
-        # A tilt of the whole pose makes none of its joints less reliable.
-        centre = joints.mean(1, keepdims=True)
-        turned = centre + (joints - centre) @ tilt.as_matrix().T
-        observations, weights = weigh_pose_and_keypoints(
-            observations, weights, turned, root, camera
-        )
-    observations = add_foot_contact(observations, joints, root, camera, rotation)
-    if not settings.follow_flow:
-        observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
-    joints, root, energy_history = minimise_stabilised_energy(
-        joints,
-        root,
-        observations,
-        camera,
-        rotation,
-        prior_weights=weights,
-        config=settings,
-        progress=progress,
-    )
-    pose = _replace_joints(estimate, joints, root, camera)
-    errors = camera.unproject(observations.keypoints) - camera.unproject(pose.joints_2d)
-    return replace(pose, residual=norm(errors) * pose.root_translation[:, 2:]), energy_history
 
 
 def _round(initial: InitialEstimate) -> InitialEstimate:
@@ -191,8 +150,12 @@ def _get_joint_flow(
     return replace(flow, votes=initial.joint_flow.votes) if initial.joint_flow else flow
 
 
-def _replace_joints(estimate: Pose, joints: Joints3D, root: Vectors, camera: PinholeCamera) -> Pose:
+def _build_pose(
+    estimate: Pose, joints: Joints3D, root: Vectors, keypoints: Joints2D, camera: PinholeCamera
+) -> Pose:
     """Put the solver's result into the estimate. Its single precision halves the memory."""
     pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root.copy(), camera)
     joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)
-    return replace(pose, joints_2d=joints_2d, traits=EstimateTraits())
+    errors = camera.unproject(keypoints) - camera.unproject(joints_2d)
+    residual = norm(errors) * pose.root_translation[:, 2:]
+    return replace(pose, joints_2d=joints_2d, residual=residual, traits=EstimateTraits())

@@ -10,8 +10,6 @@ and the keypoints are not so exact. One camera cannot tell such a limb from a st
 The limits were chosen with benchmarks/check_limbs.py, on the people for validation.
 """
 
-from dataclasses import dataclass
-
 import numpy as np
 from jaxtyping import Bool, Float
 from scipy.ndimage import maximum_filter1d
@@ -69,7 +67,7 @@ def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> J
     Returns:
         A mask of shape (T, J); false where the limb is not seen.
     """
-    limbs = _Limbs.measure(joints, seen)
+    limbs = _Limbs(joints, seen)
     flexion = limbs.compute_flexion(limbs.tilt)
     margin = _SIDE_MARGIN_DEG * limbs.side_view
     needed = np.minimum(flexion - margin, _CLEAR_BEND_DEG)
@@ -83,7 +81,6 @@ def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> J
     return mask
 
 
-@dataclass(frozen=True)
 class _Limbs:
     """The limbs, each seen along the line of sight to its knee or elbow.
 
@@ -98,38 +95,25 @@ class _Limbs:
         cosine: Of the angle between the two bones in the image.
     """
 
-    seen: _LimbMask
-    side_view: _LimbValues
-    elevation: _LimbValues
-    length: _BoneValues
-    full_length: _BoneConstants
-    tilt: _BoneValues
-    cosine: _LimbValues
-
-    @classmethod
-    def measure(cls, joints: Points3D, seen: JointMask) -> "_Limbs":
-        """Split each bone into its parts in the image and along the line of sight."""
+    def __init__(self, joints: Points3D, seen: JointMask) -> None:
         start, middle, end = np.moveaxis(joints[:, LIMBS], 2, 0)
         bones, view_direction = np.array([middle - start, end - middle]), normalize(middle)
         depth = np.vecdot(bones, view_direction)
         projected = bones - depth[..., None] * view_direction
-        length = np.maximum(norm(projected), _MIN_LENGTH_M)
-        is_seen = np.all(seen[:, LIMBS[:, 1:]], axis=2)
+        self.seen: _LimbMask = np.all(seen[:, LIMBS[:, 1:]], axis=2)
+        self.length = np.maximum(norm(projected), _MIN_LENGTH_M)
+        self.full_length = _measure_full_length(self.length, norm(bones), self.seen)
+        self.tilt = np.arctan2(depth, self.length)
+        self.cosine = np.vecdot(*projected) / self.length.prod(0)
+
         # A hip or a shoulder that was never detected gives no direction.
         outward = np.nan_to_num(normalize(start - start[:, :, ::-1]))
         up = np.nan_to_num(normalize(np.diff(start.mean(2, keepdims=True), axis=1)))
         direction = projected.sum(0) / norm(end - start)[..., None].clip(_MIN_LENGTH_M)
         reach = np.maximum(np.vecdot(direction, outward), np.vecdot(direction, up))
         low, high = np.sin(np.radians(_ELEVATION_DEG))
-        return cls(
-            seen=is_seen,
-            side_view=np.vecdot(outward, view_direction) ** 2,
-            elevation=np.clip((reach - low) / (high - low), 0, 1),
-            length=length,
-            full_length=_measure_full_length(length, norm(bones), is_seen),
-            tilt=np.arctan2(depth, length),
-            cosine=np.vecdot(*projected) / length.prod(0),
-        )
+        self.elevation = np.clip((reach - low) / (high - low), 0, 1)
+        self.side_view = np.vecdot(outward, view_direction) ** 2
 
     def compute_tilt(self, error: float) -> _BoneValues:
         """Compute the size of the tilts (rad), if the bones look too short by this fraction."""
@@ -140,10 +124,6 @@ class _Limbs:
         cosine = self.cosine * np.cos(tilt).prod(0) + np.sin(tilt).prod(0)
         return np.degrees(np.arccos(cosine.clip(-1, 1)))
 
-    def compute_confidence(self, bend: _LimbValues) -> _LimbValues:
-        """Rate estimated flexions (degrees) from 0 to 1. At 1, one is too large to be noise."""
-        return np.interp(bend - _ELEVATED_BIAS_DEG * self.elevation, _RELIABLE_FLEXION_DEG, [0, 1])
-
     def find_min_flexion(self, time: Times) -> _LimbValues:
         """Find the flexion (degrees) that a limb must reach near each frame to look as it does."""
         # Each bone leads to the side that the estimate says, by an angle within these limits.
@@ -152,7 +132,8 @@ class _Limbs:
         low, high = np.where(self.tilt > 0, [least, most], [-most, -least])
         straightest = ((low.max(0) + high.min(0)) / 2).clip(low, high)
         flexion = self.compute_flexion(self.tilt)
-        reliable = flexion * self.compute_confidence(flexion)
+        unbiased = flexion - _ELEVATED_BIAS_DEG * self.elevation
+        reliable = flexion * np.interp(unbiased, _RELIABLE_FLEXION_DEG, [0, 1])
         min_flexion = np.nan_to_num(np.maximum(self.compute_flexion(straightest), reliable))
         radius = round(_WINDOW_S / frame_interval(time))
         return maximum_filter1d(min_flexion, 2 * radius + 1, axis=0)

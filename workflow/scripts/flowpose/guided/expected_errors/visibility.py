@@ -206,13 +206,11 @@ def _propagate_errors(
 
 def _list_shifts(row: Mapping[tuple[str, ...], float]) -> Float[np.ndarray, "J"]:
     """Give each joint of WITH_FEET its shift in a row of `_DEPTH_ERRORS_M`."""
-    return np.array(
-        [
-            sum(m for names, m in row.items() if joint.startswith(names) or joint.endswith(names))
-            for joint in WITH_FEET.joints
-        ],
-        float,
-    )
+    shifts = np.zeros(len(WITH_FEET))
+    for names, shift_m in row.items():
+        is_named = [joint.startswith(names) or joint.endswith(names) for joint in WITH_FEET.joints]
+        shifts[is_named] += shift_m
+    return shifts
 
 
 def _list_needed_joints(n_joints: int) -> dict[int, list[int]]:

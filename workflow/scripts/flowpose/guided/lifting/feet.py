@@ -15,13 +15,7 @@ from flowpose.arrays import Joints3D, Points2D, Times, Vectors
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import ANKLES, HIPS, LIMBS, WITH_FEET
-from flowpose.geometry.vectors import (
-    body_axes,
-    left_to_right,
-    mask_points,
-    norm,
-    normalize,
-)
+from flowpose.geometry.vectors import body_axes, left_to_right, mask_points, norm, normalize
 from flowpose.types.pose import Keypoints, Pose
 
 # Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
@@ -54,26 +48,19 @@ def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Time
         A copy of the pose with `confidence` and `feet`. `feet` is None if the keypoints have none.
         An undetected foot is at a right angle to its shank.
     """
-    feet = None
-    if keypoints.feet is not None:
-        rows = np.dstack([keypoints.joints_2d, keypoints.confidence])  # x, y and confidence
-        rows = np.concatenate([rows, keypoints.feet], axis=1)
-        feet = _estimate_feet(np.asarray(pose.joints_camera, float), rows, camera, time)
-    return replace(pose, feet=feet, confidence=keypoints.pose_confidence())
-
-
-def _estimate_feet(
-    joints: Joints3D, keypoints: Float[np.ndarray, "T 18 3"], camera: PinholeCamera, time: Times
-) -> Float[np.ndarray, "T 4 3"]:
-    """Estimate heels and toes, m from their ankles, from x, y and confidence of the keypoints."""
-    pixels = mask_points(keypoints[:, _FOOT_JOINTS, :2], keypoints[:, _FOOT_JOINTS, 2] > 0)
+    pose = replace(pose, feet=None, confidence=keypoints.pose_confidence())
+    if keypoints.feet is None:
+        return pose
+    joints = np.asarray(pose.joints_camera, float)
+    detected_feet = mask_points(keypoints.feet[..., :2], keypoints.feet[..., 2] > 0)
+    pixels = np.hstack([keypoints.detected_joints(), detected_feet])[:, _FOOT_JOINTS]
     feet = []
     for side, ankle in enumerate(ANKLES):
         shank_axes = _compute_shank_axes(joints, side)
         angles = _fit_angles(shank_axes, joints[:, ankle], pixels[:, side], camera)
         angles = low_pass(angles, _SMOOTHING_SIGMA_S, time)
         feet.append(_rotate_template(angles)[:, 1:] @ shank_axes)
-    return np.concatenate(feet, axis=1)
+    return replace(pose, feet=np.concatenate(feet, axis=1))
 
 
 def _compute_shank_axes(joints: Joints3D, side: int) -> Float[np.ndarray, "T 3 3"]:

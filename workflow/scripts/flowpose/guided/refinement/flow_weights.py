@@ -21,8 +21,6 @@ _FB_ERROR_SCALE_M = 0.03
 # An ankle that is slower than this is probably on the ground.
 _CONTACT_M_S = 0.2
 
-FlowWeights = Float[np.ndarray, "pairs 14"]  # 0 to 1, from each frame to the next
-
 
 def sample_joint_flow(
     flow: Flows, keypoints: Joints2D, fb_errors: Stream[FbErrorMap] | None = None
@@ -54,7 +52,7 @@ def sample_joint_flow(
     return JointFlow(tracks, fb_error)
 
 
-def compute_flow_weights(flow: JointFlow, px_per_m: Values) -> FlowWeights:
+def compute_flow_weights(flow: JointFlow, px_per_m: Values) -> Float[np.ndarray, "pairs 14"]:
     """Weight the flow at each keypoint by its forward-backward consistency.
 
     An error e gives the weight 1 / (1 + (e / 0.03 m)²) (Geman-McClure).

@@ -2,13 +2,7 @@
 
 import numpy as np
 
-from flowpose.arrays import (
-    File,
-    FrameMask,
-    Joints3D,
-    Times,
-    Vectors,
-)
+from flowpose.arrays import File, FrameMask, Joints3D, Times, Vectors
 from flowpose.geometry.camera import (
     PinholeCamera,
     look_at_rotation,

@@ -43,7 +43,7 @@ def remove_keypoint_offsets(
     root: Vectors,
     camera: PinholeCamera,
     config: EnergySettings,
-) -> tuple[Observations, Rotation]:
+) -> tuple[Observations, Joints3D]:
     """Move the keypoints to where the pose's tool would put the same joints.
 
     They hardly move if they come from that tool.
@@ -64,7 +64,7 @@ def remove_keypoint_offsets(
     axes = np.nan_to_num(_compute_trunk_axes(joints))
     frames = np.flatnonzero(weights.any(1))
     if not len(frames):
-        return observations, Rotation.identity()
+        return observations, joints
     frames = frames[:: len(frames) // _MAX_FRAMES + 1]
     offsets, tilt = _fit_offsets(
         np.nan_to_num(differences[frames]), weights[frames], joints[frames], axes[frames], config
@@ -77,7 +77,9 @@ def remove_keypoint_offsets(
             _log.info("keypoints: %s is defined %.0f mm from the pose's", joint, 1000 * length)
     in_image = _remove_root_motion((offsets @ axes)[None, ..., :2], joints, weights)[0]
     moved = keypoints - _compute_px_per_m(root, camera) * in_image
-    return replace(observations, keypoints=moved), tilt
+    centre = joints.mean(1, keepdims=True)
+    tilted = centre + (joints - centre) @ tilt.as_matrix().T
+    return replace(observations, keypoints=moved), tilted
 
 
 def weigh_pose_and_keypoints(

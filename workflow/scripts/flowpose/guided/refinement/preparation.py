@@ -11,7 +11,7 @@ from flowpose.geometry.skeletons import HIPS, swap_permutations
 from flowpose.geometry.vectors import mask_points
 from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flips import undo_depth_flips
-from flowpose.guided.refinement.flow_weights import FlowWeights, compute_flow_weights
+from flowpose.guided.refinement.flow_weights import compute_flow_weights
 from flowpose.guided.refinement.lost_limbs import carry_lost_limbs
 from flowpose.guided.refinement.repair import detect_outliers, detect_swaps, undo_pose_swaps
 from flowpose.types.flow import JointFlow
@@ -47,8 +47,16 @@ def repair_estimate(
     """
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
     joints, root = estimate.joints_3d - hips[:, None], estimate.root_translation + hips
-    flow_weights = compute_flow_weights(flow, estimate.px_per_m)
-    observations, repairs = _collect_observations(keypoints, flow, flow_weights, time), None
+    points, confidence = keypoints.detected_joints(), keypoints.confidence
+    observations = Observations(
+        time=time,
+        keypoints=points,
+        confidence=np.where(confidence > 0, np.clip(confidence, _MIN_CONFIDENCE, 1), 0),
+        joint_flow=np.nan_to_num(flow.tracks[0, :-1] - points[:-1]),
+        flow_weights=compute_flow_weights(flow, estimate.px_per_m),
+        foot_contact=np.zeros((len(time) - 1, 2)),
+    )
+    repairs = None
     if repair:
         observations, repairs = _repair_keypoints(observations, joints, flow, camera)
         # The lifting network and the robust loss withstand outliers. Another tool's pose may not.
@@ -87,21 +95,6 @@ def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
         )
         weights[was_repaired] = _UNRELIABLE_PRIOR_WEIGHT
     return weights
-
-
-def _collect_observations(
-    keypoints: Keypoints, flow: JointFlow, flow_weights: FlowWeights, time: Times
-) -> Observations:
-    """Collect the keypoints and their flow in px of the frames, without foot contacts."""
-    points, confidence = keypoints.detected_joints(), keypoints.confidence
-    return Observations(
-        time=time,
-        keypoints=points,
-        confidence=np.where(confidence > 0, np.clip(confidence, _MIN_CONFIDENCE, 1), 0),
-        joint_flow=np.nan_to_num(flow.tracks[0, :-1] - points[:-1]),
-        flow_weights=flow_weights,
-        foot_contact=np.zeros((len(flow_weights), 2)),
-    )
 
 
 def _repair_keypoints(

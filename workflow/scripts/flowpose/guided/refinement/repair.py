@@ -33,13 +33,7 @@ from flowpose.geometry.skeletons import (
     SHOULDERS,
     swap_permutations,
 )
-from flowpose.geometry.vectors import (
-    is_finite,
-    left_to_right,
-    norm,
-    normalize,
-    person_height,
-)
+from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize, person_height
 from flowpose.types.flow import TRACK_STEPS, Tracks
 
 # The flow bridges at most this many consecutive frames without keypoints.

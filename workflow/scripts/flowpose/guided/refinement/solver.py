@@ -60,12 +60,11 @@ class EnergyHistory(NamedTuple):
 def minimise_energy(
     joints: Joints3D,
     root: Vectors,
+    prior_weights: Weights,
     observations: Observations,
     camera: PinholeCamera,
-    *,
-    prior_weights: Weights,
     config: EnergySettings,
-    progress: Progress = iter,
+    progress: Progress,
 ) -> tuple[Joints3D, Vectors, EnergyHistory]:
     """Find the pose sequence with the lowest `PoseEnergy`, in overlapping windows if it is long.
 

@@ -7,7 +7,6 @@ virtual camera, because the energy treats depth differently from the other two a
 
 from collections.abc import Iterator
 from dataclasses import replace
-from functools import partial
 
 import numpy as np
 from scipy.spatial.transform import Rotation
@@ -33,13 +32,12 @@ _MAX_SEGMENT_FRAMES = 6000
 def minimise_stabilised_energy(
     joints: Joints3D,
     root: Vectors,
+    prior_weights: Weights,
     observations: Observations,
     camera: PinholeCamera,
     rotation: Rotations | None,
-    *,
-    prior_weights: Weights,
     config: EnergySettings,
-    progress: Progress = iter,
+    progress: Progress,
 ) -> tuple[Joints3D, Vectors, EnergyHistory]:
     """Do what `minimise_energy` does, for a camera that may turn.
 
@@ -53,30 +51,29 @@ def minimise_stabilised_energy(
         The refined joints and root translation, which are in the axes of each frame like the
         estimated ones, and the energy of the first window.
     """
-    minimise = partial(minimise_energy, config=config, progress=progress)
     if rotation is None:
-        return minimise(joints, root, observations, camera, prior_weights=prior_weights)
+        return minimise_energy(joints, root, prior_weights, observations, camera, config, progress)
     sums = np.zeros((len(joints), joints.shape[1] + 1, 3))
     weight_sums = np.zeros((len(joints), 1, 1))
     histories = []
     for segment in _cut_into_segments(rotation):
-        to_virtual = (
-            Rotation.from_matrix(rotation[segment]).mean().as_matrix().T @ rotation[segment]
-        )
+        mean_rotation = Rotation.from_matrix(rotation[segment]).mean().as_matrix()
+        to_virtual = mean_rotation.T @ rotation[segment]
         segment_camera = camera.select_frames(segment)
-        segment_joints, segment_root, history = minimise(
+        segment_joints, segment_root, history = minimise_energy(
             joints[segment] @ to_virtual.mT,
             np.einsum("tij,tj->ti", to_virtual, root[segment]),
+            prior_weights[segment],
             _warp(observations.select_frames(segment), segment_camera, to_virtual),
             segment_camera,
-            prior_weights=prior_weights[segment],
+            config,
+            progress,
         )
         # In an overlap, a segment counts the less the nearer its end is.
         ramp = np.arange(1, len(segment_root) + 1)[:, None, None]
         weights = np.minimum(ramp, ramp[::-1])
-        sums[segment] += (
-            weights * np.concatenate([segment_joints, segment_root[:, None]], 1) @ to_virtual
-        )
+        joints_and_root = np.concatenate([segment_joints, segment_root[:, None]], 1)
+        sums[segment] += weights * joints_and_root @ to_virtual
         weight_sums[segment] += weights
         histories.append(history)
     sums /= weight_sums

@@ -19,7 +19,7 @@ from jaxtyping import Bool, Float
 from scipy.spatial.transform import Rotation
 
 from flowpose._utils.batches import in_batches
-from flowpose.arrays import FrameMask, Values
+from flowpose.arrays import Values
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs, resample_linear
@@ -102,12 +102,6 @@ class _CameraMotion:
         self._centre = get_principal_point(header.video)
         self._side = max(header.video.size)
         self._known = known = is_finite(background.centre) & (time > time[0])
-        # The frames in which the background does not show the motion, apart from short gaps.
-        self._unseen: FrameMask = np.zeros(len(time), bool)
-        for gap in find_runs(~known):
-            duration = time[gap.stop - 1] - time[max(gap.start - 1, 0)]
-            self._unseen[gap] = duration > _MAX_GAP_S or not known.any()
-
         homography = background.homography[known]
         self._points = background.centre[known, None] + background.spread[known, None] * _GRID
         self._flow = _sample_flow(homography, self._points)
@@ -160,7 +154,10 @@ class _CameraMotion:
         )
         angles -= (false_angles * (self.travels(zoom) / self._window_size)[:, None])[self._window]
         angles = resample_linear(angles, self._time[self._known], self._time)
-        angles[self._unseen] = angles[0] = 0
+        angles[0] = 0
+        for gap in find_runs(~self._known):
+            if self._time[gap.stop - 1] - self._time[max(gap.start - 1, 0)] > _MAX_GAP_S:
+                angles[gap] = 0
         # The camera turns the other way than the background.
         return np.array(list(accumulate(Rotation.from_rotvec(-angles).as_matrix(), np.matmul)))
 

@@ -140,17 +140,6 @@ def add_world_frame(pose: Pose) -> Pose:
     return replace(pose, camera_to_world=transform)
 
 
-def _compute_centre_of_mass(joints: Points3D) -> Vectors:
-    """Compute the body's centre of mass, shape (T, 3), from those of its joints that are known.
-
-    Args:
-        joints: METRO_14 or WITH_FEET, shape (T, J, 3); NaN if unknown.
-    """
-    mass = is_finite(joints) * _MASS[: joints.shape[1]]
-    total = np.where(mass.any(1), mass.sum(1), np.nan)
-    return np.einsum("tj,tji->ti", mass / total[:, None], np.nan_to_num(joints))
-
-
 def estimate_camera_to_world(
     joints: Points3D,
     confidence: Float[np.ndarray, "T _"] | None = None,
@@ -199,12 +188,13 @@ class _Body:
 
     def __init__(self, joints: Points3D, leg_weight: Float[np.ndarray, "T"]) -> None:
         known = is_finite(joints)
-        self.centre = _compute_centre_of_mass(joints)
+        mass = known * _MASS[: joints.shape[1]]
+        mass /= mass.sum(1, keepdims=True)
+        self.centre = np.einsum("tj,tji->ti", mass, np.nan_to_num(joints))
         self.offsets = np.nan_to_num(joints - self.centre[:, None]).astype(np.float32)
         # An unknown joint never touches the ground.
-        self.clearance = np.where(known, _CLEARANCE_M[: joints.shape[1]], -np.inf).astype(
-            np.float32
-        )
+        clearance = _CLEARANCE_M[: joints.shape[1]].astype(np.float32)
+        self.clearance = np.where(known, clearance, -np.inf)
         self.leg_weight = np.where(known[:, ANKLES].any(1), leg_weight, _MIN_LEG_WEIGHT)[:, None]
         self.trunk = joints[:, NECK] - joints[:, HIPS].mean(1)
         self.shanks = (joints[:, KNEES] - joints[:, ANKLES]).swapaxes(0, 1)
@@ -327,9 +317,8 @@ def _log_camera_prior(ups: Directions, camera_height: CandidateScores) -> Candid
     is_above_ground = (1 + np.tanh(camera_height / _CAMERA_HEIGHT_SIGMA_M)) / 2
     # From straight above, every body that faces the camera seems to lie on a flat floor.
     is_oblique = (1 - np.tanh((np.abs(pitch) - _MAX_PITCH_RAD) / _MAX_PITCH_SIGMA_RAD)) / 2
-    plausibility = (is_above_ground + _BELOW_GROUND_PROBABILITY) * (
-        is_oblique + _OVERHEAD_PROBABILITY
-    )
+    plausibility = is_above_ground + _BELOW_GROUND_PROBABILITY
+    plausibility *= is_oblique + _OVERHEAD_PROBABILITY
     return np.log(is_level * plausibility) - tilt**2 / 2
 
 
