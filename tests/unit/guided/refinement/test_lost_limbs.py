@@ -13,7 +13,7 @@ from flowpose.flow.sparse.joint_tracker import JointTracker
 from flowpose.flow.sparse.lucas_kanade import build_image_pyramid, drop_fine_levels, track_points
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.guided.refinement.energy import Observations
-from flowpose.guided.refinement.lost_limbs import carry_lost_limbs
+from flowpose.guided.refinement.lost_limbs import recover_lost_limbs
 from flowpose.io.storage.pose_file import read_initial_estimate, write_initial_estimate
 
 FPS, STRIDE_FRAMES, SIZE, FOCAL_PX = 30, 24, (320, 320), 600
@@ -152,7 +152,7 @@ def test_votes_follow_a_swap_but_do_not_count_near_its_ends():
     )
     votes = np.full_like(keypoints, np.nan)
     votes[:, NEAR_ANKLE] = 300
-    moved, is_lost = carry_lost_limbs(observations, votes, swapped)
+    moved, is_lost = recover_lost_limbs(observations, votes, swapped)
     assert np.flatnonzero(is_lost[:, NEAR_ANKLE]).tolist() == [0, 1, 2, 3, 37, 38, 39]
     assert np.flatnonzero(is_lost[:, FAR_ANKLE]).tolist() == list(range(17, 24))
     np.testing.assert_array_equal(moved.flow_weights == 0, is_lost[:-1])

@@ -46,7 +46,7 @@ _RESIDUAL_SIGMA_S = 0.08
 # The expected error grows by this much with the mean residual of the angle's joints.
 _ERROR_DEG_PER_M = 150
 # It starts from a constant for each kind of joint. The ankle's is a guess: we have no true feet.
-_LEAST_ERROR_DEG = {"knee": 6, "elbow": 6, "ankle": 4, "hip": 2, "shoulder": 2, "neck": 2}
+_BASE_ERROR_DEG = {"knee": 6, "elbow": 6, "ankle": 4, "hip": 2, "shoulder": 2, "neck": 2}
 # The usual errors of a lifted pose's depth, m. The joints of each row move together along the line
 # of sight, which tilts the trunk, the lines from left to right, the upper bones of the limbs, the
 # shanks, and the feet. A name stands for all joints that begin or end with it.
@@ -106,7 +106,8 @@ def find_visible_joints(
     Returns:
         A mask of shape (T, J).
     """
-    is_wrong = (confidence < MIN_CONFIDENCE) | (_fill(residual, joints) > _MAX_RESIDUAL_M)
+    is_far = _expand_residuals(residual, joints) > _MAX_RESIDUAL_M
+    is_wrong = (confidence < MIN_CONFIDENCE) | is_far
     rate = 1 / frame_interval(time)
     window = 2 * round(_WINDOW_S * rate / 2) + 1
     is_wrong = uniform_filter1d((observable & is_wrong).astype(np.float32), window, axis=0) > 0.5
@@ -140,15 +141,15 @@ def estimate_angle_errors(
         angle that is not defined has a large error.
     """
     sigma = _RESIDUAL_SIGMA_S / frame_interval(time)
-    distances = gaussian_filter1d(_fill(residual, joints), sigma, axis=0)
+    distances = gaussian_filter1d(_expand_residuals(residual, joints), sigma, axis=0)
     distances = np.where(seen, distances, np.maximum(distances, _UNSEEN_RESIDUAL_M))
     # One hip tells where the other is.
     distances[:, HIPS] = np.where(seen[:, HIPS], distances[:, HIPS], distances[:, HIPS[::-1]])
 
     errors = np.full(seen.shape, np.nan, np.float32)
     for joint, needed in _list_needed_joints(joints.shape[1]).items():
-        least = _LEAST_ERROR_DEG[WITH_FEET.joints[joint].split("_")[-1]]
-        errors[:, joint] = least + _ERROR_DEG_PER_M * distances[:, needed].mean(1)
+        base = _BASE_ERROR_DEG[WITH_FEET.joints[joint].split("_")[-1]]
+        errors[:, joint] = base + _ERROR_DEG_PER_M * distances[:, needed].mean(1)
     if is_lifted:
         bones, middles = np.diff(joints[:, LIMBS], axis=2), joints[:, LIMBS[:, 1:2]]
         sines = np.abs(np.nan_to_num(np.vecdot(normalize(bones), normalize(middles))))
@@ -225,7 +226,7 @@ def _list_needed_joints(n_joints: int) -> dict[int, list[int]]:
     return needed
 
 
-def _fill(residual: Weights | None, joints: Points3D) -> JointValues:
+def _expand_residuals(residual: Weights | None, joints: Points3D) -> JointValues:
     """Give each joint a residual, m. A foot has that of its ankle, and an unknown one is 0."""
     if residual is None:
         return np.zeros(joints.shape[:2], np.float32)

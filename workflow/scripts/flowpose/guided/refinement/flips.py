@@ -57,8 +57,8 @@ def undo_depth_flips(joints: Joints3D, time: Times, estimated: FrameMask) -> Joi
     for start, middle, end in _Turns(depths, time, estimated).find_flips(_MIN_DEPTH_FLIP_DEG):
         # From the side, swapped names and a real half turn reverse the depths, too.
         after = joints[end]
-        readings = np.array([after * _MIRROR, after, after[MIRRORED], after * _HALF_TURN])
-        is_mirrored[middle:] ^= norm(readings - joints[start]).sum(1).argmin() == 0
+        hypotheses = np.array([after * _MIRROR, after, after[MIRRORED], after * _HALF_TURN])
+        is_mirrored[middle:] ^= norm(hypotheses - joints[start]).sum(1).argmin() == 0
     # A detector is right in most frames.
     is_mirrored ^= is_mirrored.mean() > 0.5
 
@@ -104,22 +104,22 @@ class _Turns:
     ) -> None:
         self._frames = np.flatnonzero(estimated & is_finite(vectors) & vectors.any(1))
         self._vectors, self._time = normalize(vectors[self._frames]), time[self._frames]
-        self._before, _ = self._measure(-_FLIP_S)
-        self._after, _ = self._measure(_FLIP_S)
+        self._before, _ = self._measure_turns(-_FLIP_S)
+        self._after, _ = self._measure_turns(_FLIP_S)
 
     def find_flips(self, min_turn_deg: float) -> Iterator[_Flip]:
         """Yield the turns that begin or end at rest. An end of the video or a gap is no rest."""
-        turn, later = self._measure(_FLIP_S)
+        turn, later = self._measure_turns(_FLIP_S)
         rests = (self._before < _MAX_REST_DEG) | (self._after[later] < _MAX_REST_DEG)
-        return self._locate(turn, later, min_turn_deg, rests)
+        return self._locate_flips(turn, later, min_turn_deg, rests)
 
     def find_slow_flips(self) -> Iterator[_Flip]:
         """Yield the half turns that are neither seen to gain their speed, nor to lose it."""
-        turn, later = self._measure(_SLOW_FLIP_S)
-        is_alone = np.fmax(self._before, self._after[later]) < _MAX_WAVER_DEG
-        return self._locate(turn, later, _MIN_SLOW_FLIP_DEG, is_alone)
+        turn, later = self._measure_turns(_SLOW_FLIP_S)
+        is_isolated = np.fmax(self._before, self._after[later]) < _MAX_WAVER_DEG
+        return self._locate_flips(turn, later, _MIN_SLOW_FLIP_DEG, is_isolated)
 
-    def _measure(self, seconds: float) -> tuple[Values, Indices]:
+    def _measure_turns(self, seconds: float) -> tuple[Values, Indices]:
         """Return the turn in degrees to the farthest frame within this time, and that frame."""
         time = self._time
         if seconds < 0:
@@ -131,7 +131,7 @@ class _Turns:
         is_known = (np.abs(time[other] - time) > _FLIP_S / 2) | (turn > _MAX_WAVER_DEG)
         return np.where(is_known, turn, np.nan), other
 
-    def _locate(
+    def _locate_flips(
         self, turn: Values, later: Indices, min_turn_deg: float, is_sudden: Bool[np.ndarray, "_"]
     ) -> Iterator[_Flip]:
         """Yield the largest turn of each run of large ones, if one of them is sudden."""

@@ -17,7 +17,7 @@ from flowpose.types.flow import VOTE_STEPS
 _MIN_LOST_DISTANCE = 0.06
 
 
-def carry_lost_limbs(
+def recover_lost_limbs(
     observations: Observations, votes: Joints2D, swapped: Swaps
 ) -> tuple[Observations, Bool[np.ndarray, "T 14"]]:
     """Move the doubtful keypoints to their votes, and give them the highest confidence.

@@ -12,7 +12,7 @@ from flowpose.geometry.vectors import mask_points
 from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flips import undo_depth_flips
 from flowpose.guided.refinement.flow_weights import compute_flow_weights
-from flowpose.guided.refinement.lost_limbs import carry_lost_limbs
+from flowpose.guided.refinement.lost_limbs import recover_lost_limbs
 from flowpose.guided.refinement.repair import detect_outliers, detect_swaps, undo_pose_swaps
 from flowpose.types.flow import JointFlow
 from flowpose.types.pose import Keypoints, Pose, Repairs
@@ -113,5 +113,5 @@ def _repair_keypoints(
     )
     outliers, carried = np.zeros((2, *order.shape), bool)
     if flow.votes is not None:
-        observations, carried = carry_lost_limbs(observations, flow.votes, swapped)
+        observations, carried = recover_lost_limbs(observations, flow.votes, swapped)
     return observations, Repairs(swapped, pose_swapped, outliers, carried)

@@ -127,7 +127,7 @@ def detect_swaps(
     swapped = np.zeros((2, len(joints), len(LIMB_GROUPS)), bool)
     # During a long gap, the person may have turned around. So each segment is solved separately.
     for segment in _split_at_long_gaps(keypoints):
-        swapped[:, segment] = _detect_swaps(
+        swapped[:, segment] = _detect_swaps_in_segment(
             keypoints[segment],
             tracks[:, segment],
             joints[segment],
@@ -193,7 +193,7 @@ def _split_at_long_gaps(keypoints: Joints2D) -> list[slice]:
     return [slice(segment[0], segment[-1] + 1) for segment in segments if len(segment) > 0]
 
 
-def _detect_swaps(
+def _detect_swaps_in_segment(
     keypoints: Joints2D,
     tracks: Tracks,
     joints: Joints3D,
@@ -217,17 +217,17 @@ def _detect_swaps(
 
     path = _run_viterbi(unary_costs, keypoint_transitions, pose_transitions, _STATE_CHANGE_COST)
     keypoint_states, pose_states = np.divmod(path, len(_STATES))
-    is_kept = ~_find_unfounded_swaps(joints, pose_states, time)[:, None]
-    return _STATES[keypoint_states] & is_kept, _STATES[pose_states] & is_kept
+    is_accepted = ~_find_false_swaps(joints, pose_states, time)[:, None]
+    return _STATES[keypoint_states] & is_accepted, _STATES[pose_states] & is_accepted
 
 
-def _find_unfounded_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: Times) -> FrameMask:
+def _find_false_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: Times) -> FrameMask:
     """Find the runs of swapped frames that would face away from the frames around them."""
     repaired = np.take_along_axis(joints, _PERMUTATIONS[states][..., None], axis=1)
     trunk = left_to_right(repaired, HIPS) + left_to_right(repaired, SHOULDERS)
     directions = np.nan_to_num(normalize(trunk))
     max_cosine = np.cos(np.radians(_OPPOSED_DEG))
-    is_unfounded = np.zeros(len(time), bool)
+    is_false = np.zeros(len(time), bool)
     for run in find_runs(states > 0):
         start, stop = np.searchsorted(time, time[run][[0, -1]] + [-_REFERENCE_S, _REFERENCE_S])
         before, after = directions[start : run.start], directions[run.stop : stop]
@@ -237,8 +237,8 @@ def _find_unfounded_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: 
         if sides and changes_trunk and not is_short:
             opposed = (directions[run] @ side.T < max_cosine for side in sides)
             # If the person turns around, the run is opposed to only one of the two sides.
-            is_unfounded[run] = all(pairs.mean() > _MAX_OPPOSED_FRACTION for pairs in opposed)
-    return is_unfounded
+            is_false[run] = all(pairs.mean() > _MAX_OPPOSED_FRACTION for pairs in opposed)
+    return is_false
 
 
 def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:

@@ -67,7 +67,7 @@ _ON_THE_SIDE_PROBABILITY = 0.6
 # How likely a posture is in no kind of balance, as in a leap.
 _UNBALANCED_PROBABILITY = 0.01
 # How likely something unseen carries somebody who does not stand, compared with a good balance.
-_CARRIED_PROBABILITY = 0.2
+_SEAT_PROBABILITY = 0.2
 # A person stands if the thigh and the shank of a leg are within this angle of the trunk's line,
 _MAX_STANDING_BEND_RAD = np.radians(35)
 # and the trunk is within this angle of the image's vertical. A steep camera may add more pitch,
@@ -222,7 +222,7 @@ class _Body:
         """Return the height of the body's surface under each joint, m from the centre of mass."""
         return self.offsets @ ups.T.astype(np.float32) - self.clearance[..., None]
 
-    def is_supported(self, ups: Directions, heights: Float[np.ndarray, "T J K"]) -> FrameScores:
+    def score_support(self, ups: Directions, heights: Float[np.ndarray, "T J K"]) -> FrameScores:
         """Return the likelihood that the lowest joints carry the body: feet, hands or back."""
         gaps = heights - heights.min(1, keepdims=True)
         contact = np.exp(-0.5 * np.minimum(gaps / _CONTACT_SIGMA_M, 8) ** 2)
@@ -245,7 +245,7 @@ class _Body:
         n_contacts *= ~np.outer(self.stands, np.abs(ups[:, 2]) > np.sin(_MAX_PITCH_RAD))
         return self.leg_weight * n_contacts / _N_STANDING_CONTACTS * _student(errors, dimensions=2)
 
-    def is_upright(self, ups: Directions) -> FrameScores:
+    def score_upright(self, ups: Directions) -> FrameScores:
         """Return the likelihood that the person stands or sits with an upright trunk and shank."""
         trunk = _squared_angles(self.trunk, ups) / _TRUNK_SIGMA_RAD**2
         # The other leg may swing, or be crossed.
@@ -253,12 +253,12 @@ class _Body:
         shank = np.nan_to_num(shank) / _SHANK_SIGMA_RAD**2
         return np.nan_to_num(_student(trunk + self.leg_weight * shank, dimensions=2))
 
-    def hangs(self, ups: Directions) -> FrameScores:
+    def score_hanging(self, ups: Directions) -> FrameScores:
         """Return the likelihood that the centre of mass hangs under the hands."""
         errors = _squared_angles(self.to_hands, ups) / _HANGING_SIGMA_RAD**2
         return _HANGING_WEIGHT * self.hands_are_up * np.nan_to_num(_student(errors, dimensions=2))
 
-    def is_level_sideways(self, ups: Directions) -> FrameScores:
+    def score_level_sides(self, ups: Directions) -> FrameScores:
         """Return the likelihood that the left and the right side are at the same height."""
         slopes = np.nan_to_num(normalize(self.right)) @ ups.T
         is_level = _student((slopes / _SIDEWAYS_SIGMA_RAD) ** 2) + _SIDEWAYS_PROBABILITY
@@ -272,12 +272,12 @@ def _find_up(body: _Body) -> Direction:
     cautious = _maximise_over_directions(lambda ups: _log_posterior(ups, body, body.stands))
     if body.stands.all() or not body.stands.any():
         return cautious
-    of_all = _maximise_over_directions(lambda ups: _log_posterior(ups, body, body.stands | True))
-    agrees = cautious @ of_all > np.cos(_trust(body.stands) * _MAX_DISAGREEMENT_RAD)
-    return of_all if agrees else cautious
+    from_all = _maximise_over_directions(lambda ups: _log_posterior(ups, body, body.stands | True))
+    agrees = cautious @ from_all > np.cos(_weigh_standing(body.stands) * _MAX_DISAGREEMENT_RAD)
+    return from_all if agrees else cautious
 
 
-def _trust(stands: FrameMask) -> float:
+def _weigh_standing(stands: FrameMask) -> float:
     """Return the weight of the frames in which the person stands, from 0 to 1."""
     return min(float(stands.mean()) / _ENOUGH_STANDING_FRACTION, 1)
 
@@ -288,20 +288,20 @@ def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> Candida
     Outside the frames `is_clear`, something unseen may carry the person.
     """
     heights = body.heights(ups)
-    is_upright = body.is_upright(ups)
-    balance = body.is_supported(ups, heights) + is_upright + body.hangs(ups)
+    is_upright = body.score_upright(ups)
+    balance = body.score_support(ups, heights) + is_upright + body.score_hanging(ups)
     # Sitting upright counts twice, because it needs no floor under the lowest joints.
-    score = np.log(balance + is_upright + _CARRIED_PROBABILITY)[~is_clear].sum(0) / len(balance)
-    if trust := _trust(is_clear):
+    score = np.log(balance + is_upright + _SEAT_PROBABILITY)[~is_clear].sum(0) / len(balance)
+    if trust := _weigh_standing(is_clear):
         log_balance = np.log(balance[is_clear] + _UNBALANCED_PROBABILITY).mean(0)
         score += trust * _INDEPENDENT_POSTURES * log_balance
-    score += _INDEPENDENT_SIDEWAYS_SLOPES * np.log(body.is_level_sideways(ups)).mean(0)
+    score += _INDEPENDENT_SIDEWAYS_SLOPES * np.log(body.score_level_sides(ups)).mean(0)
 
     # The lowest point of the body stays on a level ground. Guessed legs show this less well.
     lowest = heights.min(1) + body.centre @ ups.T
     scatter = np.abs(lowest - np.median(lowest, axis=0)).mean(0) * body.leg_weight.mean()
     is_level = (1 + (scatter / _GROUND_SIGMA_M) ** 2) ** (-_INDEPENDENT_CONTACTS / 2)
-    score += np.log(is_level + _UNEVEN_PROBABILITY + (1 - trust) * _CARRIED_PROBABILITY)
+    score += np.log(is_level + _UNEVEN_PROBABILITY + (1 - trust) * _SEAT_PROBABILITY)
 
     # A standing body is exact enough to show a tilt of a few degrees, which this would hide.
     is_camera_level = np.exp(-0.5 * (np.arccos(-ups[:, 1]) / _LEVEL_SIGMA_RAD) ** 2)
