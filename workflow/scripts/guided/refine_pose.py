@@ -1,4 +1,9 @@
-"""Repair the initial estimate, and refine it against the keypoints and the flow."""
+"""Script of the rule `refine_pose`: refine one person's 3D pose with the guided method.
+
+The script reads the initial 3D pose, the 2D keypoints and, unless the sparse flow at the joints is
+used, the dense optical flow. It repairs and refines the pose, logs the terms of the energy, and
+writes the result to an HDF5 file.
+"""
 
 from contextlib import nullcontext
 

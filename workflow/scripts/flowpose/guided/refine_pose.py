@@ -1,4 +1,9 @@
-"""The stage that refines the pose against the keypoints and the flow (docs/method.md)."""
+"""The pose half of the guided method: repair and refine a 3D pose, and place it in the world.
+
+`refine_pose` chains the steps of the packages `refinement`, `lifting` and `world`. The Snakemake
+rule of the same name, the Python API and the command all call it. docs/method.md describes the
+method.
+"""
 
 from dataclasses import replace
 
@@ -7,7 +12,7 @@ import numpy as np
 from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints2D, Joints3D, Progress, Vectors
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
 from flowpose.guided.lifting.feet import add_feet
@@ -27,10 +32,12 @@ from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Pose
 
-# The default MPJPE of an estimator, and that of MediaPipe.
+# The mean joint position error (MPJPE) that is assumed if the user gives none: for most estimators,
+# and for poses that are from MediaPipe or lifted from keypoints.
 _DEFAULT_ERROR_MM, _MEDIAPIPE_ERROR_MM = 60.0, 110.0
-# The expected tilt grows with this power of the error. A usual pose turns almost freely, but one
-# with half of its error is less tilted than the keypoints can show.
+# The expected tilt of the whole estimate grows with this power of its error. So a pose with the
+# default error can rotate almost freely, whereas a pose with half of that error hardly rotates: its
+# tilt is smaller than the keypoints could reveal.
 _TILT_EXPONENT = 3
 
 
@@ -44,46 +51,61 @@ def refine_pose(
     fb_errors: Stream[FbErrorMap] | None = None,
     progress: Progress = iter,
 ) -> Pose:
-    """Repair an estimated 3D pose, and refine it against the keypoints and the optical flow.
+    """Repair an estimated 3D pose, and refine it against the 2D keypoints and the optical flow.
+
+    Gross errors such as left/right swaps are repaired first. Then a least-squares fit finds a
+    smooth pose sequence that stays near the estimate, projects onto the keypoints and moves with
+    the flow. Finally, the feet are added, and the direction of gravity and the ground are
+    estimated.
 
     Args:
-        height: The height of the person, m. It scales the joints and the root trajectory. If None,
-            the estimate keeps its size.
-        error_mm: The usual MPJPE of the estimator. The smaller it is, the less the pose changes.
-            None is 60, or 110 for MediaPipe's pose and for one that is lifted from keypoints.
-        flows: The T-1 dense flows, px, each of shape (H, W, 2). None uses the sparse flow.
-        fb_errors: T-1 maps of their forward-backward error, px, at any resolution. The flow counts
-            less where it is large. If None, it has its full weight everywhere.
+        initial: One person's estimated 3D pose and 2D keypoints in T frames, with the timestamps,
+            the sparse flow at the keypoints, and the flow of the background.
+        settings: The standard deviations that weight the terms of the fit, and switches for the
+            lifting network, the repair and the flow term.
+        height: The person's body height in metres, which scales the joints and the root trajectory.
+            If None, the estimate keeps its size.
+        error_mm: The typical mean joint position error (MPJPE) of the pose estimator, in mm. The
+            smaller the error, the less the pose changes. None means 110 for a pose that is from
+            MediaPipe or lifted from keypoints, and 60 for any other.
+        flows: The T-1 dense flow fields, each of shape (H, W, 2), in pixels of the cropped and
+            scaled frames. If None, the sparse flow in `initial` is used.
+        fb_errors: T-1 maps of the forward-backward error of `flows`, in the same pixels, at any
+            resolution. The flow counts less where this error is large. If None, the dense flow has
+            its full weight everywhere.
+        progress: Wraps the solver's loop over windows of frames to show progress, like `tqdm`.
 
     Returns:
-        The refined pose in m, in the axes of the first frame's camera, with its world frame, the
-        repairs and the energy after each iteration. If no frame has an estimate, the pose is
-        returned as it is.
+        The refined pose in metres, in the axes of the first frame's camera. The pose also holds the
+        transform to the world frame, the repairs, and the energy after each iteration. If no frame
+        has an estimate, the initial pose is returned, only rounded.
 
     Raises:
-        InputError: The times do not increase, the numbers of frames do not match, or the file
-            `network` does not have the network's weights.
+        InputError: The timestamps do not increase, `flows` or `fb_errors` does not have T-1
+            elements, or the file `settings.network` does not hold weights of the lifting network.
     """
     initial = _round(initial)
     estimate, time = initial.pose, initial.header.time
-    check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
+    problem = "the timestamps of the frames are missing or do not increase"
+    check((np.diff(time) > 0).all(), "frames", problem, "give the frame rate with the setting fps")
     if not estimate.estimated.any():
         return estimate
 
-    # 1. The background shows how the camera turns. Until step 4, the pose is in its moving axes.
+    # 1. Estimate the camera's rotation from the background. Until step 5, the pose stays in the
+    # axes of each frame's camera.
     motion = estimate_camera(initial.background, initial.header)
     camera = initial.camera
     if motion.focal_length_px is not None:
         camera = PinholeCamera.from_header(motion.apply_focal_length(initial.header))
 
-    # 2. The flow shows where the estimator has swapped left and right, or has lost a limb.
+    # 2. Use the flow to repair left/right swaps, lost limbs and outliers.
     flow = _get_joint_flow(initial, flows, fb_errors)
     estimate = bridge_bad_frames(estimate, time)
     repaired, detections, repairs = repair_estimate(
         estimate, initial.keypoints, flow, camera, time, repair=settings.repair
     )
 
-    # 3. Lift the pose to the person's size.
+    # 3. Compute the solver's starting pose: correct the depth, and scale it to the person's height.
     default_error_mm = _MEDIAPIPE_ERROR_MM if estimate.traits.needs_lifting else _DEFAULT_ERROR_MM
     error_mm = error_mm or default_error_mm
     settings = _scale_sigmas(settings, error_mm, default_error_mm)
@@ -91,9 +113,9 @@ def refine_pose(
         repaired, detections, camera, height=height, network=settings.network, error_mm=error_mm
     )
 
-    # 4. Minimise the energy from there.
+    # 4. Minimise the energy, starting from that pose.
     observations, weights = detections, compute_prior_weights(estimate, repairs)
-    # A pose that is lifted from the keypoints has their definition of the joints already.
+    # A pose that is lifted from the keypoints already defines the joints as the keypoints do.
     if not estimate.traits.needs_lifting:
         observations, tilted = remove_keypoint_offsets(observations, joints, root, camera, settings)
         observations, weights = weigh_pose_and_keypoints(
@@ -107,7 +129,7 @@ def refine_pose(
     )
     pose = _build_pose(estimate, joints, root, observations.keypoints, camera)
 
-    # 5. Add the feet, take the camera's rotation out of the pose, and find the ground.
+    # 5. Add the feet, remove the camera's rotation from the pose, and find the ground.
     keypoints = initial.keypoints.apply_repairs(repairs)
     pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(detections.keypoints, detections.confidence)
@@ -116,14 +138,31 @@ def refine_pose(
 
 
 def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: float) -> PoseSettings:
-    """Let a worse estimate change more, and turn farther."""
+    """Scale the standard deviations of the prior and of its rotation by the estimator's error.
+
+    The less accurate the estimator is, the farther the refinement may move the joints and tilt the
+    whole pose.
+
+    Args:
+        settings: The settings as the user has given them.
+        error_mm: The typical mean joint position error of the estimator.
+        default_error_mm: The error for which `sigma_prior_m` applies unchanged.
+            `sigma_rotation_deg` always refers to an error of 60 mm.
+
+    Returns:
+        A copy of the settings with the scaled `sigma_prior_m` and `sigma_rotation_deg`.
+    """
     prior = settings.sigma_prior_m * error_mm / default_error_mm
     rotation = settings.sigma_rotation_deg * (error_mm / _DEFAULT_ERROR_MM) ** _TILT_EXPONENT
     return settings.model_copy(update={"sigma_prior_m": prior, "sigma_rotation_deg": rotation})
 
 
 def _round(initial: InitialEstimate) -> InitialEstimate:
-    """Round all positions far below their errors. Their single precision halves the memory."""
+    """Round the pose, keypoints and flow tracks to float32, and make the timestamps start at 0.
+
+    The rounding steps, about 0.015 mm and 0.008 px, are far below the errors of any estimate.
+    Single precision halves the memory that a long video needs.
+    """
     keypoints, flow = initial.keypoints, initial.joint_flow
     return replace(
         initial,
@@ -137,23 +176,37 @@ def _round(initial: InitialEstimate) -> InitialEstimate:
 def _get_joint_flow(
     initial: InitialEstimate, flows: Flows | None, fb_errors: Stream[FbErrorMap] | None
 ) -> JointFlow:
-    """Sample the dense flow at the keypoints, or else take the sparse flow."""
+    """Sample the dense optical flow at the keypoints, or take the sparse flow if `flows` is None.
+
+    The sparse flow is the one that was tracked at the keypoints when `initial` was estimated.
+
+    Raises:
+        InputError: `flows` or `fb_errors` does not have one element for each pair of consecutive
+            frames.
+    """
     if flows is None:
-        assert initial.joint_flow is not None, "the estimate was made without its video"
+        assert initial.joint_flow is not None, "without dense flows, the sparse flow is needed"
         return initial.joint_flow
     n_pairs = len(initial.header.time) - 1
     for name, stream in (("flows", flows), ("fb_errors", fb_errors)):
         if stream is not None:
-            check(len(stream) == n_pairs, name, f"found {len(stream)} for {n_pairs} frame pairs")
+            problem = f"found {format_count(len(stream), 'array')}, but expected {n_pairs}"
+            check(len(stream) == n_pairs, name, problem, "give one per pair of consecutive frames")
     flow = sample_joint_flow(flows, initial.keypoints.detected_joints(), fb_errors)
-    # The votes need the flow in both directions, and a dense one has made them no better.
+    # The votes (positions of low-confidence keypoints, predicted by tracking) always come from the
+    # sparse flow. They need the flow in both directions, and dense flow did not improve them.
     return replace(flow, votes=initial.joint_flow.votes) if initial.joint_flow else flow
 
 
 def _build_pose(
     estimate: Pose, joints: Joints3D, root: Vectors, keypoints: Joints2D, camera: PinholeCamera
 ) -> Pose:
-    """Put the solver's result into the estimate. Its single precision halves the memory."""
+    """Build the refined `Pose` from the joints and the root translation that the solver has found.
+
+    The result is a copy of `estimate` with the new 3D joints (in metres), their projection, and as
+    `residual` the distance of each projected joint from its keypoint, in metres at the person's
+    depth. The joints keep the estimate's single precision, which halves the memory.
+    """
     pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root.copy(), camera)
     joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)
     errors = camera.unproject(keypoints) - camera.unproject(joints_2d)

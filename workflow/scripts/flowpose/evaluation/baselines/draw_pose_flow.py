@@ -1,4 +1,7 @@
-"""The stage of a control: the motion of a pose, drawn over a flow without a look at the images."""
+"""A baseline for the flow: overwrite the optical flow on the limbs with the motion of the pose.
+
+The baseline never looks at the images. A method that improves the flow should do better than this.
+"""
 
 from collections.abc import Iterator
 
@@ -11,16 +14,21 @@ from flowpose.types.pose import Pose
 
 
 def draw_pose_flow(flows: Flows, pose: Pose) -> Iterator[FlowResult]:
-    """Replace the flow on the limbs by their motion.
+    """Overwrite the optical flow on a person's limbs with the image motion of their pose.
 
-    This often lowers the EPE at the joints, although it makes the flow on the person worse.
+    The limbs, the head and the torso are drawn as capsules. Each pixel inside a capsule gets the
+    motion of that body part, and all other pixels keep their flow. This baseline often lowers the
+    endpoint error at the joints, although it makes the flow on the person as a whole worse.
 
     Args:
-        flows: The T-1 flows, in px of the frames.
-        pose: The refined pose. Where it is interpolated, the flow stays.
+        flows: The T-1 flow fields between consecutive frames, each of shape (H, W, 2), in pixels of
+            the cropped and scaled frames.
+        pose: The person's refined pose in the T frames. If the pose is only interpolated in either
+            frame of a pair, that pair keeps its flow.
 
     Yields:
-        The flow of each pair, shape (H, W, 2), in px of the frames.
+        The new flow of each pair of frames, with the shape and unit of the input, rounded to the
+        precision of a flow file. The results have no forward-backward error.
     """
     body = Body(pose)
     for t in range(len(flows)):

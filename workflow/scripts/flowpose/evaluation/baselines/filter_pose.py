@@ -1,4 +1,4 @@
-"""The stage that only smooths the pose. It is the baseline for the refinements."""
+"""A baseline for the pose refinements: only smooth the estimated pose over time."""
 
 import numpy as np
 
@@ -10,13 +10,26 @@ from flowpose.types.pose import Pose
 
 
 def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
-    """Smooth the joints and the root trajectory of the initial estimate over time.
+    """Smooth the joints and the root trajectory of an estimated 3D pose with a temporal filter.
+
+    This is the baseline for the pose refinements. It uses neither the keypoints nor the optical
+    flow. Frames in which the estimate was found to be impossible are interpolated first.
+
+    Args:
+        initial: One person's initial estimate. Only the pose, the timestamps and the camera are
+            used.
+        settings: Selects the filter: Gaussian or Savitzky-Golay.
+
+    Returns:
+        The smoothed pose, in metres and in the axes of each frame's camera, with its joints
+        projected into the frames again.
 
     Raises:
-        InputError: The times do not increase.
+        InputError: The timestamps of the frames are missing or do not increase.
     """
     pose, time = initial.pose.round(), initial.header.time
-    check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
-    # The guided method does this, too. It must not gain on this baseline by interpolation alone.
+    problem = "the timestamps of the frames are missing or do not increase"
+    check((np.diff(time) > 0).all(), "frames", problem, "give the frame rate with the setting fps")
+    # The guided method interpolates these frames, too. For a fair comparison, so does the baseline.
     pose = bridge_bad_frames(pose, time)
     return smooth_pose(pose, time, initial.camera, settings.filter)

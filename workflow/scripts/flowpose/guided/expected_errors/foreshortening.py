@@ -1,13 +1,14 @@
-"""What the image shows of the bend of a knee or elbow. See docs/method.md.
+"""Finding the knees and elbows whose flexion cannot be determined from a single camera.
 
-A bone of length L that is tilted out of the image plane by the angle a has the length L cos a
-in the image (Taylor, CVIU 2000). So a limb that looks straight, and has its full length, is
-straight.
+A bone of length L that is tilted out of the image plane by the angle a has the length L cos a in
+the image (Taylor, CVIU 2000). So a limb that looks straight, and has its full length in the image,
+really is straight.
 
-But the cosine is flat. A bend of 30 degrees along the line of sight shortens a limb by only 3 %,
-and the keypoints are not so exact. One camera cannot tell such a limb from a straight one.
+But the cosine is flat near 0. A bend of 30 degrees along the line of sight shortens a limb by only
+3 %, and the keypoints are less accurate than that. So one camera cannot tell such a limb from a
+straight one, and `visibility.estimate_angle_errors` raises the expected error of its flexion.
 
-The limits were chosen with benchmarks/check_limbs.py, on the people for validation.
+The thresholds were chosen with benchmarks/check_limbs.py, on the subjects of the validation set.
 """
 
 import numpy as np
@@ -21,32 +22,36 @@ from flowpose.geometry.vectors import norm, normalize
 
 # A bone's full length is this quantile of its lengths in the image. Higher ones follow the noise.
 _FULL_LENGTH_QUANTILE = 0.75
-# It may never lie in the image plane, so it has at least this fraction of its estimated length.
+# A bone may be foreshortened in every frame, so its full length is at least this fraction of its
+# estimated 3D length.
 _MIN_FULL_LENGTH = 0.95
-# A length in the image is wrong by at most this fraction of that.
+# A bone's length in the image is wrong by at most this fraction of its full length.
 _MAX_LENGTH_ERROR = 0.08
-# Between these flexions, the estimate counts as evidence: it does not bend straight limbs so far.
+# From the first to the second flexion, the estimated pose itself becomes evidence of a bend,
+# because errors of the estimate do not bend a straight limb so far.
 _RELIABLE_FLEXION_DEG = 50, 60
-# It bends those that are elevated by so much more.
+# For a limb that is raised sideways or upward, these errors are larger by this angle.
 _ELEVATED_BIAS_DEG = 15
-# A clear bend also proves the smaller ones within this time of it, as in a squat or a step.
+# A clear bend also confirms the smaller bends within this time of it, as in a squat or a stride.
 _WINDOW_S = 0.3
 # Up to the first flexion, a limb is nearly straight. The second is a clear bend.
 _NEARLY_STRAIGHT_DEG = 20
 _CLEAR_BEND_DEG = 35
-# From the side, a smaller bend is known if the image shows all of it but for this margin. From
-# the front there is none, because a small bend in the image is mostly the noise of the keypoints.
+# In a side view, a smaller bend counts as confirmed if the image shows all of it but for this
+# margin. A frontal view has no margin, because a small bend in the image is then mostly keypoint
+# noise.
 _SIDE_MARGIN_DEG = 10
 # A limb is folded in the image if it looks bent by more than this.
 _FOLDED_DEG = 120
-# Its flexion is ambiguous if it would be larger by this much with the lower bone's depth mirrored.
+# A folded limb is ambiguous if mirroring the lower bone's depth would raise its flexion by this
+# much.
 _MAX_AMBIGUITY_DEG = 30
-# A limb counts as elevated between these angles, to the side or above the horizontal.
+# A limb's `elevation` rises from 0 to 1 between these angles, to the side or above the horizontal.
 _ELEVATION_DEG = 20, 35
 # Avoids a division by 0 for a bone that points at the camera.
 _MIN_LENGTH_M = 1e-6
 
-# The axes are frame, leg or arm, and side. Bones have the upper and the lower one before these.
+# The axes are frame, leg or arm, and side. Bones have a further first axis: upper or lower bone.
 _LimbValues = Float[np.ndarray, "T 2 2"]
 _LimbMask = Bool[np.ndarray, "T 2 2"]
 _BoneValues = Float[np.ndarray, "2 T 2 2"]
@@ -54,18 +59,22 @@ _BoneConstants = Float[np.ndarray, "2 1 2 2"]
 
 
 def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> JointMask:
-    """Find the knees and elbows of a lifted pose that would look the same with another flexion.
+    """Find the knees and elbows that would look the same in the image with a different flexion.
 
-    A bent limb may as well be straight. And if a limb is folded in the image, its lower bone may
-    lead toward the camera or away from it.
+    The function is meant for poses whose depth was estimated from one camera. It finds two cases. A
+    limb that is estimated as bent may really be straighter, because the bend lies along the line of
+    sight and hardly shortens the limb in the image. And if a limb looks folded in the image, its
+    lower bone may point either toward the camera or away from it.
 
     Args:
-        joints: METRO_14 or WITH_FEET relative to the camera in m, shape (T, J, 3).
-        time: The time of each frame in s, shape (T,).
-        seen: The joints that are visible, shape (T, J).
+        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in camera coordinates, in
+            metres, shape (T, J, 3).
+        time: The time of each frame in seconds, shape (T,).
+        seen: The mask of the visible joints, shape (T, J).
 
     Returns:
-        A mask of shape (T, J); false where the limb is not seen.
+        A mask of shape (T, J) that is true at the ambiguous knees and elbows. It is false at all
+        other joints, and where the limb is not visible.
     """
     limbs = _Limbs(joints, seen)
     flexion = limbs.compute_flexion(limbs.tilt)
@@ -82,17 +91,26 @@ def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> J
 
 
 class _Limbs:
-    """The limbs, each seen along the line of sight to its knee or elbow.
+    """The geometry of the legs and arms, split into the image plane and the line of sight.
+
+    Each limb is viewed along the ray from the camera to its knee or elbow. Values of limbs have the
+    shape (T, 2, 2): frame, leg or arm, and right or left. Values of bones have a further first
+    axis, for the upper and the lower bone.
+
+    Args:
+        joints: The 3D joints in camera coordinates, in metres, shape (T, J, 3).
+        seen: The mask of the visible joints, shape (T, J).
 
     Attributes:
-        seen: Whether its two outer joints are seen.
-        side_view: From 0 if the person is seen from the front or the back, to 1 from the side.
-        elevation: From 0 to 1: whether the limb reaches across the image to the side or upward.
-        length: Of each bone in the image, m at the joint.
-        full_length: The length that it has when it lies in the image plane, m. It is NaN if
-            the limb is never seen.
-        tilt: Its angle from that plane, rad. It is positive if the bone leads away from the camera.
-        cosine: Of the angle between the two bones in the image.
+        seen: Whether the limb's two outer joints, such as knee and ankle, are visible.
+        length: The length of each bone in the image plane, in metres.
+        full_length: The length that each bone has when it lies in the image plane, in metres. NaN
+            if the limb is never visible.
+        tilt: The angle between each bone and the image plane in radians, positive if the bone
+            points away from the camera.
+        cosine: The cosine of the angle between the limb's two bones in the image.
+        elevation: How far the limb reaches sideways or upward in the image, from 0 to 1.
+        side_view: 0 if the person is seen from the front or the back, rising to 1 in a side view.
     """
 
     def __init__(self, joints: Points3D, seen: JointMask) -> None:
@@ -116,17 +134,50 @@ class _Limbs:
         self.side_view = np.vecdot(outward, view_direction) ** 2
 
     def compute_tilt(self, error: float) -> _BoneValues:
-        """Compute the size of the tilts (rad), if the bones look too short by this fraction."""
+        """Compute how far each bone is tilted out of the image plane, from its foreshortening.
+
+        Args:
+            error: The assumed error of the bones' lengths in the image, as a fraction of their full
+                lengths. A positive error means that the bones look too short, and gives smaller
+                tilts.
+
+        Returns:
+            The unsigned tilts in radians, shape (2, T, 2, 2): upper or lower bone, frame, leg or
+            arm, and side.
+        """
         return np.arccos(np.clip(self.length / self.full_length + error, 0, 1))
 
     def compute_flexion(self, tilt: _BoneValues) -> _LimbValues:
-        """Compute the flexion in degrees for any tilts of the bones, with the same image."""
+        """Compute the flexion of each knee and elbow if its bones had the given tilts in depth.
+
+        The directions of the bones in the image stay as they are.
+
+        Args:
+            tilt: The angle between each bone and the image plane in radians, positive away from the
+                camera, shape (2, T, 2, 2): upper or lower bone, frame, leg or arm, and side.
+
+        Returns:
+            The flexion in degrees, where 0 is a straight limb, shape (T, 2, 2).
+        """
         cosine = self.cosine * np.cos(tilt).prod(0) + np.sin(tilt).prod(0)
         return np.degrees(np.arccos(cosine.clip(-1, 1)))
 
     def find_min_flexion(self, time: Times) -> _LimbValues:
-        """Find the flexion (degrees) that a limb must reach near each frame to look as it does."""
-        # Each bone leads to the side that the estimate says, by an angle within these limits.
+        """Compute a lower bound for the peak flexion of each knee and elbow around each frame.
+
+        The bound of one frame is the flexion of the straightest limb that would look the same in
+        the image, allowing for errors of the bones' lengths. If the estimated flexion is too large
+        to be noise, that flexion is the bound instead. The result is the largest bound within 0.3 s
+        of the frame.
+
+        Args:
+            time: The time of each frame in seconds, shape (T,).
+
+        Returns:
+            The flexion in degrees, shape (T, 2, 2): frame, leg or arm, and side.
+        """
+        # Each bone points toward or away from the camera as estimated, with a tilt within these
+        # limits.
         least = self.compute_tilt(_MAX_LENGTH_ERROR)
         most = np.maximum(self.compute_tilt(-_MAX_LENGTH_ERROR), np.abs(self.tilt))
         low, high = np.where(self.tilt > 0, [least, most], [-most, -least])
@@ -142,7 +193,13 @@ class _Limbs:
 def _measure_full_length(
     projected: _BoneValues, in_3d: _BoneValues, seen: _LimbMask
 ) -> _BoneConstants:
-    """Estimate each bone's full length from its lengths in the frames in which it is seen, m."""
+    """Estimate the length that each bone has in the image when it is not foreshortened.
+
+    The estimate is the upper quartile of the bone's `projected` lengths, over the frames in which
+    its limb is visible. Because a bone may be foreshortened in all frames, the result is at least
+    95 % of its median length `in_3d`. All lengths are in metres, and a limb that is never visible
+    gets NaN.
+    """
     full_length = np.full_like(projected[:, :1], np.nan)
     for limb, side in np.argwhere(seen.any(0)):
         rows = np.s_[:, seen[:, limb, side], limb, side]

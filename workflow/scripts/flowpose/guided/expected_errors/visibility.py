@@ -1,13 +1,16 @@
-"""Which joints are seen, and how far their angles are expected to be off (docs/exports.md).
+"""Deciding which joints of a pose are visible, and estimating the errors of its joint angles.
 
-A detector is often sure of a wrong keypoint, and unsure of a right one. But the refined pose cannot
-follow a wrong one, because it has to move like a body. So the residual between the two says most.
+`flowpose.Person` uses both to mark uncertain angles in its tables and exports (docs/exports.md).
+
+A detector often has a high confidence in a wrong keypoint, and a low one in a correct keypoint. But
+the refined pose cannot follow a wrong keypoint, because it has to move like a body. So the residual
+between the refined joint and its keypoint is the best sign of an error.
 
 A camera also shows the direction of a bone in the image much better than its depth. So each kind of
-bone is moved along the line of sight by its usual error, and the vertical is tilted by its own. An
-angle's expected error grows by as much as that changes the angle.
+bone is moved along the line of sight by its typical depth error, and the vertical is tilted by its
+typical error. An angle's expected error grows by as much as these perturbations change the angle.
 
-We chose the constants of the expected error on real video: the development half of LAAS Parkour,
+The constants of the expected error were chosen on real video: the development half of LAAS Parkour,
 the six clips of docs/method.md, and one recording of Human3.6M.
 """
 
@@ -32,24 +35,27 @@ MAX_CERTAIN_ERROR_DEG = dict.fromkeys(ANGLES, 10) | {"adduction": 7}
 # A joint is detected if the detector's confidence is at least this in most frames of a window.
 # MediaPipe's is often only 0.3 for a runner's far knee in plain view.
 MIN_CONFIDENCE = 0.2
-# The window is so long that a limb that passes behind another one leaves no gap.
+# That window is long enough that a limb stays visible while it briefly passes behind another one.
 _WINDOW_S = 0.4
-# In most frames of that window, a seen joint is nearer than this to its keypoint.
+# In most frames of that window, a visible joint is nearer than this to its keypoint.
 _MAX_RESIDUAL_M = 0.13
-# A hidden joint can have a confidence of 0.3, too. But it seldom has a peak like the far knee's.
-# So the confidence must also reach this value within this time before or after.
+# A hidden joint can have a confidence of 0.3, too, but unlike the far knee's, its confidence seldom
+# rises in between. So the confidence must also reach this value within this time before or after.
 _MIN_PEAK_CONFIDENCE, _PEAK_S = 0.4, 1.0
-# A joint that is not seen counts as if it had this residual.
+# A joint that is not visible counts as if it were at least this far from its keypoint.
 _UNSEEN_RESIDUAL_M = 0.2
-# A wrong keypoint also pulls the frames around it. So the residuals are smoothed by this much.
+# A wrong keypoint also affects the frames around it. So the residuals are smoothed by a Gaussian
+# with this standard deviation.
 _RESIDUAL_SIGMA_S = 0.08
 # The expected error grows by this much with the mean residual of the angle's joints.
 _ERROR_DEG_PER_M = 150
-# It starts from a constant for each kind of joint. The ankle's is a guess: we have no true feet.
+# The expected error without any residual, for each kind of joint. The ankle's value is a guess,
+# because we have no ground truth for the feet.
 _BASE_ERROR_DEG = {"knee": 6, "elbow": 6, "ankle": 4, "hip": 2, "shoulder": 2, "neck": 2}
-# The usual errors of a lifted pose's depth, m. The joints of each row move together along the line
-# of sight, which tilts the trunk, the lines from left to right, the upper bones of the limbs, the
-# shanks, and the feet. A name stands for all joints that begin or end with it.
+# The typical depth errors of a pose from one camera, in metres. The joints of each entry move
+# together along the line of sight. In this order, the entries tilt the trunk, the lines from left
+# to right, the upper bones of the limbs, the shanks, and the feet. A name stands for all joints
+# whose names begin or end with it.
 _DEPTH_ERRORS_M: tuple[Mapping[tuple[str, ...], float], ...] = (
     {("shoulder", "elbow", "wrist", "neck"): 0.04},
     {("r_",): 0.015, ("l_",): -0.015},
@@ -57,21 +63,23 @@ _DEPTH_ERRORS_M: tuple[Mapping[tuple[str, ...], float], ...] = (
     {("ankle", "heel", "toe"): 0.04},
     {("toe",): 0.03},
 )
-# Those errors are for somebody with thighs of this length. They grow with the body.
+# Those errors apply to a person with thighs of this length, and are scaled with the body.
 _THIGH_M = 0.42
 # A trunk that turns head down with a larger sideways lean does so over the side, as in a cartwheel.
 _MAX_SIDE_LEAN_DEG = 60
 # The leans take the direction "forward" from the line between the hips. If that line is nearer to
 # vertical than to level, as in a side plank, errors of the pose decide this direction.
 _MAX_HIP_TILT_RAD = np.radians(45)
-# The usual error of the vertical, both toward the camera and sideways. A steep camera
-# foreshortens the vertical, so the error is divided by the cosine of its pitch, down to this one.
+# The typical error of the vertical, both toward the camera and sideways. A steep camera
+# foreshortens the vertical, so the error is divided by the cosine of the camera's pitch. The second
+# value is a lower limit for that cosine.
 _VERTICAL_ERROR_RAD, _MIN_PITCH_COSINE = np.radians(4), 0.1
 # An angle that one of these errors makes undefined counts as changed by this much.
 _MAX_CHANGE_DEG = 90
-# Against markers, those errors of depth do not predict a knee's error, but the bones' tilts do.
-# The error grows by this much if a bone of a leg, or of an arm, points at the camera. In between,
-# it follows these powers of the sine of the bone's tilt.
+# In a comparison with optical markers, those depth errors did not predict a knee's error, but the
+# bones' tilts out of the image plane did. The error of a knee and of an elbow grows by these angles
+# if one of its bones points at the camera. For smaller tilts, the addition follows these powers of
+# the tilt's sine.
 _TILT_ERROR_DEG, _TILT_POWERS = np.array([[4], [22]]), np.array([[2], [4]])
 # A shoulder gets the arm's error only if the upper arm points nearly straight at the camera. This
 # is a precaution: our clips have hardly any such frames, and show no effect of smaller tilts.
@@ -91,20 +99,28 @@ def find_visible_joints(
     confidence: JointValues,
     residual: Weights | None,
 ) -> JointMask:
-    """Find the joints that are detected, and are near their keypoints. The others are only guessed.
+    """Find the joints that the video really shows, as opposed to those that the pose only guesses.
 
-    Nor is any joint seen while the body flips between front and back.
+    An observable joint is visible unless one of these holds:
+
+    * In most frames of a window of 0.4 s, its confidence is below 0.2, or it is more than 13 cm
+      from its keypoint.
+    * Its confidence stays below 0.4 from 1 s before the frame to 1 s after it.
+    * The pose flips between front and back, or faces the wrong way. Then no joint is visible.
 
     Args:
-        joints: METRO_14 or WITH_FEET in the axes of the camera in m, shape (T, J, 3).
-        time: The time of each frame in s, shape (T,).
-        observable: Which joints are inside the image, in frames with an estimate, shape (T, J).
-        confidence: The detector's confidence from 0 to 1, shape (T, J); NaN counts as sure.
-        residual: The distance of each joint from its keypoint in m, shape (T, 14); NaN or None
-            where unknown.
+        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in camera coordinates, in
+            metres, shape (T, J, 3).
+        time: The time of each frame in seconds, shape (T,).
+        observable: The mask of the joints that are inside the image, in frames that have an
+            estimate, shape (T, J).
+        confidence: The detector's confidence from 0 to 1, shape (T, J). NaN counts as full
+            confidence.
+        residual: The distance of each projected joint from its keypoint, in metres at the person's
+            depth, shape (T, 14). NaN or None means unknown, and counts as 0.
 
     Returns:
-        A mask of shape (T, J).
+        The mask of the visible joints, shape (T, J).
     """
     is_far = _expand_residuals(residual, joints) > _MAX_RESIDUAL_M
     is_wrong = (confidence < MIN_CONFIDENCE) | is_far
@@ -127,23 +143,33 @@ def estimate_angle_errors(
     *,
     is_lifted: bool,
 ) -> dict[str, JointValues]:
-    """Estimate the mean absolute error of each angle at each joint.
+    """Estimate the mean absolute error of each joint angle in each frame, without ground truth.
+
+    The error starts from a constant for each kind of joint. It grows with the distance between the
+    angle's joints and their keypoints, for joints that are not visible, and with the angle's
+    sensitivity to an error of the vertical. If the depth was estimated from one camera, the error
+    also grows with the angle's sensitivity to depth errors, as when a bone points at the camera.
 
     Args:
-        joints: See `find_visible_joints`, as for `time` and `residual`.
-        seen: The result of that function.
-        up: The vertical in the axes of the camera.
-        is_lifted: Whether the depth is from MediaPipe or our network alone. Only then do the errors
-            depend on the view, because another tool may have used several cameras.
+        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in camera coordinates, in
+            metres, shape (T, J, 3).
+        time: The time of each frame in seconds, shape (T,).
+        seen: The mask of the visible joints, as `find_visible_joints` returns it, shape (T, J).
+        residual: The distance of each projected joint from its keypoint, in metres at the person's
+            depth, shape (T, 14). NaN or None means unknown, and counts as 0.
+        up: The unit vector that points up, in the camera's axes, shape (3,).
+        is_lifted: Whether the depth comes only from MediaPipe or from flowpose's lifting network.
+            Only then are depth errors added, because another tool may have used several cameras.
 
     Returns:
-        For each of the `ANGLES`, degrees, shape (T, J). Joints without any angle have NaN, and an
-        angle that is not defined has a large error.
+        For each kind of angle in `ANGLES`, such as "flexion", the expected error in degrees at each
+        joint, shape (T, J). Joints that have no angle at all are NaN, and an angle that is
+        undefined gets a large error.
     """
     sigma = _RESIDUAL_SIGMA_S / frame_interval(time)
     distances = gaussian_filter1d(_expand_residuals(residual, joints), sigma, axis=0)
     distances = np.where(seen, distances, np.maximum(distances, _UNSEEN_RESIDUAL_M))
-    # One hip tells where the other is.
+    # A hidden hip takes the distance of the other hip, from which its position follows.
     distances[:, HIPS] = np.where(seen[:, HIPS], distances[:, HIPS], distances[:, HIPS[::-1]])
 
     errors = np.full(seen.shape, np.nan, np.float32)
@@ -157,7 +183,7 @@ def estimate_angle_errors(
         errors[:, LIMBS[1, 0]] += _TILT_ERROR_DEG[1] * sines[:, 1, 0] ** _SHOULDER_TILT_POWER
         errors += _AMBIGUITY_ERROR_DEG * find_ambiguous_flexions(joints, time, seen)
     changes = _propagate_errors(joints, up, is_lifted=is_lifted)
-    # For knees and elbows, the terms above already stand for the view.
+    # For knees and elbows, the terms above already account for the viewing direction.
     changes["flexion"][:, LIMBS[:, 1]] = 0
     hips_rise = np.abs(normalize(left_to_right(joints, HIPS)) @ up)
     for name in "lean_forward", "lean_right":
@@ -167,10 +193,11 @@ def estimate_angle_errors(
 
 
 def _find_cartwheels(joints: Points3D, up: Float[np.ndarray, "3"]) -> FrameMask:
-    """Find the frames in which the head is down, if the trunk turns there or back over its side.
+    """Find the upside-down frames that the trunk enters or leaves sideways, as in a cartwheel.
 
-    An upside-down trunk has leaned by 180 degrees, either forward or to the side. One frame does
-    not tell which, and `joint_angles` says forward. In a cartwheel, that is wrong.
+    An upside-down trunk has leaned by 180 degrees, either forward or to the side. A single frame
+    does not tell which, and `joint_angles` always reports a forward lean. In the frames that this
+    function marks, that is wrong. `up` is the vertical in the axes of the joints.
     """
     is_cartwheel = root_relative(joints)[:, NECK] @ up < 0
     for run in find_runs(is_cartwheel):
@@ -182,9 +209,14 @@ def _find_cartwheels(joints: Points3D, up: Float[np.ndarray, "3"]) -> FrameMask:
 def _propagate_errors(
     joints: Points3D, up: Float[np.ndarray, "3"], *, is_lifted: bool
 ) -> dict[str, JointValues]:
-    """Compute by how many degrees the usual errors of the depth and the vertical change each angle.
+    """Compute how much each joint angle changes under typical errors of the depth and the vertical.
 
-    The errors are independent, so the squares of their effects add up.
+    The vertical `up` is tilted in two directions. If `is_lifted`, which means that the depth was
+    estimated from one camera, groups of joints are also moved along the line of sight. These errors
+    are independent, so their effects are combined as the root of the sum of squares.
+
+    Returns:
+        For each kind of angle in `ANGLES`, the change in degrees at each joint, shape (T, J).
     """
     horizontal_axes = np.linalg.svd(up[None]).Vh[1:]
     tilts = horizontal_axes * _VERTICAL_ERROR_RAD / max(np.hypot(*up[:2]), _MIN_PITCH_COSINE)
@@ -206,7 +238,11 @@ def _propagate_errors(
 
 
 def _list_shifts(row: Mapping[tuple[str, ...], float]) -> Float[np.ndarray, "J"]:
-    """Give each joint of WITH_FEET its shift in a row of `_DEPTH_ERRORS_M`."""
+    """Expand one entry of `_DEPTH_ERRORS_M` into a depth shift in metres for each of the 18 joints.
+
+    The entry maps prefixes or suffixes of joint names, such as "r_" or "knee", to a shift. Joints
+    that match none get 0.
+    """
     shifts = np.zeros(len(WITH_FEET))
     for names, shift_m in row.items():
         is_named = [joint.startswith(names) or joint.endswith(names) for joint in WITH_FEET.joints]
@@ -215,7 +251,11 @@ def _list_shifts(row: Mapping[tuple[str, ...], float]) -> Float[np.ndarray, "J"]
 
 
 def _list_needed_joints(n_joints: int) -> dict[int, list[int]]:
-    """For each joint that has angles, list the joints on which these depend most."""
+    """Map each joint that has angles to the joints whose positions mainly determine these angles.
+
+    For example, a knee's angle depends on the hip, the knee and the ankle. All joints are given as
+    indices. `n_joints` is 14 for a skeleton without feet, and 18 for one with heels and toes.
+    """
     needed = {NECK: [NECK, *HIPS]}
     for side in 0, 1:
         (hip, knee, ankle), (shoulder, elbow, wrist) = LIMBS[..., side].tolist()
@@ -227,7 +267,11 @@ def _list_needed_joints(n_joints: int) -> dict[int, list[int]]:
 
 
 def _expand_residuals(residual: Weights | None, joints: Points3D) -> JointValues:
-    """Give each joint a residual, m. A foot has that of its ankle, and an unknown one is 0."""
+    """Extend the 14 joints' distances from their keypoints to all joints of a pose, shape (T, J).
+
+    Heels and toes get the distance of their ankle. Unknown distances become 0, and so do all if
+    `residual` is None. `joints` only gives the shape.
+    """
     if residual is None:
         return np.zeros(joints.shape[:2], np.float32)
     return np.nan_to_num(np.hstack([residual, residual[:, ANKLE_OF]])[:, : joints.shape[1]])

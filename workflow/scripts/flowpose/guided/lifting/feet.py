@@ -1,8 +1,9 @@
-"""Heels and toes in 3D, from their keypoints in the image.
+"""Estimating the 3D positions of heels and toes from their 2D keypoints.
 
-MediaPipe has 3D feet, too, but they hardly follow the real ones. So a rigid foot is attached to
-each ankle, and rotated until its projection fits the keypoints. It has two angles: dorsiflexion,
-and the rotation about the shank.
+MediaPipe estimates 3D feet, too, but they hardly follow the real ones. So a rigid foot is attached
+to each ankle of the 3D pose, and rotated until its projection fits the keypoints. The foot has two
+angles: the dorsiflexion, and the rotation about the shank. Feet are added to the initial estimate,
+and again to the refined pose.
 """
 
 from dataclasses import replace
@@ -18,18 +19,19 @@ from flowpose.geometry.skeletons import ANKLES, HIPS, LIMBS, WITH_FEET
 from flowpose.geometry.vectors import body_axes, left_to_right, mask_points, norm, normalize
 from flowpose.types.pose import Keypoints, Pose
 
-# Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
-# landmarks of people who are seen from the side.
+# The positions of ankle, heel and toe, forward and up from the ankle, in lengths of the shank. They
+# were measured from MediaPipe's landmarks of people who are seen from the side.
 _FOOT_TEMPLATE = np.array([[0, 0], [-0.105, -0.17], [0.415, -0.17]])
 # The indices of these three joints in WITH_FEET, for the right and the left foot.
 _FOOT_JOINTS = np.transpose([WITH_FEET.sides(name) for name in ("ankle", "heel", "toe")])
-# The prior on the two angles: their standard deviations around a foot at a right angle.
+# The prior's standard deviations of the dorsiflexion and of the rotation about the shank. Both
+# angles are 0 if the foot points forward, at a right angle to the shank.
 _ANGLE_SIGMA_RAD = np.radians([25, 20])
-# No ankle moves further than this.
+# The angles are clipped to this range, which no real ankle exceeds.
 _MAX_ANGLE_RAD = 3 * _ANGLE_SIGMA_RAD
-# The typical error of a keypoint, measured at the person.
+# The typical error of a keypoint, in metres at the person's depth.
 _KEYPOINT_SIGMA_M = 0.015
-# Each step is damped to half its length, so that less than 1 % of the error remains after these.
+# Each Gauss-Newton step is halved, so less than 1 % of the error remains after this many steps.
 _GAUSS_NEWTON_STEPS = 8
 # The step of the finite differences for the Jacobian.
 _FINITE_DIFFERENCE_RAD = 1e-4
@@ -38,15 +40,23 @@ _SMOOTHING_SIGMA_S = 0.04
 
 
 def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Times) -> Pose:
-    """Add feet to a pose, and give it the confidence of its keypoints.
+    """Add 3D heels and toes to a pose, by fitting a rigid foot to their 2D keypoints.
+
+    The foot's two angles are fitted in each frame, and then smoothed over time. A foot without
+    detected keypoints stays at a right angle to its shank. The function also stores the confidence
+    of all keypoints in the pose.
 
     Args:
-        keypoints: In px of the frames, with or without feet.
-        time: The time of each frame, s, shape (T,).
+        pose: The 3D pose in T frames, in the axes of each frame's camera.
+        keypoints: The detected 2D joints in pixels of the cropped and scaled frames, with or
+            without heels and toes.
+        camera: The intrinsics of each frame.
+        time: The time of each frame in seconds, shape (T,).
 
     Returns:
-        A copy of the pose with `confidence` and `feet`. `feet` is None if the keypoints have none.
-        An undetected foot is at a right angle to its shank.
+        A copy of the pose with `confidence` and `feet`. The feet are the right heel, right toe,
+        left heel and left toe, in metres relative to their ankle, shape (T, 4, 3). They are None if
+        the keypoints have no feet.
     """
     pose = replace(pose, feet=None, confidence=keypoints.pose_confidence())
     if keypoints.feet is None:
@@ -64,7 +74,12 @@ def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Time
 
 
 def _compute_shank_axes(joints: Joints3D, side: int) -> Float[np.ndarray, "T 3 3"]:
-    """Compute rows that point forward, up and to the right, and are as long as the shank."""
+    """Compute the coordinate axes of the right (`side` 0) or left (`side` 1) shank in each frame.
+
+    The rows of each matrix point forward, up along the shank, and to the right. They are scaled to
+    the median length of the shank, so that they convert the foot template from shank lengths to
+    metres.
+    """
     hip, knee, ankle = joints[:, LIMBS[0, :, side]].swapaxes(0, 1)
     up = normalize(knee - ankle)
     # The more a knee is flexed, the better its axis shows the rotation of the leg.
@@ -77,13 +92,27 @@ def _compute_shank_axes(joints: Joints3D, side: int) -> Float[np.ndarray, "T 3 3
 def _fit_angles(
     shank_axes: Float[np.ndarray, "T 3 3"], ankle: Vectors, targets: Points2D, camera: PinholeCamera
 ) -> Float[np.ndarray, "T 2"]:
-    """Find the most probable angles of a foot in each frame (rad), by the Gauss-Newton method."""
+    """Fit a foot's dorsiflexion and its rotation about the shank to the foot's 2D keypoints.
+
+    The Gauss-Newton method finds the most probable angles in each frame, with a Gaussian prior
+    around the neutral position.
+
+    Args:
+        shank_axes: The shank's forward, up and right axes as rows, scaled to its length in metres.
+        ankle: The ankle in camera coordinates, in metres, shape (T, 3).
+        targets: The keypoints of ankle, heel and toe in pixels, shape (T, 3, 2); NaN if undetected.
+        camera: The intrinsics of each frame.
+
+    Returns:
+        The dorsiflexion and the rotation in radians, shape (T, 2).
+    """
     sigmas_per_px = (ankle[:, 2:] / camera.focal / _KEYPOINT_SIGMA_M)[:, None]
 
     def compute_residuals(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 8"]:
         foot = ankle[:, None] + _rotate_template(angles) @ shank_axes
         errors = sigmas_per_px * (camera.project(foot) - targets)
-        # Only the shape counts, because the pose's ankle may be beside its keypoint.
+        # Only the foot's shape counts, not its position: the pose's ankle may be beside its
+        # keypoint.
         errors = np.nan_to_num(errors - errors.mean(1, keepdims=True))
         return np.hstack([errors.reshape(len(errors), -1), angles / _ANGLE_SIGMA_RAD])
 
@@ -100,7 +129,12 @@ def _fit_angles(
 
 
 def _rotate_template(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 3 3"]:
-    """Compute ankle, heel and toe in the axes of the shank: forward, up and right."""
+    """Rotate the rigid template of a foot by its dorsiflexion and its rotation about the shank.
+
+    `angles` holds these two angles for each frame, in radians. The result is the positions of
+    ankle, heel and toe relative to the ankle, in shank lengths along the shank's forward, up and
+    right axes.
+    """
     dorsiflexion, rotation = angles.T[..., None]
     x, y = _FOOT_TEMPLATE.T
     forward = x * np.cos(dorsiflexion) - y * np.sin(dorsiflexion)

@@ -1,12 +1,13 @@
-"""Lifting 2D keypoints to a 3D pose with a small network, in NumPy.
+"""Lifting 2D keypoints to a 3D pose with a small neural network, implemented in NumPy.
 
-The network is a residual perceptron that has learned from motion capture how people move. Its input
-is a window of 1.6 s of keypoints around a frame, and the depths of another estimator if there is
-one. It returns the 12 joints of the limbs, and the error that it expects for each. docs/lifter.md
-tells how accurate it is, and how it was trained.
+The network is a multilayer perceptron with residual blocks that was trained on motion capture. Its
+input is a window of 1.6 s of keypoints around a frame and, if available, the depths from another
+estimator. Its output is the 12 joints of the arms and legs in that frame, with an expected error
+for each joint. `lift_pose` is the entry point. The other public functions are shared with the
+training, in training/train_lifter.py. docs/lifter.md describes the training and the accuracy.
 
-It works in a *virtual camera* that has the position of the real one, but looks at the person. So it
-does not matter where in the image the person is.
+The network works in a *virtual camera*, which has the position of the real camera but looks
+straight at the person. So its input does not depend on where in the image the person is.
 """
 
 from collections.abc import Callable
@@ -33,7 +34,7 @@ from flowpose.io.npz import read_npz
 from flowpose.io.storage.atomic import read_state
 
 WEIGHTS_FILE = Path(__file__).with_suffix(".npz")
-# The network has the joints of the limbs, but not neck and head, the last two of METRO_14.
+# The network predicts the joints of the limbs, but not neck and head, the last two of METRO_14.
 _N_JOINTS = 12
 # The permutation of these joints that swaps left and right.
 MIRROR = MIRRORED[:_N_JOINTS]
@@ -45,8 +46,9 @@ AVERAGE_SIZE_M = 4.55
 _DEPTH_UNIT_M = 0.25
 # The network gets this many frames at a time, which limits the memory.
 _BATCH_FRAMES = 500
-# The errors assumed for MediaPipe's joints in x, y and z when they are fused with the network's.
-# They are larger than their real errors, because the network has already used both.
+# The errors in x, y and z that are assumed for a given estimate, such as MediaPipe's, when it is
+# averaged with the network's prediction. They are larger than the real errors, because the network
+# has already seen the estimate.
 _ESTIMATE_SIGMA_M = np.array([0.1, 0.1, 0.25], np.float32)
 
 _WindowValues = Float[np.ndarray, "frames offsets 12"]  # for each joint at each time offset
@@ -60,22 +62,32 @@ def lift_pose(
     estimate: Joints3D | None = None,
     network: File = WEIGHTS_FILE,
 ) -> Joints3D:
-    """Estimate a 3D pose from keypoints, or correct the pose of another estimator.
+    """Estimate a 3D pose from 2D keypoints with the lifting network, or correct a given 3D pose.
+
+    The network predicts the joints of the arms and legs from 1.6 s of keypoints around each frame.
+    If `estimate` is given, its depths are a further input, and the result is the mean of the two
+    poses, weighted by their inverse variances. The neck is placed midway between the shoulders. The
+    head keeps its offset from the neck in `estimate`, or else extends the line of the trunk.
 
     Args:
-        keypoints: METRO_14 joints in px of the frames, shape (T, 14, 2); NaN where undetected.
-        confidence: Of each keypoint, 0 to 1, shape (T, 14).
-        time: The time of each frame, s, shape (T,).
-        estimate: A pose to correct, in the axes of the virtual camera, m, shape (T, 14, 3).
-            If None, gaps in the keypoints are interpolated, and the person has an average size.
-        network: The file with the weights.
+        keypoints: The 2D joints of the skeleton METRO_14 in pixels of the frames, shape (T, 14, 2);
+            NaN where undetected.
+        confidence: The confidence of each keypoint from 0 to 1, shape (T, 14).
+        camera: The intrinsics of each frame.
+        time: The time of each frame in seconds, shape (T,).
+        estimate: A pose to correct, in metres and in the same axes as the result, shape (T, 14, 3).
+            If None, gaps in the keypoints are interpolated, and the person gets the size of an
+            average adult.
+        network: The npz file with the network's weights. The default is the one that comes with
+            flowpose.
 
     Returns:
-        The joints relative to the middle of the hips, in the axes of a virtual camera that looks at
-        the person, m, shape (T, 14, 3).
+        The joints relative to the midpoint of the hips in metres, shape (T, 14, 3). The axes are
+        those of a virtual camera that is at the real camera's position and looks straight at the
+        person.
 
     Raises:
-        InputError: The file does not have the weights of this network.
+        InputError: The file `network` does not hold weights of the lifting network.
     """
     rays = camera.unproject(keypoints[:, :_N_JOINTS]).astype(np.float32)
     rays = np.pad(rays, ((0, 0), (0, 0), (0, 1)), constant_values=1)  # z = 1
@@ -97,22 +109,35 @@ def lift_pose(
 
 
 def compute_body_size(joints: Float[np.ndarray, "*batch 12 3"]) -> Float[np.ndarray, "*batch"]:
-    """Sum the lengths of the bones between the limbs' joints, m. Posture does not change this."""
+    """Measure the size of a body as the summed length of its bones, which posture hardly changes.
+
+    The sum covers the bones of the arms and legs, the lines between the hips and between the
+    shoulders, and both sides of the trunk. An average adult has 4.55 m.
+
+    Args:
+        joints: The 12 joints of the arms and legs in metres, shape (..., 12, 3).
+
+    Returns:
+        The size in metres, shape (...).
+    """
     return bone_lengths(joints, [bone for bone in LENGTH_BONES if max(bone) < _N_JOINTS]).sum(-1)
 
 
 def project_to_virtual_camera(
     rays: Float[np.ndarray, "*batch 12 3"], confidence: Float[np.ndarray, "*batch 12"]
 ) -> tuple[Float[np.ndarray, "*batch 12 2"], Float[np.ndarray, "*batch 3 3"]]:
-    """Project joints into a camera that looks at their centroid and has a focal length of 1.
+    """Project joints into a virtual camera that is rotated to look straight at their centroid.
+
+    The virtual camera has the position of the real one and a focal length of 1. The projection
+    removes the perspective distortion of a person who is off the centre of the image.
 
     Args:
-        rays: The directions from the real camera to the joints, shape (..., 12, 3).
+        rays: The directions from the real camera to the joints, in its axes, shape (..., 12, 3).
         confidence: The weight of each joint in the centroid, shape (..., 12).
 
     Returns:
-        The 2D joints, shape (..., 12, 2), and the rotation from the real camera to the virtual one,
-        shape (..., 3, 3).
+        The 2D joints in the virtual camera, shape (..., 12, 2), and the rotation from the axes of
+        the real camera to those of the virtual one, shape (..., 3, 3).
     """
     # The small addition makes the camera look straight ahead if there is no joint.
     direction = (confidence[..., None] * rays).sum(-2) + np.array([0, 0, 1e-6], rays.dtype)
@@ -124,18 +149,23 @@ def project_to_virtual_camera(
 def compute_features(
     points: Pixels, confidence: _WindowValues, depths: _WindowValues
 ) -> Float[np.ndarray, "n features"]:
-    """Normalise windows of keypoints, and flatten them into the network's input.
+    """Build the input vectors of the lifting network from temporal windows of 2D keypoints.
 
-    The keypoints are centred at each time offset, and scaled once for the whole window.
+    Each of the n windows samples the 12 limb joints at 9 times around one frame (`TIME_OFFSETS_S`).
+    The keypoints and the depths are centred at each of these times, and the keypoints are scaled
+    once for the whole window. So the features depend neither on the person's position nor on their
+    distance.
 
     Args:
-        points: From `project_to_virtual_camera`, at the `TIME_OFFSETS_S`, shape (n, 9, 12, 2).
-        confidence: Of these points, 0 to 1, shape (n, 9, 12).
-        depths: The z of another estimator, m for a person of `AVERAGE_SIZE_M`, shape (n, 9, 12).
-            NaN if there is none.
+        points: The 2D joints in a virtual camera that looks at the person, as
+            `project_to_virtual_camera` returns them, shape (n, 9, 12, 2).
+        confidence: The confidence of each joint from 0 to 1, shape (n, 9, 12).
+        depths: The joints' z according to another estimator, in metres for a person of average size
+            (`AVERAGE_SIZE_M`), shape (n, 9, 12). NaN if there is no such estimate.
 
     Returns:
-        x, y, confidence and depth of each joint at each time offset, shape (n, 432).
+        The normalised x, y, confidence and depth of each joint at each time, flattened to shape (n,
+        432).
     """
     weights = confidence[..., None]
     centroid = (weights * points).sum(-2, keepdims=True) / (weights.sum(-2, keepdims=True) + 1e-6)
@@ -155,13 +185,21 @@ def _lift_rays(
     estimate: Points3D | None = None,
     network: File = WEIGHTS_FILE,
 ) -> tuple[Points3D, Float[np.ndarray, "T 12"]]:
-    """Run the network on a whole sequence.
+    """Predict the 3D limb joints of a whole sequence with the lifting network.
 
-    `rays` lead from the camera to the joints. The person has the size of `estimate`, or of an
-    average adult. The inputs may be NaN in some frames, but not in all.
+    The inputs may be NaN in some frames, but not in all.
+
+    Args:
+        rays: The directions from the camera to the 12 joints of the limbs, shape (T, 12, 3).
+        confidence: The confidence of each joint from 0 to 1.
+        time: The time of each frame in seconds.
+        estimate: Another estimator's 3D joints in metres, shape (T, 12, 3), which supply depths and
+            the person's size. If None, the person has the size of an average adult.
+        network: The npz file with the network's weights.
 
     Returns:
-        The 12 joints relative to their centroid, and their expected errors, both in m.
+        The joints relative to their centroid, in the axes of a camera that looks at the person,
+        shape (T, 12, 3), and their expected errors, shape (T, 12). Both are in metres.
     """
     detected = is_finite(rays)
     has_keypoints = detected.any(-1)
@@ -192,12 +230,15 @@ def _lift_rays(
 def _run_augmented(
     points: Pixels, confidence: _WindowValues, depths: _WindowValues, network: File
 ) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
-    """Run the network four times: mirrored or not, with depths or without.
+    """Run the lifting network with test-time augmentation, and average the four predictions.
 
-    The errors of the runs differ, so their mean is more accurate than each of them.
+    The network runs on the original and on the left/right mirrored input, each with and without the
+    other estimator's `depths`. The errors of these runs differ, so their mean is more accurate than
+    any single run.
 
     Returns:
-        The mean joints and the mean expected errors, m.
+        The mean 3D joints and the mean of their expected errors, in metres for a person of average
+        size.
     """
     joints, errors = [], []
     for order, x_sign in [(range(_N_JOINTS), 1), (MIRROR, -1)]:
@@ -214,7 +255,21 @@ def _run_augmented(
 def _sample_windows(
     time: Times, sample_times: Values, values: Samples, weights: Float[np.ndarray, "n 12"]
 ) -> tuple[Float[np.ndarray, "T offsets 12 k"], _WindowValues]:
-    """Interpolate weighted values, and their weights, at the time offsets around each frame."""
+    """Interpolate per-joint values at the network's 9 time offsets around each frame.
+
+    The interpolation is linear and weighted, so a sample with the weight 0 has no influence on the
+    values.
+
+    Args:
+        time: The times of the T frames at the centres of the windows, in seconds.
+        sample_times: The increasing times of the n samples, in seconds.
+        values: The samples, such as 2D keypoints or depths, shape (n, 12, k).
+        weights: The confidence of each sample, shape (n, 12).
+
+    Returns:
+        The interpolated values, shape (T, 9, 12, k), and the interpolated weights, shape (T, 9,
+        12).
+    """
     query_times = time[:, None] + TIME_OFFSETS_S
     shape = (*query_times.shape, _N_JOINTS)
     first, last = np.searchsorted(sample_times, [query_times.min(), query_times.max()])
@@ -229,7 +284,14 @@ def _sample_windows(
 def _run_network(
     features: Float[np.ndarray, "n features"], file: File = WEIGHTS_FILE
 ) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
-    """Compute joints and their expected errors (m), like `Network` in training/train_lifter.py."""
+    """Run the forward pass of the lifting network on input vectors, with the weights in `file`.
+
+    This is the NumPy version of the PyTorch model `Network` in training/train_lifter.py.
+
+    Returns:
+        The 12 limb joints in 3D and the expected error of each, in metres for a person of average
+        size.
+    """
     with blame_model():
         first, *hidden, last = _load_layers(file, read_state(file), features.shape[1])
     x = _gelu(first(features))
@@ -242,17 +304,31 @@ def _run_network(
 
 @cache
 def _load_layers(file: File, _state: object, n_features: int) -> list[Callable[..., np.ndarray]]:
-    """Load the linear layers of a network, in order. An edit gives the file another state."""
+    """Load the linear layers of the lifting network from an npz file, and cache them.
+
+    Args:
+        file: The npz file, which holds the weight and the bias of each layer in order.
+        _state: The file's size and dates. This argument is only part of the cache's key, so that an
+            edited file is loaded again.
+        n_features: The number of inputs that the first layer must have.
+
+    Returns:
+        One function for each layer, which computes x @ weight.T + bias.
+
+    Raises:
+        InputError: The file cannot be read, or its arrays do not fit the network.
+    """
     arrays = list(read_npz(file).values())
     fits = len(arrays) >= 4 and arrays[0].shape[1:] == (n_features,)
-    check(fits, file, "not the weights of this network", "training/train_lifter.py writes them")
+    remedy = "use a file that training/train_lifter.py wrote, or set the refinement's network: true"
+    check(fits, file, "the file does not hold weights of the lifting network", remedy)
     arrays = [array.astype(np.float32) for array in arrays]
     pairs = zip(arrays[::2], arrays[1::2], strict=True)
     return [lambda x, weight=weight, bias=bias: x @ weight.T + bias for weight, bias in pairs]
 
 
 def _layer_norm(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
-    """Normalise each row to mean 0 and variance 1."""
+    """Apply layer normalisation without learned parameters: mean 0 and variance 1 in each row."""
     x = x - x.mean(-1, keepdims=True)
     return x / np.sqrt((x**2).mean(-1, keepdims=True) + 1e-5)
 

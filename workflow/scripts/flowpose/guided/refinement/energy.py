@@ -1,4 +1,6 @@
-"""The energy of a 3D pose sequence: its residuals and normal equations. solver.py minimises it.
+"""The energy (objective function) that the guided method minimises to refine a 3D pose sequence.
+
+This module computes the residuals and the normal equations, and solver.py finds the minimum.
 
 Unknowns, for frame t and joint j, in m and in the axes of the camera:
 
@@ -10,7 +12,7 @@ Given:
 
     X0, r0   the initial estimate, which is both the initial value and the prior
     proj     the projection of the pinhole camera, in px
-    s[t]     m per px at the person, r0_z[t] / focal length. It converts px to m.
+    s[t]     the metres per pixel at the person's depth, r0_z[t] / focal length
     dt[t]    the time from frame t to t+1, in units of 0.1 s. D f[t] = (f[t+1] - f[t]) / dt[t] is
              a velocity, and DD f an acceleration. So the sigmas hold for any frame rate.
 
@@ -27,11 +29,11 @@ The energy is the sum of huber(e) over every component e of these residuals:
     acceleration  (DD [X, r] - expected_acceleration) / sigma_acceleration   the motion is smooth
     rotation      rotation_vector(R) / sigma_rotation, in each frame         R is small
 
-The rotation counts in each frame, because the keypoints have the same bias in all of them. A long
-video must not make that bias certain.
+The rotation's residual is repeated for each frame. The keypoints have the same bias in all frames,
+so with a single residual, that bias would outweigh the prior on R in a long video.
 
 huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so large errors count only linearly.
-The sigmas come from `EnergySettings`. Three of them adapt to the motion: see
+The sigmas are standard deviations from `EnergySettings`. Three of them adapt to the motion, in
 `_compute_flow_sigma`, `_compute_contact_sigma` and `_compute_acceleration_sigma`. Weights, sigmas
 and the expected acceleration are computed once from what is given, and do not change with the pose.
 
@@ -66,18 +68,23 @@ _STANCE_WINDOW_S = 0.5
 # As the mean contact in that window rises from the first value to the second, the sigma goes from
 # `sigma_contact_m` to `sigma_stance_m`.
 _STANCE_RAMP = (0.8, 0.95)
-# An acceleration of the root that survives a Gaussian filter of this sigma is real, as in a jump.
+# An acceleration of the root that remains after a Gaussian filter with this standard deviation is
+# taken to be real, as in a jump.
 _ROOT_FILTER_S = 0.3
-# The estimate's accelerations are expected up to this frequency, the usual cutoff in gait analysis.
+# The estimate's accelerations count as real motion up to this frequency, which is the usual cutoff
+# in gait analysis.
 _CUTOFF_HZ = 6
-# The cutoff is at most this fraction of the frame rate: the band above it has to show the noise.
+# The cutoff is at most this fraction of the frame rate, so that a frequency band remains above it
+# in which the noise can be measured.
 _MAX_CUTOFF_PER_FPS = 0.4
 # The power of the motion is measured from this frequency up to the cutoff.
 _MIN_MOTION_HZ = 1
-# The power of the estimate's noise from there to the cutoff, as a multiple of its power above the
-# cutoff, where there is only noise. It is about 8, and more is taken because local powers scatter.
+# The power of the estimate's noise between that frequency and the cutoff, as a multiple of its
+# power above the cutoff, where there is only noise. The true ratio is about 8. A larger one is used
+# because local estimates of the power scatter.
 _NOISE_POWER_RATIO = 12
-# Noise in that band which every estimate has, even an interpolated one that shows none above it.
+# The noise that every estimate is assumed to have in the band of the motion, even an interpolated
+# estimate that shows no noise above the cutoff.
 _MIN_NOISE_M = 0.003
 # Powers are averaged over time by a Gaussian of this sigma, about a runner's step.
 _POWER_FILTER_S = 0.3
@@ -92,7 +99,7 @@ _N_JOINTS = len(METRO_14)
 # The variables of a frame: x, y and z of each joint relative to the root, then those of the root.
 N_VARIABLES = 3 * _N_JOINTS + 3
 Variables = Float[np.ndarray, "T 45"]
-# Of the variables, in all but the first and the last frame.
+# A value for the acceleration of each variable, in all frames but the first and the last.
 _Accelerations = Float[np.ndarray, "T-2 45"]
 
 # `_BONE_MATRIX @ joints` are the vectors of the 15 bones: each row is 1 and -1 at a bone's ends.
@@ -100,13 +107,14 @@ _BONE_MATRIX = np.array([np.eye(_N_JOINTS)[a] - np.eye(_N_JOINTS)[b] for a, b in
 _TRUNK_BONES = METRO_14.bones("r_hip r_shoulder", "l_hip l_shoulder")
 _IS_TRUNK = [bone in _TRUNK_BONES for bone in LENGTH_BONES]
 
-# Where the features of a frame are in their vector. The variables come first.
+# The positions of the features in a frame's feature vector. The variables come first.
 _JOINTS = slice(0, 3 * _N_JOINTS)
 _VARIABLES = slice(0, N_VARIABLES)
 _LENGTHS = slice(N_VARIABLES, N_VARIABLES + len(LENGTH_BONES))
 _ANKLES = slice(_LENGTHS.stop, _LENGTHS.stop + 3 * len(ANKLES))
 _PROJECTED = slice(_ANKLES.stop, _ANKLES.stop + 2 * _N_JOINTS)
-# The derivatives of X + r, and of the bones' vectors, by a frame's variables: (14 or 15, 3, 45).
+# The derivatives of the joint positions X + r, and of the bone vectors, with respect to a frame's
+# variables. Their shapes are (14, 3, 45) and (15, 3, 45).
 _D_POSITIONS = np.kron(np.c_[np.eye(_N_JOINTS), np.ones(_N_JOINTS)], np.eye(3)).reshape(
     _N_JOINTS, 3, N_VARIABLES
 )
@@ -118,16 +126,19 @@ _Stencil = Float[np.ndarray, "n width"]
 
 @dataclass(frozen=True)
 class Observations:
-    """What was measured in the images of T frames.
+    """The image measurements to which a 3D pose is fitted: keypoints, flow and foot contacts.
+
+    Pixels are those of the cropped and scaled frames, and T is the number of frames.
 
     Attributes:
-        time: The time of each frame, s.
-        keypoints: The detected joints, px; NaN where a joint was not detected.
-        confidence: The confidence in each keypoint, 0 to 1.
-        joint_flow: The optical flow at each joint from frame t to t+1, px; 0 where it is unknown.
-        flow_weights: The reliability of that flow, 0 to 1; 0 where it is unknown.
+        time: The time of each frame in seconds, shape (T,).
+        keypoints: The detected 2D joints in pixels, shape (T, 14, 2); NaN where undetected.
+        confidence: The confidence of each keypoint from 0 to 1, shape (T, 14).
+        joint_flow: The optical flow at each keypoint from frame t to t+1 in pixels, shape (T-1, 14,
+            2); 0 where unknown.
+        flow_weights: The reliability of that flow from 0 to 1, shape (T-1, 14); 0 where unknown.
         foot_contact: How certain it is that the right and the left foot are on the ground from
-            frame t to t+1, 0 to 1.
+            frame t to t+1, from 0 to 1, shape (T-1, 2).
     """
 
     time: Times
@@ -138,7 +149,15 @@ class Observations:
     foot_contact: Float[np.ndarray, "T-1 2"]
 
     def select_frames(self, frames: slice) -> "Observations":
-        """Select consecutive frames and their pairs. The slice needs a start and a stop."""
+        """Select the measurements of a range of consecutive frames.
+
+        Args:
+            frames: The range of frames, with an explicit start and stop and without a step.
+
+        Returns:
+            The keypoints of these n frames, with the flow and the foot contacts of the n-1 pairs
+            between them.
+        """
         pairs = slice(frames.start, frames.stop - 1)
         return Observations(
             time=self.time[frames],
@@ -152,12 +171,15 @@ class Observations:
 
 @dataclass(frozen=True)
 class State:
-    """Values of the unknowns, and the residuals that they give.
+    """One candidate solution of the pose refinement, together with its residuals.
 
     Attributes:
-        variables: X and r of each frame, m; see `split_variables`.
-        rotation: R, the rotation of the initial estimate.
-        residuals: The residuals of each term, already weighted and divided by their sigmas.
+        variables: The unknowns of each frame in metres, shape (T, 45): x, y and z of the 14 joints
+            relative to the root, followed by the root translation.
+        rotation: The global rotation that is applied to the initial estimate before the joints are
+            compared with it.
+        residuals: The residuals of each term of the energy, by the term's name. They are already
+            weighted and divided by their standard deviations.
     """
 
     variables: Variables
@@ -166,27 +188,28 @@ class State:
 
     @cached_property
     def energy(self) -> float:
-        """The sum of the Huber loss over all residuals."""
+        """The total energy of this solution: the Huber loss, summed over all residuals."""
         return _sum_huber(np.concatenate([*self.residuals.values()], axis=None))
 
     @property
     def terms(self) -> dict[str, float]:
-        """The part of the energy that each term contributes, by the name of the term."""
+        """The contribution of each term, such as "prior" or "flow", to the total energy."""
         return {name: _sum_huber(residual.ravel()) for name, residual in self.residuals.items()}
 
 
 class NormalEquations(NamedTuple):
-    """The gradient of the energy, and the Gauss-Newton approximation of its Hessian.
+    """The gradient of the pose energy and the Gauss-Newton approximation of its Hessian.
 
-    The unknowns are the n = 45 T variables, frame by frame, and the vector w of a small further
-    rotation, R <- exp(w) R.
+    The unknowns are the n = 45 T variables (the joints and the root translation, frame by frame),
+    and the rotation vector w of a small update of the global rotation, R <- exp(w) R.
 
     Attributes:
-        gradient: By the variables.
-        rotation_gradient: By w.
-        bands: The Hessian by the variables. Element [k, i] is its element [i + k, i].
-        coupling: The Hessian by w and the variables.
-        rotation_hessian: The Hessian by w.
+        gradient: The gradient with respect to the variables.
+        rotation_gradient: The gradient with respect to w.
+        bands: The Hessian with respect to the variables, in lower band storage: element [k, i] is
+            the Hessian's element [i + k, i].
+        coupling: The mixed second derivatives with respect to w and the variables.
+        rotation_hessian: The Hessian with respect to w.
     """
 
     gradient: Float[np.ndarray, "n"]
@@ -197,16 +220,27 @@ class NormalEquations(NamedTuple):
 
 
 class PoseEnergy:
-    """The energy of a pose sequence. The module's docstring has the formulas.
+    """The robust least-squares objective with which the guided method refines a 3D pose sequence.
+
+    The energy is low if the pose stays near the initial estimate (up to one global rotation),
+    projects onto the 2D keypoints, moves with the optical flow, keeps its bone lengths, does not
+    slide on planted feet, and accelerates smoothly. The camera is assumed to be static. The
+    module's docstring has the formulas.
 
     Args:
-        joints: X0, the estimated joints relative to the root, m, shape (T, 14, 3).
-        root: r0, the estimated root translation, m, shape (T, 3).
-        prior_weights: The reliability of each estimated joint, shape (T, 14). It is below 1
-            where the estimate was interpolated or repaired, or is far from its keypoint.
+        joints: The estimated joints relative to the root, in metres and in the camera's axes, shape
+            (T, 14, 3).
+        root: The estimated root translation in camera coordinates, in metres, shape (T, 3).
+        observations: The keypoints, their flow and the foot contacts to which the pose is fitted.
+        camera: The intrinsics of each frame.
+        prior_weights: How strongly each joint is held to its estimate, shape (T, 14). A weight
+            below 1 marks a joint that was interpolated or repaired, or that is far from its
+            keypoint.
+        config: The standard deviation (sigma) by which each kind of residual is divided.
 
     Attributes:
-        initial_variables: X0 and r0 as variables, shape (T, 45).
+        initial_variables: The estimated joints and root translation, flattened to shape (T, 45).
+            The solver starts from them.
     """
 
     def __init__(
@@ -239,8 +273,9 @@ class PoseEnergy:
             time,
         )
         acceleration_sigma = _compute_acceleration_sigma(joints, root, inv_dt, config)
-        # The expected acceleration lacks the sharpest peaks. With a larger sigma there, prior and
-        # keypoints restore them. Unlike the speed, this part does not grow with the noise.
+        # The expected acceleration lacks the sharpest peaks. A larger sigma around them lets the
+        # prior and the keypoints restore them. Unlike the speed, this addition does not grow with
+        # the noise.
         expected_rms = np.sqrt(_measure_power(self._expected_acceleration, time))
         acceleration_sigma += _SIGMA_PER_EXPECTED_RMS * expected_rms
         # The constant factor of each residual: its weight, s and 1 / dt, divided by its sigma.
@@ -255,7 +290,16 @@ class PoseEnergy:
         }
 
     def evaluate(self, variables: Variables, rotation: Rotation) -> State:
-        """Compute the residuals for the variables X and r (m, shape (T, 45)) and the rotation R."""
+        """Compute the weighted residuals of all terms of the energy for a candidate pose sequence.
+
+        Args:
+            variables: The 14 joints relative to the root, followed by the root translation, in
+                metres, shape (T, 45).
+            rotation: The global rotation that is applied to the initial estimate in the prior term.
+
+        Returns:
+            The candidate with its residuals, from which its energy follows.
+        """
         joints, root = split_variables(variables)
         joints_camera = joints + root[:, None]
         projected = self._camera.project(joints_camera)
@@ -273,12 +317,20 @@ class PoseEnergy:
         return State(variables, rotation, residuals)
 
     def linearise(self, state: State) -> NormalEquations:
-        """Build the normal equations of iteratively reweighted least squares.
+        """Build the Gauss-Newton normal equations of the energy at a candidate solution.
 
-        For the residuals e and their Jacobian J, the gradient is J' W e, and the Hessian J' W J.
-        The weights W = 1 / max(|e|, 1) give the Huber loss.
+        For the residuals e and their Jacobian J, the gradient is J' W e, and the approximate
+        Hessian is J' W J. The weights W = 1 / max(|e|, 1) implement the Huber loss by iteratively
+        reweighted least squares.
+
+        Args:
+            state: The candidate solution with its residuals, as `evaluate` returns it.
+
+        Returns:
+            The gradient and the banded Hessian with respect to the joints, the root translation and
+            the global rotation.
         """
-        # The first and second derivative of the loss by each error, before it gets its factor.
+        # The first and second derivatives of the loss with respect to each unweighted error.
         slopes, curvatures = {}, {}
         for term, residual in state.residuals.items():
             slopes[term] = self._factors[term] * residual.clip(-1, 1)
@@ -290,7 +342,8 @@ class PoseEnergy:
             by_features[:, _VARIABLES] + (by_features[:, None, N_VARIABLES:] @ jacobian)[:, 0]
         )
 
-        # The further rotation moves a point p by cross(w, p), which the prior's error subtracts.
+        # The rotation's update w moves a point p by cross(w, p), and the prior's error subtracts
+        # that.
         rotated_prior = self._prior_joints @ state.rotation.as_matrix().T
         d_prior = np.cross(rotated_prior, np.eye(3)[:, None, None]).reshape(3, -1)
         weighted = d_prior * curvatures["prior"].ravel()
@@ -307,11 +360,19 @@ class PoseEnergy:
     def _differentiate_by_features(
         self, slopes: dict[str, np.ndarray], curvatures: dict[str, np.ndarray]
     ) -> tuple[Float[np.ndarray, "T features"], Float[np.ndarray, "3 T features"]]:
-        """Apply the chain rule to the finite differences of all terms.
+        """Compute the energy's gradient and Hessian with respect to the per-frame features.
+
+        The features of a frame are its 45 variables, its bone lengths, its ankle positions and its
+        projected joints. Every term but the rotation is a finite difference in time of some
+        features, so the chain rule only has to apply the coefficients of these differences.
+
+        Args:
+            slopes: For each term, the first derivative of the loss with respect to its errors.
+            curvatures: For each term, the corresponding approximate second derivative.
 
         Returns:
-            The gradient by the features, and the Hessian. It couples a feature only with itself:
-            element [k, t] belongs to the frames t and t + k.
+            The gradient and the Hessian. The Hessian couples a feature only with the same feature
+            in nearby frames: element [k, t] is the coupling of the frames t and t + k.
         """
         n_frames = len(self.initial_variables)
         identity = np.ones((n_frames, 1))
@@ -337,7 +398,11 @@ class PoseEnergy:
         return gradient, hessian
 
     def _differentiate_features(self, variables: Variables) -> Float[np.ndarray, "T others 45"]:
-        """Compute each frame's Jacobian of the features that are not variables themselves."""
+        """Compute each frame's Jacobian of its bone lengths, ankle positions and projected joints.
+
+        The rows are these 15 + 6 + 28 values, in that order. The columns are the frame's 45
+        variables: the joints relative to the root, and the root translation.
+        """
         joints, root = split_variables(variables)
         d_projected = self._camera.jacobian(joints + root[:, None]) @ _D_POSITIONS
         # The gradient of a vector's length is its direction.
@@ -349,11 +414,19 @@ class PoseEnergy:
 
 
 def split_variables(variables: Variables) -> tuple[Joints3D, Vectors]:
-    """Split variables (T, 45) into the joints X (T, 14, 3) and the root r (T, 3), all in m."""
+    """Split the solver's flat array of unknowns into the joints and the root translation.
+
+    Args:
+        variables: The unknowns of each frame in metres, shape (T, 45).
+
+    Returns:
+        The joints relative to the root, shape (T, 14, 3), and the root translation, shape (T, 3).
+    """
     return variables[:, :-3].reshape(-1, _N_JOINTS, 3), variables[:, -3:]
 
 
 def _sum_huber(residuals: Float[np.ndarray, "n"]) -> float:
+    """Sum the Huber loss over the residuals: e² / 2 for |e| <= 1, and |e| - 1/2 beyond."""
     clipped = residuals.clip(-1, 1)
     return float(clipped @ (residuals - clipped / 2))
 
@@ -364,9 +437,21 @@ def _compute_flow_sigma(
     inv_dt: Float[np.ndarray, "T-1 1"],
     config: EnergySettings,
 ) -> Float[np.ndarray, "T-1 14"]:
-    """Compute sigma_flow = sigma_flow_m + sigma_flow_per_speed * speed in the image."""
-    # A flow that has lost a fast limb shows no motion there. So the speed is the larger one of
-    # that of the flow and that of the keypoint.
+    """Compute the expected error of the optical flow at each joint, which grows with its speed.
+
+    The standard deviation is sigma_flow_m + sigma_flow_per_speed * the joint's speed in the image.
+
+    Args:
+        observations: The keypoints and their flow, in pixels.
+        m_per_px: The metres per pixel at the person's depth, in x and y.
+        inv_dt: The inverse of the time between consecutive frames, in units of 1 / (0.1 s).
+        config: Gives the two coefficients.
+
+    Returns:
+        The standard deviation of the flow term in metres per 0.1 s.
+    """
+    # If the flow has lost a fast limb, it shows no motion there. So the speed is measured both from
+    # the flow and from the keypoints, and the larger value is used.
     displacements = np.array([observations.joint_flow, np.diff(observations.keypoints, axis=0)])
     speed = np.nanmax(norm(displacements * m_per_px[:-1]), axis=0) * inv_dt
     return config.sigma_flow_m + config.sigma_flow_per_speed * speed
@@ -375,7 +460,12 @@ def _compute_flow_sigma(
 def _compute_contact_sigma(
     observations: Observations, config: EnergySettings
 ) -> Float[np.ndarray, "pairs 2"]:
-    """Compute sigma_contact, which falls from sigma_contact_m to sigma_stance_m if a foot stays."""
+    """Compute how fast each ankle is expected to move while its foot is on the ground.
+
+    The result is the standard deviation of the foot contact term, in metres per 0.1 s, for each
+    pair of frames and each foot. It is `sigma_contact_m` for a brief contact, and falls to the
+    stricter `sigma_stance_m` if the foot stays down for about half a second.
+    """
     radius = round(_STANCE_WINDOW_S / 2 / frame_interval(observations.time))
     mean_contact = uniform_filter1d(observations.foot_contact, 2 * radius + 1, axis=0)
     return np.interp(mean_contact, _STANCE_RAMP, [config.sigma_contact_m, config.sigma_stance_m])
@@ -384,14 +474,24 @@ def _compute_contact_sigma(
 def _compute_acceleration_sigma(
     joints: Joints3D, root: Vectors, inv_dt: Float[np.ndarray, "T-1 1"], config: EnergySettings
 ) -> _Accelerations:
-    """Compute sigma_acceleration for each variable, from the motion of the initial estimate.
+    """Compute the standard deviations by which the smoothness term divides the accelerations.
 
-    Joints: sigma_acceleration_m + sigma_acceleration_per_speed * speed of the joint.
-    Root, x and y: sigma_root_xy_m.
-    Root, z: the RMS of its low-pass filtered acceleration, from sigma_root_z_m to sigma_root_xy_m.
+    The faster the initial estimate moves, the more acceleration is tolerated:
+
+    * A joint has sigma_acceleration_m + sigma_acceleration_per_speed * its smoothed speed.
+    * The root's x and y have sigma_root_xy_m.
+    * The root's z has the local RMS of its low-pass filtered acceleration, clipped to the range
+      from sigma_root_z_m to sigma_root_xy_m.
+
+    Args:
+        joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
+        root: The estimated root translation, in metres, shape (T, 3).
+        inv_dt: The inverse of the time between consecutive frames, in units of 1 / (0.1 s).
+        config: Gives the coefficients named above.
 
     Returns:
-        The sigmas, m per (0.1 s)².
+        The standard deviations in metres per (0.1 s)², for the 45 coordinates of the joints and the
+        root in all frames but the first and the last, shape (T-2, 45).
     """
     frames_per_time_unit = float(np.median(inv_dt))
 
@@ -413,22 +513,29 @@ def _compute_acceleration_sigma(
 def _compute_expected_acceleration(
     variables: Variables, acceleration: _Accelerations, prior_weights: Weights, time: Times
 ) -> _Accelerations:
-    """Compute the part of the initial estimate's acceleration that is real motion, and not noise.
+    """Denoise the acceleration of the initial estimate, to get the target of the smoothness term.
 
-    A penalty on all acceleration would flatten the peaks of every step. So the energy penalises
-    only the difference from gain * low_pass(acceleration). The gain is that of a Wiener filter,
-    1 - noise power / measured power. It is local in time, because one jump among slow motions, or
-    one second of jitter, says nothing about the rest.
+    A penalty on all acceleration would flatten the peaks of every stride. So the energy penalises
+    only the difference from gain * low_pass(acceleration). The gain is that of a Wiener filter, 1 -
+    noise power / measured power. It is computed locally in time, because one jump among slow
+    motions, or one second of jitter, says nothing about the rest of the video.
+
+    Args:
+        variables: The estimated joints and root translation in metres, shape (T, 45).
+        acceleration: The second derivative of these variables, shape (T-2, 45).
+        prior_weights: The reliability of each estimated joint, shape (T, 14). A joint with a weight
+            below 1 is unreliable.
+        time: The time of each frame in seconds, shape (T,).
 
     Returns:
-        The expected acceleration, m per (0.1 s)². It is 0 for the root, and for joints near a frame
-        in which their estimate is unreliable.
+        The expected acceleration in metres per (0.1 s)², shape (T-2, 45). It is 0 for the root, and
+        for joints within 0.2 s of a frame in which they are unreliable.
     """
     interval = frame_interval(time)
     cutoff_hz = min(_CUTOFF_HZ, _MAX_CUTOFF_PER_FPS / interval)
 
     def keep_below(values: np.ndarray, frequency_hz: float) -> np.ndarray:
-        # `low_pass` halves a wave whose period is four times its second argument.
+        # `low_pass` halves the amplitude of a wave whose period is four times the filter's sigma.
         return low_pass(values, 1 / (4 * frequency_hz), time)
 
     below_cutoff = keep_below(variables, cutoff_hz)
@@ -445,19 +552,24 @@ def _compute_expected_acceleration(
 
 
 def _measure_power(values: Float[np.ndarray, "n 45"], time: Times) -> Float[np.ndarray, "n 45"]:
-    """Compute the mean square around each frame."""
+    """Compute the local mean square of a time series, with a Gaussian window of sigma 0.3 s."""
     return gaussian_filter1d(values**2, _POWER_FILTER_S / frame_interval(time), axis=0)
 
 
 def _compute_lengths(bones: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T 15"]:
-    """Compute the lengths of bone vectors. They are never 0, so that they have a gradient."""
+    """Compute the lengths of bone vectors, with an epsilon that makes them differentiable."""
     return np.sqrt((bones**2).sum(-1) + _EPSILON_M2)
 
 
 def _build_second_derivative(
     inv_dt: Float[np.ndarray, "pairs 1"],
 ) -> Float[np.ndarray, "pairs-1 3"]:
-    """Build the stencil of DD. The frames need not be evenly spaced."""
+    """Build the finite-difference coefficients of the acceleration, for unevenly spaced frames.
+
+    `inv_dt` is the inverse of the time between consecutive frames. Each row of the result belongs
+    to one frame, except the first and the last, and holds the coefficients of the previous frame,
+    the frame itself and the next frame.
+    """
     before, after = inv_dt[:-1], inv_dt[1:]
     # A velocity belongs to the middle of its pair of frames.
     inv_dt_between_pairs = 2 / (1 / before + 1 / after)
@@ -465,7 +577,10 @@ def _build_second_derivative(
 
 
 def _apply_stencil(stencil: _Stencil, variables: Variables) -> Float[np.ndarray, "n 45"]:
-    """Compute a finite difference of the variables in time."""
+    """Compute a finite difference in time, such as the acceleration, of per-frame variables.
+
+    Row t of the result is the sum over i of stencil[t, i] * variables[t + i].
+    """
     n, width = stencil.shape
     return np.sum([stencil[:, [i]] * variables[i : i + n] for i in range(width)], axis=0)
 
@@ -473,9 +588,23 @@ def _apply_stencil(stencil: _Stencil, variables: Variables) -> Float[np.ndarray,
 def _build_bands(
     jacobian: Float[np.ndarray, "T others 45"], couplings: Float[np.ndarray, "3 T features"]
 ) -> Float[np.ndarray, "91 45*T"]:
-    """Turn the Hessian by the features into that by the variables, in LAPACK's band storage."""
+    """Assemble the banded Hessian of the energy with respect to the joints and the root.
+
+    The function applies the chain rule, J' H J, to the Hessian with respect to the per-frame
+    features: the 45 variables themselves, the bone lengths, the ankle positions and the projected
+    joints.
+
+    Args:
+        jacobian: Each frame's derivatives of the features other than the variables, with respect to
+            the frame's variables.
+        couplings: The Hessian with respect to the features. Element [k, t] couples each feature of
+            frame t with the same feature of frame t + k.
+
+    Returns:
+        The Hessian in LAPACK's lower band storage, as `scipy.linalg.solveh_banded` takes it.
+    """
     n_frames = len(jacobian)
-    # Axes: frame, its variable, and how many places later the other variable comes.
+    # Axes: the frame, a variable of that frame, and the offset to the variable it is coupled with.
     bands = np.zeros((n_frames, N_VARIABLES, 2 * N_VARIABLES + 1))
     of_variables, of_others = np.split(couplings, [N_VARIABLES], axis=-1)
     within = jacobian.mT @ (of_others[0, ..., None] * jacobian)

@@ -1,9 +1,10 @@
-"""Flips between front and back: changes that are too sudden for a body.
+"""Detecting front/back flips of an estimated pose: turns that are too sudden for a real body.
 
-The image of a small or dark person hardly shows which way they face. So a detector may mirror the
-depth, or swap left and right in the whole body. A mirrored depth is repaired before the refinement.
-Where the trunk of the refined pose still flips, or only its hips or its shoulders do, the frames
-count as not seen.
+The image of a small or dark person hardly shows which way they face. So an estimator may suddenly
+mirror the depth, or swap left and right in the whole body. `undo_depth_flips` repairs a mirrored
+depth before the pose is refined. `find_flipped_frames` finds the frames in which the trunk of the
+refined pose still flips, or in which only the hips or only the shoulders do. The joints of these
+frames are then reported as not visible.
 """
 
 import logging
@@ -20,65 +21,89 @@ from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize
 
 # A flip takes at most this long.
 _FLIP_S = 0.25
-# Just before or after it, the body turns by less than this in as much time. Pirouettes and turning
-# jumps need time to gain their speed, and to lose it.
+# In the same time just before or after a flip, the body turns by less than this angle. Real
+# pirouettes and turning jumps need time to gain their angular speed, and to lose it.
 _MAX_REST_DEG = 30
-# The trunk turns by at least this angle in a flip. Real ones did in 3 of 2,700 recordings.
+# The trunk turns by at least this angle in a flip. Real trunks did so in 3 of 2,700 recordings.
 _MIN_TRUNK_FLIP_DEG = 130
-# The same for the vector of all joints' depths. Real ones turned by up to 135 degrees.
+# The corresponding angle for the vector of all joints' depths. In real motion, this vector turned
+# by up to 135 degrees.
 _MIN_DEPTH_FLIP_DEG = 140
-# The refinement may spread a flip of the trunk over this time. Some real half turns are as fast.
+# The refinement may spread a flip of the trunk over this longer time, in which the trunk must turn
+# by the angle below. Some real half turns are just as fast.
 _SLOW_FLIP_S = 0.31
 _MIN_SLOW_FLIP_DEG = 150
-# But these turn by more than this just before or after. The trunk of a dark person wavers by less.
+# But in a real half turn, the trunk also turns by more than this angle just before or after. The
+# estimated trunk of a poorly lit person wavers by less.
 _MAX_WAVER_DEG = 45
 # No spine turns the shoulders this far against the hips, even with the errors of an estimate.
 _MAX_TWIST_DEG = 110
-# A longer stretch is left as it is, because the flip that ends it may have been missed.
+# A longer run of mirrored frames is not repaired, because the flip that ends it may have been
+# missed.
 _MAX_MIRRORED_S = 2.0
+# The factors of x, y and z that mirror the depth, and that turn the body around the vertical.
 _MIRROR = (1, 1, -1)
 _HALF_TURN = (-1, 1, -1)
 
-_Flip = tuple[int, int, int]  # the frames before it, just past its middle, and after it
+_Flip = tuple[int, int, int]  # a flip's start, the first frame past its middle, and its end
 
 _log = logging.getLogger(__name__)
 
 
 def undo_depth_flips(joints: Joints3D, time: Times, estimated: FrameMask) -> Joints3D:
-    """Mirror the depth back where it has suddenly changed its sign.
+    """Repair the frames in which an estimator has suddenly mirrored the depth of a 3D pose.
+
+    A flip is an almost complete reversal of the joints' depths within 0.25 s that a mirror image
+    explains better than a real half turn or a left/right swap does. The flips divide the frames
+    into two classes, and the smaller class is taken to be the mirrored one. Its runs of frames are
+    mirrored back if they last at most 2 s.
 
     Args:
-        joints: The joints relative to the root in the axes of the camera, m, shape (T, 14, 3).
-        time: The time of each frame in s, shape (T,).
-        estimated: The frames that have an estimate, shape (T,).
+        joints: The joints relative to the root, in metres and in the camera's axes, shape (T, 14,
+            3).
+        time: The time of each frame in seconds, shape (T,).
+        estimated: The mask of the frames that have a real estimate, not an interpolated one, shape
+            (T,).
+
+    Returns:
+        A copy of the joints, with z negated in the repaired frames.
     """
     depths = joints[..., 2] - joints[..., 2].mean(1, keepdims=True)
     is_mirrored = np.zeros(len(time), bool)
     for start, middle, end in _Turns(depths, time, estimated).find_flips(_MIN_DEPTH_FLIP_DEG):
-        # From the side, swapped names and a real half turn reverse the depths, too.
+        # In a side view, a left/right swap or a real half turn reverses the depths, too. So the
+        # mirror image must be the hypothesis that best matches the pose before the flip.
         after = joints[end]
         hypotheses = np.array([after * _MIRROR, after, after[MIRRORED], after * _HALF_TURN])
         is_mirrored[middle:] ^= norm(hypotheses - joints[start]).sum(1).argmin() == 0
-    # A detector is right in most frames.
+    # The estimator is right in most frames, so the mirrored frames are the minority.
     is_mirrored ^= is_mirrored.mean() > 0.5
 
     joints = joints.copy()
     for run in find_runs(is_mirrored):
         if np.ptp(time[run]) <= _MAX_MIRRORED_S:
             joints[run] *= _MIRROR
-            _log.info("pose: depth mirrored in frames %d to %d", run.start, run.stop - 1)
+            _log.info("pose: undid a mirrored depth in frames %d to %d", run.start, run.stop - 1)
     return joints
 
 
 def find_flipped_frames(joints: Points3D, time: Times, estimated: FrameMask) -> FrameMask:
-    """Find the frames in which the trunk flips, and those in which it faces the wrong way.
+    """Find the frames in which a pose flips between front and back, or faces the wrong way.
 
-    Of the two directions before and after a flip, the one that lasts longer is taken as right.
+    A flip is an approximate half turn of the trunk that is too sudden for a real body. Of the two
+    directions before and after the flip, the one that lasts longer is taken to be right, and the
+    frames with the other are marked along with the flip itself. Frames in which the shoulders are
+    twisted impossibly far against the hips are marked, too.
 
     Args:
-        joints: METRO_14 or WITH_FEET in m, shape (T, J, 3); NaN if unknown.
-        time: The time of each frame in s, shape (T,).
-        estimated: The frames that have an estimate, shape (T,).
+        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in metres, shape (T, J, 3); NaN
+            if unknown.
+        time: The time of each frame in seconds, shape (T,).
+        estimated: The mask of the frames that have a real estimate, not an interpolated one, shape
+            (T,).
+
+    Returns:
+        The mask of the frames whose pose must not be trusted, shape (T,).
     """
     hips, shoulders = left_to_right(joints, HIPS), left_to_right(joints, SHOULDERS)
     twist = np.where(estimated, _measure_angle(normalize(hips), normalize(shoulders)), 0)
@@ -88,7 +113,7 @@ def find_flipped_frames(joints: Points3D, time: Times, estimated: FrameMask) -> 
     turns = _Turns(right, time, estimated)
     for start, middle, end in (*turns.find_flips(_MIN_TRUNK_FLIP_DEG), *turns.find_slow_flips()):
         alignment = right @ (normalize(right[end]) - normalize(right[start]))
-        # How long the trunk has faced the old way, and how long it will face the new one.
+        # Count the frames for which the trunk has faced the old way, and will face the new way.
         before = np.append(estimated[:middle][::-1] & (alignment[:middle][::-1] > 0), True).argmax()
         after = np.append(estimated[middle:] & (alignment[middle:] < 0), True).argmax()
         wrong = slice(middle - before, middle) if before < after else slice(middle, middle + after)
@@ -97,7 +122,14 @@ def find_flipped_frames(joints: Points3D, time: Times, estimated: FrameMask) -> 
 
 
 class _Turns:
-    """The turns of a vector of shape (T, d), in the frames that have an estimate."""
+    """Finds sudden reversals (flips) in the direction of a vector that changes over time.
+
+    Args:
+        vectors: One vector for each frame, such as the trunk's left-to-right axis, shape (T, d).
+            Frames whose vector is NaN or zero are ignored.
+        time: The time of each frame in seconds, shape (T,).
+        estimated: The mask of the frames with a real estimate, shape (T,). The others are ignored.
+    """
 
     def __init__(
         self, vectors: Float[np.ndarray, "T d"], time: Times, estimated: FrameMask
@@ -108,19 +140,47 @@ class _Turns:
         self._after, _ = self._measure_turns(_FLIP_S)
 
     def find_flips(self, min_turn_deg: float) -> Iterator[_Flip]:
-        """Yield the turns that begin or end at rest. An end of the video or a gap is no rest."""
+        """Find turns of more than `min_turn_deg` within 0.25 s that start or stop abruptly.
+
+        A turn is abrupt if the vector turns by less than 30 degrees in the 0.25 s before it or
+        after it. An end of the video or a gap in the estimate does not count as such a rest.
+
+        Args:
+            min_turn_deg: The angle that a turn must exceed to count as a flip, in degrees.
+
+        Returns:
+            An iterator with three frame indices for each flip: its start, the first frame past its
+            middle, and its end.
+        """
         turn, later = self._measure_turns(_FLIP_S)
         rests = (self._before < _MAX_REST_DEG) | (self._after[later] < _MAX_REST_DEG)
         return self._locate_flips(turn, later, min_turn_deg, rests)
 
     def find_slow_flips(self) -> Iterator[_Flip]:
-        """Yield the half turns that are neither seen to gain their speed, nor to lose it."""
+        """Find half turns within 0.31 s that have hardly any rotation just before or after them.
+
+        A real half turn can be as fast, but then the body is seen to gain its angular speed, or to
+        lose it.
+
+        Returns:
+            An iterator with three frame indices for each flip: its start, the first frame past its
+            middle, and its end.
+        """
         turn, later = self._measure_turns(_SLOW_FLIP_S)
         is_isolated = np.fmax(self._before, self._after[later]) < _MAX_WAVER_DEG
         return self._locate_flips(turn, later, _MIN_SLOW_FLIP_DEG, is_isolated)
 
     def _measure_turns(self, seconds: float) -> tuple[Values, Indices]:
-        """Return the turn in degrees to the farthest frame within this time, and that frame."""
+        """Measure by how much the vector turns between each frame and the one `seconds` later.
+
+        A negative `seconds` looks back in time. Of the valid frames within that time, the farthest
+        one is compared.
+
+        Returns:
+            The angle in degrees for each valid frame, and the index of the compared frame among the
+            valid ones. The angle is NaN if it is small and the two frames are too close in time to
+            prove that.
+        """
         time = self._time
         if seconds < 0:
             other = np.searchsorted(time, time + seconds)
@@ -134,7 +194,20 @@ class _Turns:
     def _locate_flips(
         self, turn: Values, later: Indices, min_turn_deg: float, is_sudden: Bool[np.ndarray, "_"]
     ) -> Iterator[_Flip]:
-        """Yield the largest turn of each run of large ones, if one of them is sudden."""
+        """Yield one flip for each run of consecutive frames at which a large turn starts.
+
+        A run counts only if one of its turns is sudden. The flip is then the run's largest turn.
+
+        Args:
+            turn: The angle of the turn that starts at each valid frame, in degrees.
+            later: The index of the valid frame at which each of these turns ends.
+            min_turn_deg: The angle above which a turn is large.
+            is_sudden: Whether each turn starts or stops too abruptly to be real.
+
+        Yields:
+            The flip's start, the first frame past its middle, and its end, as indices into all
+            frames.
+        """
         frames, vectors = self._frames, self._vectors
         for run in find_runs(turn > min_turn_deg):
             if not is_sudden[run].any():
@@ -146,5 +219,5 @@ class _Turns:
 
 
 def _measure_angle(first: Float[np.ndarray, "n d"], second: Float[np.ndarray, "n d"]) -> Values:
-    """Compute the angles between unit vectors in degrees."""
+    """Compute the angle in degrees between corresponding rows of two arrays of unit vectors."""
     return np.degrees(np.arccos(np.vecdot(first, second).clip(-1, 1)))

@@ -1,4 +1,9 @@
-"""What the optical flow tells about the joints: their tracks, its reliability, foot contacts."""
+"""The measurements that the pose refinement takes from the optical flow.
+
+`sample_joint_flow` tracks the keypoints through a dense flow, `compute_flow_weights` rates how
+reliable the flow at each keypoint is, and `add_foot_contact` detects when the feet are on the
+ground.
+"""
 
 from dataclasses import replace
 
@@ -16,25 +21,29 @@ from flowpose.guided.refinement.energy import Observations
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 
-# The forward-backward error at which the flow gets the weight 1/2, in m at the person.
+# The forward-backward error at which the flow gets the weight 1/2, in metres at the person's depth.
 _FB_ERROR_SCALE_M = 0.03
-# An ankle that is slower than this is probably on the ground.
+# An ankle that is slower than this speed, in m/s, is probably on the ground.
 _CONTACT_M_S = 0.2
 
 
 def sample_joint_flow(
     flow: Flows, keypoints: Joints2D, fb_errors: Stream[FbErrorMap] | None = None
 ) -> JointFlow:
-    """Track the keypoints of every frame along a dense flow. Each flow field is read once.
+    """Track the keypoints of every frame through the next three frames of a dense optical flow.
+
+    Each flow field is read only once, so the fields can be streamed from a file.
 
     Args:
-        flow: The T-1 flow fields, px.
-        keypoints: Positions in px, shape (T, 14, 2); NaN where undetected.
-        fb_errors: T-1 maps of the forward-backward error in px, at any resolution. None means that
-            there is no error.
+        flow: The T-1 flow fields, each of shape (H, W, 2), in pixels of the frames.
+        keypoints: The starting points of the tracks in the same pixels, shape (T, 14, 2); NaN where
+            undetected.
+        fb_errors: T-1 maps of the flow's forward-backward error in the same pixels, at any
+            resolution. If None, the error is taken to be 0.
 
     Returns:
-        The tracks, which end when they leave the image, and the errors at the keypoints.
+        The tracks, which become NaN after they have left the image, and the forward-backward error
+        at each keypoint.
     """
     tracks = np.full((TRACK_STEPS, *keypoints.shape), np.nan, np.float32)
     fb_error = np.zeros(keypoints[:-1].shape[:2])
@@ -53,12 +62,14 @@ def sample_joint_flow(
 
 
 def compute_flow_weights(flow: JointFlow, px_per_m: Values) -> Float[np.ndarray, "pairs 14"]:
-    """Weight the flow at each keypoint by its forward-backward consistency.
+    """Weight the optical flow at each keypoint by its forward-backward consistency.
 
-    An error e gives the weight 1 / (1 + (e / 0.03 m)²) (Geman-McClure).
+    The forward-backward error e is converted from pixels to metres at the person, and gives the
+    weight 1 / (1 + (e / 0.03 m)²) (Geman-McClure).
 
     Args:
-        px_per_m: Scale of the person in each frame, shape (T,).
+        flow: The flow tracks of the keypoints in T frames, with their forward-backward errors.
+        px_per_m: The scale of the person in each frame, in pixels per metre, shape (T,).
 
     Returns:
         Weights from 0 to 1, shape (T-1, 14); 0 where the keypoint or its flow is missing.
@@ -75,29 +86,35 @@ def add_foot_contact(
     camera: PinholeCamera,
     rotation: Rotations | None,
 ) -> Observations:
-    """Detect when the feet are on the ground: the ankle's flow or its keypoint hardly moves.
+    """Estimate when each foot is on the ground, from how slowly its ankle moves in the image.
 
-    A speed v gives the contact exp(-(v / 0.2 m/s)²). That of the flow is multiplied by its weight,
-    and the larger of the two counts.
+    The ankle's speed v is measured twice, from the optical flow and from consecutive keypoints,
+    after the camera's rotation is removed. Each speed gives the contact score exp(-(v / 0.2 m/s)²).
+    The flow's score is multiplied by the flow's weight, and the larger of the two scores is used.
 
     Args:
-        observations: The keypoints and their flow. A flow of NaN counts as no motion.
-        joints: The pose relative to the root, m, shape (T, 14, 3). Its projection replaces missing
-            keypoints.
-        root: The root translation, m, shape (T, 3). Its depth converts px to m.
-        rotation: From the axes of each frame to fixed ones, if the camera turns, shape (T, 3, 3).
+        observations: The keypoints of T frames and their flow. A flow of NaN counts as no motion.
+        joints: The 3D joints relative to the root in metres, shape (T, 14, 3). Their projection
+            stands in for missing keypoints.
+        root: The root translation in camera coordinates in metres, shape (T, 3). The root's depth
+            converts speeds from pixels to metres.
+        camera: The intrinsics of each frame.
+        rotation: The rotations from the axes of each frame's camera to fixed axes, shape (T, 3, 3),
+            or None for a static camera.
 
     Returns:
-        The observations with their `foot_contact`.
+        A copy of the observations with `foot_contact`: scores from 0 to 1 for the right and the
+        left foot between consecutive frames, shape (T-1, 2).
     """
     keypoints, projected = observations.keypoints, camera.project(joints + root[:, None])
     ankles = np.where(np.isfinite(keypoints), keypoints, projected)[:, ANKLES]
     next_camera = camera.select_frames(slice(1, None))
 
     def measure_contact(ends: Float[np.ndarray, "pairs 2 2"]) -> Float[np.ndarray, "pairs 2"]:
+        """Score the foot contact from 0 to 1, given each ankle's pixel in the next frame."""
         if rotation is not None:
             ends = next_camera.rotate_pixels(ends, rotation[:-1].mT @ rotation[1:])
-        # Unlike px, rays do not change when the crop follows the person.
+        # Compare viewing rays, because pixels would also shift when the crop follows the person.
         steps = next_camera.unproject(ends) - camera.unproject(ankles)[:-1]
         speed = norm(steps) * root[:-1, 2:] / np.diff(observations.time)[:, None]
         return np.exp(-((speed / _CONTACT_M_S) ** 2))

@@ -1,4 +1,8 @@
-"""The pose at which the solver starts: lifted, rotated into the camera's axes, and scaled."""
+"""Computing the pose from which the refinement's solver starts, and which is also its prior.
+
+`initialise_pose` runs after the repair. It corrects the depth of the estimate with the lifting
+network, rotates the pose into the camera's axes, and scales it to the person's height.
+"""
 
 import numpy as np
 
@@ -18,8 +22,9 @@ from flowpose.types.pose import Pose
 # Thigh, shin and trunk (from the middle of the hips to the neck) as a fraction of the body height.
 # This is the mean of men and women (de Leva, J. Biomech. 1996).
 _LEG_AND_TRUNK_PER_HEIGHT = 0.768
-# The weight of the lifting network's correction rises with the error of another tool's pose. The
-# network has errors of its own, which would harm a better pose, and which limit the weight.
+# The fraction of the lifting network's correction that is applied to another tool's pose, as a
+# piecewise linear function of that tool's error. The network has errors of its own, so an accurate
+# pose gets no correction, and no pose gets all of it.
 _ERRORS_MM, _CORRECTION_WEIGHTS = (30, 90, 110), (0, 0.36, 0.6)
 # Avoids a division by 0 for bones without length.
 _MIN_BONE_LENGTH_M = 1e-9
@@ -34,23 +39,30 @@ def initialise_pose(
     network: bool | File,
     error_mm: float,
 ) -> tuple[Joints3D, Vectors]:
-    """Compute the pose at which the solver starts.
+    """Compute the 3D pose from which the refinement starts, given the repaired estimate.
 
-    The estimate is corrected by the lifting network, rotated into the camera's axes if its
-    estimator has seen only a crop, and scaled to the person's height.
+    A pose that is from MediaPipe or from keypoints alone gets its depth from the lifting network (a
+    network that predicts 3D joints from 2D keypoints), and gets constant bone lengths. The pose of
+    any other tool receives only a fraction of the network's correction, which grows with the tool's
+    error. A pose that was estimated in a crop around the person is rotated into the axes of the
+    real camera. Finally, the pose is scaled to the person's height, and its root translation is
+    fitted to the keypoints.
 
     Args:
-        estimate: The repaired estimate, with its root in the middle of the hips.
-        observations: The repaired keypoints, and the times of the frames.
-        height: The height of the person, m. If None, the estimate keeps its size.
-        network: Whether the lifting network corrects the depth, or a file with other weights.
-        error_mm: The usual MPJPE of the estimator.
+        estimate: The repaired pose in T frames, with its root at the midpoint of the hips.
+        observations: The repaired keypoints with their confidence, and the times of the frames.
+        camera: The intrinsics of each frame.
+        height: The person's body height in metres. If None, the estimate keeps its size.
+        network: Whether to use the lifting network, or the path of other weights for it. A pose
+            from keypoints alone is lifted even if this is false.
+        error_mm: The typical mean joint position error (MPJPE) of the pose estimator, in mm.
 
     Returns:
-        The joints relative to the root, and the root translation, m.
+        The joints relative to the root, shape (T, 14, 3), and the root translation, shape (T, 3),
+        both in metres and in the axes of each frame's camera.
 
     Raises:
-        InputError: The file `network` does not have the network's weights.
+        InputError: The file `network` does not hold weights of the lifting network.
     """
     keypoints, confidence, time = observations.keypoints, observations.confidence, observations.time
     joints, root, traits = estimate.joints_3d, estimate.root_translation, estimate.traits
@@ -58,6 +70,7 @@ def initialise_pose(
     weights_file = WEIGHTS_FILE if isinstance(network, bool) else network
 
     def fit_root(joints: Joints3D, fallback: Vectors) -> Vectors:
+        """Fit the root translation to the keypoints; use `fallback` in frames where that fails."""
         translation = solve_translation(joints, keypoints, confidence, camera)
         return np.where(np.isfinite(translation), translation, fallback)
 
@@ -65,11 +78,12 @@ def initialise_pose(
     if traits.needs_lifting and (network or is_2d_only):
         rough_joints = None if is_2d_only else joints
         joints = lift_pose(keypoints, confidence, camera, time, rough_joints, weights_file)
-    # The lifting network has the axes of a crop, too.
+    # The lifting network's result is also in the axes of a camera that looks straight at the
+    # person.
     if traits.in_crop_camera or is_2d_only:
         root = fit_root(joints, fallback=root)
         joints = rotate_from_crop_camera(joints, root).astype(joints.dtype)
-    # In a long gap, the interpolated bones shrink. So only the other frames tell their lengths.
+    # Bones shrink where a long gap is interpolated, so only estimated frames give their lengths.
     if traits.needs_lifting:
         joints = equalise_bone_lengths(joints, estimate.estimated)
     elif network and (weight := np.interp(error_mm, _ERRORS_MM, _CORRECTION_WEIGHTS)):
@@ -83,22 +97,38 @@ def initialise_pose(
 def _compute_correction(
     joints: Joints3D, root: Vectors, camera: PinholeCamera, time: Times, weights_file: File
 ) -> Joints3D:
-    """Compute how the lifting network moves the joints of another tool, m.
+    """Compute the displacement by which the lifting network would correct another tool's 3D joints.
 
-    It sees the pose's own projection. The keypoints may define the joints differently. Only
-    the shape changes, because the tool knows the body's orientation and size better.
+    The network is given the pose's own projection instead of the detected keypoints, which may
+    define the joints differently. Its result is aligned to the original pose, so that only the
+    posture changes: the tool knows the body's orientation and size better.
+
+    Args:
+        joints: The tool's joints relative to the root, in metres, shape (T, 14, 3).
+        root: The root translation in camera coordinates, in metres, shape (T, 3).
+        camera: The intrinsics of each frame.
+        time: The time of each frame in seconds, shape (T,).
+        weights_file: The npz file with the network's weights.
+
+    Returns:
+        The vector to add to each joint, in metres and in the camera's axes, shape (T, 14, 3).
     """
     to_virtual = look_at_rotation(root + joints.mean(1))
     pixels, confidence = camera.project(joints + root[:, None]), np.ones(joints.shape[:2])
     lifted = lift_pose(pixels, confidence, camera, time, joints @ to_virtual.mT, weights_file)
     correction = _align_pose(lifted @ to_virtual, joints) - root_relative(joints)
-    # The network would put the neck between the shoulders, where few tools have it.
+    # The network would put the neck between the shoulders, where few tools have it. So neck and
+    # head only follow the shoulders.
     correction[:, [NECK, HEAD]] = correction[:, SHOULDERS].mean(1, keepdims=True)
     return np.asarray(correction)
 
 
 def _align_pose(joints: Joints3D, target: Joints3D) -> Joints3D:
-    """Fit a pose to the limbs of another: by a rotation for each frame, and by one scale."""
+    """Rotate and scale a pose sequence so that its limbs match those of `target` (Procrustes).
+
+    Each frame gets its own rotation, but the whole sequence has one scale. Neck and head are
+    ignored in the fit. The result is centred on the midpoint of the hips.
+    """
     limbs, target_limbs = (subtract_mean(pose[:, :NECK], 1) for pose in (joints, target))
     rotation = normalize(fit_similarity(limbs, target_limbs))
     scale = np.linalg.norm(target_limbs) / np.linalg.norm(limbs)
@@ -106,11 +136,19 @@ def _align_pose(joints: Joints3D, target: Joints3D) -> Joints3D:
 
 
 def compute_height_scale(joints: Joints3D, height: float) -> float:
-    """Compute the factor that gives joints (m, shape (T, 14, 3)) a person's height (m).
+    """Compute the factor that scales a 3D pose to a given body height.
 
-    The size of the pose is the median length of thigh, shin and trunk together. Unlike the distance
-    from head to foot, it does not depend on the posture. The factor is NaN if a joint of the legs
-    or of the trunk is.
+    The size of the pose is measured as the summed length of thigh, shin and trunk, with the median
+    over the frames. Unlike the distance from head to foot, this sum does not depend on the posture.
+    In an average adult, it is 76.8 % of the body height.
+
+    Args:
+        joints: The 3D joints in metres, shape (T, 14, 3).
+        height: The person's real body height in metres.
+
+    Returns:
+        The factor by which to multiply the joints. It is NaN if any joint of the legs, the hips or
+        the shoulders is NaN.
     """
     legs = joints[:, LIMBS[0]]  # frame; hip, knee and ankle; right and left; xyz
     leg_length = norm(np.diff(legs, axis=1)).sum(1).mean(1)
@@ -119,17 +157,18 @@ def compute_height_scale(joints: Joints3D, height: float) -> float:
 
 
 def equalise_bone_lengths(joints: Joints3D, estimated: FrameMask) -> Joints3D:
-    """Give the limbs constant lengths, and the hips and the shoulders constant widths.
+    """Make the limb lengths and the widths of hips and shoulders constant over a pose sequence.
 
-    Estimators make people smaller when they sit, which would look like a change of distance.
+    Estimators make people smaller when they sit, which the refinement would take for a change of
+    distance. Each bone keeps its direction, and gets its median length over the frames and over
+    both sides of the body. Neck and head do not move.
 
     Args:
-        joints: The pose, m, shape (T, 14, 3).
-        estimated: The frames that tell the lengths, shape (T,).
+        joints: The 3D joints in metres, shape (T, 14, 3).
+        estimated: The mask of the frames from which the median lengths are taken, shape (T,).
 
     Returns:
-        The joints. Each bone has its old direction, and its median length over both sides in the
-        frames that are `estimated`.
+        The joints with constant bone lengths, shape (T, 14, 3).
     """
     equalised = joints.copy()
     for limb in LIMBS:

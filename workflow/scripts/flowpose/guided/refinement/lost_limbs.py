@@ -1,4 +1,10 @@
-"""Moving keypoints to where the flow has carried their limb; see flow/sparse/votes.py."""
+"""Repairing low-confidence keypoints with positions that were tracked from neighbouring frames.
+
+A detector often loses a limb for some frames, above all the one that is farther from the camera.
+`flowpose.flow.sparse.votes` predicts where such a keypoint really is, by tracking high-confidence
+keypoints from nearby frames with optical flow. The predictions are called *votes*. This module
+applies them, as part of the repair before the pose refinement.
+"""
 
 from dataclasses import replace
 
@@ -13,23 +19,31 @@ from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.repair import Swaps
 from flowpose.types.flow import VOTE_STEPS
 
-# A keypoint was lost if it moves by more than this fraction of the person's size, a limb's width.
+# A keypoint counts as lost if it is farther from its vote than this fraction of the person's
+# height, which is about the width of a limb.
 _MIN_LOST_DISTANCE = 0.06
 
 
 def recover_lost_limbs(
     observations: Observations, votes: Joints2D, swapped: Swaps
 ) -> tuple[Observations, Bool[np.ndarray, "T 14"]]:
-    """Move the doubtful keypoints to their votes, and give them the highest confidence.
+    """Move low-confidence keypoints to the positions that tracking from nearby frames predicts.
+
+    Every keypoint that has such a prediction (a *vote*) is moved there, and gets the highest
+    confidence of the sequence. A keypoint counts as *lost* if it moves by more than 6 % of the
+    person's height. The flow at a lost keypoint gets the weight 0, because it was measured beside
+    the limb. Votes are ignored near the start and the end of a left/right swap.
 
     Args:
-        observations: The keypoints and their flow, with the swaps undone.
-        votes: As in `JointFlow`, with the estimator's left and right.
-        swapped: The swaps of the keypoints, shape (T, 3).
+        observations: The keypoints of T frames and their flow, with left/right swaps already
+            undone.
+        votes: The predicted positions in pixels of the frames, shape (T, 14, 2); NaN where there is
+            none. Their joints still have the detector's left and right.
+        swapped: In which frames the detector has swapped the hips, the legs and the arms, shape (T,
+            3).
 
     Returns:
-        The new observations, and the mask of the keypoints that were lost, shape (T, 14). These
-        have no flow, because it was measured beside the limb.
+        The updated observations, and the mask of the lost keypoints, shape (T, 14).
     """
     keypoints, order = observations.keypoints, swap_permutations(swapped)
     votes = np.take_along_axis(votes, order[..., None], axis=1)

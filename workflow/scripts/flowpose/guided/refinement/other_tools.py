@@ -1,9 +1,11 @@
-"""Refining the pose of another tool than MediaPipe. Its keypoints may be from a third one.
+"""Reconciling a third-party 3D pose with 2D keypoints that may define the joints differently.
 
-One tool puts the hips or the head several centimetres from where another does. Such keypoints would
-pull a good pose away. Unlike an error, such an offset is constant, turns with the body, and is the
-same on both sides. A constant difference can also be a tilt of the whole estimate, which the
-keypoints should correct. So the offsets are fitted together with one rotation.
+These steps run just before the refinement, unless the pose is from MediaPipe or lifted from the
+keypoints. One tool may put the hips or the head several centimetres from where another does, and
+such keypoints would pull a good pose away. Unlike an error, this kind of offset is constant, turns
+with the body, and is symmetric between left and right. A constant difference can also come from a
+tilt of the whole estimate, which the keypoints should correct. So the offsets are fitted together
+with one rotation.
 """
 
 import logging
@@ -22,14 +24,16 @@ from flowpose.settings import EnergySettings
 
 # The expected size of an offset. Tools differ in the trunk, but agree on the joints of the limbs.
 _TRUNK_OFFSET_M, _LIMB_OFFSET_M = 0.1, 0.015
-# The weight of the keypoints. A part of the trunk's offsets remains, as they change with posture.
+# The factors of the keypoints' confidence. The trunk's is lower, because its offsets change with
+# the posture and so cannot be removed completely.
 _TRUNK_KEYPOINT_WEIGHT, _LIMB_KEYPOINT_WEIGHT = 0.45, 0.7
-# The weight of a joint of the pose falls as its distance from the keypoint rises. Up to the first
-# distance, the keypoint is as likely to be wrong. A confident keypoint is rarely farther off.
+# The weight of a joint of the pose, as a function of its distance from the keypoint. Up to the
+# first distance, the keypoint is as likely to be wrong as the pose. A confident keypoint is rarely
+# off by more.
 _DISTANCES_M, _PRIOR_WEIGHTS = (0.05, 0.1), (1.5, 0.3)
 # This many evenly spaced frames are enough for the fit, and limit its memory.
 _MAX_FRAMES = 500
-# The rounds of iteratively reweighted least squares.
+# The number of iterations of reweighted least squares.
 _N_ITERATIONS = 10
 # Smaller offsets are not logged.
 _MIN_LOGGED_M = 0.02
@@ -44,19 +48,24 @@ def remove_keypoint_offsets(
     camera: PinholeCamera,
     config: EnergySettings,
 ) -> tuple[Observations, Joints3D]:
-    """Move the keypoints to where the pose's tool would put the same joints.
+    """Shift the 2D keypoints so that they define the joints in the same way as the 3D pose does.
 
-    They hardly move if they come from that tool.
+    Different tools put the same joint at slightly different points of the body. The function fits
+    one constant 3D offset for each joint, in the axes of the trunk, together with one rotation of
+    the whole pose. The projected offsets are then subtracted from the keypoints. If keypoints and
+    pose are from the same tool, the keypoints hardly move.
 
     Args:
-        observations: The keypoints. They have the same left and right as the pose.
-        joints: The estimated joints relative to the root, m, shape (T, 14, 3).
-        root: The root translation that fits the keypoints, m, shape (T, 3).
-        config: Its sigmas of the keypoints and of the rotation are used.
+        observations: The keypoints of T frames, with the same left and right as the pose.
+        joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
+        root: The root translation that fits the keypoints, in metres, shape (T, 3).
+        camera: The intrinsics of each frame.
+        config: The fit uses the standard deviations `sigma_keypoint_m` and `sigma_rotation_deg`.
 
     Returns:
-        The observations with the moved keypoints, px. The flow stays as it was measured. And the
-        rotation that turns the whole pose toward the keypoints.
+        The observations with the shifted keypoints and the unchanged flow, and the joints after the
+        fitted rotation about their centroid, shape (T, 14, 3). Comparing the keypoints with these
+        joints shows the errors that a tilt of the whole pose does not explain.
     """
     keypoints = observations.keypoints
     differences = _subtract_pose(keypoints, joints, root, camera)
@@ -69,12 +78,13 @@ def remove_keypoint_offsets(
     offsets, tilt = _fit_offsets(
         np.nan_to_num(differences[frames]), weights[frames], joints[frames], axes[frames], config
     )
-    # A Wiener gain: an offset below the keypoints' own error is more likely an error of the pose.
+    # Shrink small offsets, as a Wiener filter does: an offset below the keypoints' own error is
+    # more likely an error of the pose than a different definition.
     power = norm(offsets)[:, None] ** 2
     offsets *= power / (power + config.sigma_keypoint_m**2)
     for joint, length in zip(METRO_14.joints, norm(offsets), strict=True):
         if length > _MIN_LOGGED_M:
-            _log.info("keypoints: %s is defined %.0f mm from the pose's", joint, 1000 * length)
+            _log.info("keypoints: %s is offset by %.0f mm from the 3D pose", joint, 1000 * length)
     in_image = _remove_root_motion((offsets @ axes)[None, ..., :2], joints, weights)[0]
     moved = keypoints - _compute_px_per_m(root, camera) * in_image
     centre = joints.mean(1, keepdims=True)
@@ -89,19 +99,25 @@ def weigh_pose_and_keypoints(
     root: Vectors,
     camera: PinholeCamera,
 ) -> tuple[Observations, Weights]:
-    """Trust the pose more than the keypoints, except where it is far from them.
+    """Set the weights with which the refinement trusts a third-party 3D pose and the 2D keypoints.
+
+    The pose is generally trusted more than the keypoints, so the keypoints' confidence is scaled
+    down, most of all in the trunk. But the weight of a joint of the pose falls from 1.5 to 0.3
+    times its given value as its distance from a confident keypoint rises from 5 to 10 cm.
 
     Args:
-        observations: The keypoints, without their offsets.
-        prior_weights: The reliability of each estimated joint, shape (T, 14).
-        joints: The estimated joints relative to the root, m, shape (T, 14, 3).
-        root: The root translation that fits the keypoints, m, shape (T, 3).
+        observations: The keypoints of T frames, already shifted to the pose's joint definitions.
+        prior_weights: The weights of the estimated joints so far, shape (T, 14).
+        joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
+        root: The root translation that fits the keypoints, in metres, shape (T, 3).
+        camera: The intrinsics of each frame.
 
     Returns:
-        The observations with a lower confidence, and the new weights of the prior.
+        The observations with the lowered confidence, and the new weights of the estimated joints,
+        shape (T, 14).
     """
     distances = norm(_subtract_pose(observations.keypoints, joints, root, camera))
-    # An uncertain or missing keypoint says little against the pose.
+    # An uncertain or missing keypoint is little evidence against the pose.
     certain_distances = observations.confidence * np.nan_to_num(distances)
     keypoint_weight = np.full(len(METRO_14), _LIMB_KEYPOINT_WEIGHT)
     keypoint_weight[TRUNK] = _TRUNK_KEYPOINT_WEIGHT
@@ -110,19 +126,23 @@ def weigh_pose_and_keypoints(
 
 
 def _compute_px_per_m(root: Vectors, camera: PinholeCamera) -> Float[np.ndarray, "T 1 2"]:
-    """Compute the scale of the image at the person."""
+    """Compute the image scale in x and y at the depth of the root, in pixels per metre."""
     return np.asarray(camera.focal[:, None] / np.maximum(root[:, None, 2:], MIN_DEPTH_M))
 
 
 def _subtract_pose(
     keypoints: Joints2D, joints: Joints3D, root: Vectors, camera: PinholeCamera
 ) -> Joints2D:
-    """Subtract the projected joints from the keypoints (px). The result is in m at the person."""
+    """Compute the 2D vector from each projected 3D joint to its detected keypoint.
+
+    The keypoints are in pixels, and the joints and their root in metres. The result is converted
+    from pixels to metres at the depth of the root.
+    """
     return (keypoints - camera.project(joints + root[:, None])) / _compute_px_per_m(root, camera)
 
 
 def _compute_trunk_axes(joints: Joints3D) -> Float[np.ndarray, "T 3 3"]:
-    """Compute the trunk's directions right, up and forward, as the rows of a matrix."""
+    """Compute the trunk's right, up and forward unit vectors, as the rows of a matrix per frame."""
     up = normalize(joints[:, SHOULDERS].mean(1) - joints[:, HIPS].mean(1))
     right = left_to_right(joints, HIPS) + left_to_right(joints, SHOULDERS)
     forward = normalize(np.cross(up, right))
@@ -134,10 +154,19 @@ def _remove_root_motion(
     joints: Float[np.ndarray, "n 14 3"],
     weights: Float[np.ndarray, "n 14"],
 ) -> Float[np.ndarray, "k n 14 2"]:
-    """Take out of some shifts of the joints what another root translation would explain.
+    """Remove from 2D joint displacements the component that a translation of the root could cause.
 
-    That is a common shift and a scale in each frame. The root was fitted to the keypoints, so they
-    show neither, and the offsets must not move it.
+    In the image, a translation of the root shifts and scales all joints of a frame together. The
+    root was already fitted to the keypoints, so the keypoints cannot show such a component, and the
+    joint offsets must not introduce one.
+
+    Args:
+        shifts: k sets of displacements parallel to the image, for the joints of n frames.
+        joints: The 3D joints relative to the root, in metres.
+        weights: The confidence of each joint, for the weighted least-squares fit.
+
+    Returns:
+        The displacements minus the best-fitting shift and scaling of each frame.
     """
     by_root = np.stack(np.broadcast_arrays(*np.eye(2), joints[..., :2]), -1)  # (n, 14, 2, 3)
     weighted = weights[..., None, None] ** 2 * by_root
@@ -147,7 +176,11 @@ def _remove_root_motion(
 
 
 def _list_symmetric_offsets() -> Float[np.ndarray, "n 14 3"]:
-    """List a basis of the offsets, in the trunk's axes, that are mirror images on both sides."""
+    """Build a basis for the 3D joint offsets that are symmetric between the left and right side.
+
+    Each basis element moves a left/right pair of joints along one of the trunk's axes (right, up,
+    forward), the two joints in mirrored directions. Neck and head move alone, and never sideways.
+    """
     single = np.eye(3 * len(METRO_14)).reshape(-1, len(METRO_14), 3)
     pairs = np.sign(single + single[:, MIRRORED] * [-1, 1, 1])
     is_first = np.repeat(np.arange(len(METRO_14)) <= MIRRORED, 3)
@@ -161,10 +194,20 @@ def _fit_offsets(
     axes: Float[np.ndarray, "n 3 3"],
     config: EnergySettings,
 ) -> tuple[Float[np.ndarray, "14 3"], Rotation]:
-    """Explain the differences (m) by offsets and a small rotation, with the Huber loss.
+    """Fit constant joint offsets and a small global rotation to the keypoints' residuals.
+
+    The fit minimises the Huber loss by iteratively reweighted least squares, with Gaussian priors
+    that keep the offsets and the rotation small.
+
+    Args:
+        differences: The vectors from the projected joints to the keypoints in n frames, in metres.
+        weights: The confidence of each keypoint; 0 where it is missing.
+        joints: The 3D joints relative to the root, in metres.
+        axes: The trunk's right, up and forward directions in each frame, as rows.
+        config: Gives the standard deviations of the keypoints and of the rotation.
 
     Returns:
-        The offsets in the trunk's axes, m, and the rotation.
+        The offset of each joint in the trunk's axes, in metres, and the rotation of the whole pose.
     """
     basis = _list_symmetric_offsets()
     by_offsets = basis[:, None] @ axes

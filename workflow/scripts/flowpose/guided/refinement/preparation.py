@@ -1,4 +1,9 @@
-"""Preparing what the energy is built from: the repaired estimate, its keypoints and their flow."""
+"""The repair step of the guided method, which prepares the inputs of the pose refinement.
+
+A least-squares fit corrects small errors, but not gross ones such as swapped legs.
+`repair_estimate` therefore removes those first, with the detectors in `repair`, `lost_limbs` and
+`flips`. `compute_prior_weights` then lowers the weight of the estimate where it needed a repair.
+"""
 
 import logging
 from dataclasses import replace
@@ -17,10 +22,11 @@ from flowpose.guided.refinement.repair import detect_outliers, detect_swaps, und
 from flowpose.types.flow import JointFlow
 from flowpose.types.pose import Keypoints, Pose, Repairs
 
-# The weight of the estimate where it was interpolated or repaired. An estimator that swaps left and
-# right makes other errors, too.
+# The weight of the prior where the estimate was interpolated or repaired. An estimator that swaps
+# left and right in a frame tends to make other errors in that frame, too.
 _UNRELIABLE_PRIOR_WEIGHT = 0.3
-# A lower confidence is raised to this: even an uncertain keypoint tells more than none.
+# The confidence of a detected keypoint is raised to at least this value, because even an uncertain
+# keypoint is more informative than none.
 _MIN_CONFIDENCE = 0.05
 
 _log = logging.getLogger(__name__)
@@ -35,15 +41,26 @@ def repair_estimate(
     *,
     repair: bool,
 ) -> tuple[Pose, Observations, Repairs | None]:
-    """Undo left/right swaps and flips of the depth, carry lost limbs, and drop outliers.
+    """Repair gross errors in an estimated 3D pose and its 2D keypoints, before the pose is refined.
+
+    The function undoes left/right swaps in the keypoints and in the pose, moves low-confidence
+    keypoints to positions that were tracked from neighbouring frames, and undoes sudden flips of
+    the pose's depth. If the pose is neither from MediaPipe nor lifted from the keypoints, keypoints
+    that briefly jump off their flow track are dropped, too.
 
     Args:
-        time: The time of each frame, s, shape (T,).
-        repair: If false, nothing is searched for, and the inputs are only converted.
+        estimate: The estimated 3D pose in T frames, in metres and camera coordinates.
+        keypoints: The detected 2D joints, in pixels of the cropped and scaled frames.
+        flow: The optical flow at these keypoints, in the same pixels.
+        camera: The intrinsics of each frame.
+        time: The time of each frame in seconds, shape (T,).
+        repair: If false, no errors are searched for, and the inputs are only converted to the form
+            of the results.
 
     Returns:
-        The pose with its root in the middle of the hips; the keypoints with their flow, but without
-        foot contacts; and what was repaired.
+        A tuple of the repaired pose, with its root at the midpoint of the hips; the repaired
+        keypoints with their flow and its weights, still without foot contacts; and a record of the
+        repairs, which is None if `repair` is false.
     """
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
     joints, root = estimate.joints_3d - hips[:, None], estimate.root_translation + hips
@@ -59,7 +76,8 @@ def repair_estimate(
     repairs = None
     if repair:
         observations, repairs = _repair_keypoints(observations, joints, flow, camera)
-        # The lifting network and the robust loss withstand outliers. Another tool's pose may not.
+        # Only the pose of another tool needs this. For a lifted pose, the lifting network and the
+        # robust loss cope with outliers.
         if not estimate.traits.needs_lifting:
             outliers = detect_outliers(
                 observations.keypoints, flow.tracks, repairs.keypoints_swapped
@@ -73,8 +91,8 @@ def repair_estimate(
         joints = undo_pose_swaps(joints, repairs.pose_swapped)
         flipped, joints = joints, undo_depth_flips(joints, time, estimate.estimated)
         repairs = replace(repairs, depth_mirrored=(np.abs(joints - flipped) > 0).any((1, 2)))
-        _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
-    # An undetected joint may be occluded. Then the flow there is that of something else.
+        _log.info("%s", "\n".join(repairs.summary()) or "no swaps or keypoints to repair")
+    # An undetected joint may be occluded, in which case the flow there belongs to the occluder.
     is_detected = observations.confidence > 0
     flow_weights = np.where(is_detected[:-1] & is_detected[1:], observations.flow_weights, 0)
     repaired = replace(estimate, joints_3d=joints, root_translation=root)
@@ -82,10 +100,18 @@ def repair_estimate(
 
 
 def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
-    """Decide how much the energy trusts each joint of the estimate.
+    """Compute how strongly the refinement holds each joint to its initially estimated position.
+
+    The weight is 1 by default. It is 0.3 in frames whose pose was interpolated or had a left/right
+    swap, and for joints whose keypoint was an outlier or had to be recovered by tracking.
+
+    Args:
+        estimate: The estimated pose in T frames, which tells which frames are interpolated.
+        repairs: The errors that were repaired in the pose and its keypoints, or None if none were
+            searched for.
 
     Returns:
-        1, or less where the estimate was interpolated or repaired; shape (T, 14).
+        The weights of the energy's prior term, shape (T, 14).
     """
     weights = np.ones(estimate.joints_3d.shape[:2], np.float32)
     weights[~estimate.estimated] = _UNRELIABLE_PRIOR_WEIGHT
@@ -100,7 +126,15 @@ def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
 def _repair_keypoints(
     observations: Observations, joints: Joints3D, flow: JointFlow, camera: PinholeCamera
 ) -> tuple[Observations, Repairs]:
-    """Undo their swaps, and move the doubtful ones to their votes. The swaps of the pose remain."""
+    """Undo left/right swaps in the keypoints, and recover the keypoints of lost limbs by tracking.
+
+    The 3D `joints` (relative to the root, in metres) only help to detect the swaps. Swaps in the 3D
+    pose are recorded, but the caller has to undo them.
+
+    Returns:
+        The observations with the repaired keypoints, and the record of the repairs, in which no
+        outliers are marked yet.
+    """
     keypoints, time = observations.keypoints, observations.time
     swapped, pose_swapped = detect_swaps(joints, keypoints, flow.tracks, camera, time)
     frames, order = np.arange(len(swapped))[:, None], swap_permutations(swapped)

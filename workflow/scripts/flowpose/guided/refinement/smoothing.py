@@ -1,4 +1,8 @@
-"""Baselines that only smooth the pose over time. Their widths are in s, for any frame rate."""
+"""Temporal filters for a 3D pose, and the interpolation of frames with an impossible estimate.
+
+The filters are the baseline with which the pose refinements are compared. Their widths are given in
+seconds, so that they smooth equally at any frame rate.
+"""
 
 from dataclasses import replace
 from typing import Any
@@ -12,30 +16,45 @@ from flowpose.geometry.frames import frame_rate
 from flowpose.geometry.interpolation import Series, resample_linear
 from flowpose.types.pose import Pose
 
-# One frame at 10 Hz.
+# The standard deviation of the Gaussian filter: one frame at 10 Hz.
 _GAUSSIAN_SIGMA_S = 0.1
-# Five frames at 10 Hz.
+# The window of the Savitzky-Golay filter: five frames at 10 Hz.
 _SAVGOL_WINDOW_S = 0.5
-# A parabola, which preserves constant acceleration.
+# That filter fits a parabola, which preserves constant acceleration.
 _SAVGOL_ORDER = 2
 # A parabola passes exactly through three frames, so five are the fewest that it smooths.
 _SAVGOL_MIN_WINDOW_FRAMES = 5
 
 
 def filter_gaussian(values: Series, fps: float) -> Series:
-    """Smooth by a Gaussian with a sigma of 0.1 s. The first and the last value are repeated.
+    """Smooth a time series with a Gaussian filter that has a standard deviation of 0.1 s.
 
-    The values have the shape (T, ...), and are evenly spaced at `fps` Hz.
+    The series is padded by repeating its first and its last sample.
+
+    Args:
+        values: Evenly spaced samples, with time along the first axis, shape (T, ...).
+        fps: The sampling rate in Hz.
+
+    Returns:
+        The smoothed series, with the shape of `values`.
     """
     return gaussian_filter1d(values, _GAUSSIAN_SIGMA_S * fps, axis=0, mode="nearest")
 
 
 def filter_savitzky_golay(values: Series, fps: float) -> Series:
-    """Smooth by fitting parabolas to windows of 0.5 s (Savitzky and Golay, Anal. Chem. 1964).
+    """Smooth a time series with a Savitzky-Golay filter, which fits parabolas to windows of 0.5 s.
 
-    The values have the shape (T, ...), and are evenly spaced at `fps` Hz.
+    Unlike a Gaussian filter, this one preserves constant acceleration (Savitzky and Golay, Anal.
+    Chem. 1964). The window has at least five samples, unless the series is shorter.
+
+    Args:
+        values: Evenly spaced samples, with time along the first axis, shape (T, ...).
+        fps: The sampling rate in Hz.
+
+    Returns:
+        The smoothed series, with the shape of `values`.
     """
-    # Not at the top: this import takes a second.
+    # This import takes a second, so it is done only when the filter is used.
     from scipy.signal import savgol_filter
 
     # The window must have an odd length, and fit into the sequence.
@@ -45,15 +64,23 @@ def filter_savitzky_golay(values: Series, fps: float) -> Series:
     return savgol_filter(values, window, min(_SAVGOL_ORDER, window - 1), axis=0)
 
 
-# The keys are the values of `filter` in the config.
+# The filters, by the name that the setting `filter` gives them.
 FILTERS = {"gaussian": filter_gaussian, "savitzky_golay": filter_savitzky_golay}
 
 
 def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
-    """Interpolate the `bad_frames` of an estimate, like its gaps.
+    """Replace the frames in which a pose estimate is impossible by linear interpolation.
+
+    The checks of another tool's pose list such frames in `traits.bad_frames`, but leave their
+    joints in place. This function interpolates the 3D joints, the 2D joints and the root
+    translation from the frames that have a usable estimate.
 
     Args:
-        time: The time of each frame, s, shape (T,).
+        estimate: The estimated pose in T frames.
+        time: The time of each frame in seconds, shape (T,).
+
+    Returns:
+        The interpolated pose with empty `bad_frames`, or `estimate` itself if it has no bad frames.
     """
     if not estimate.traits.bad_frames:
         return estimate
@@ -66,11 +93,20 @@ def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
 
 
 def smooth_pose(pose: Pose, time: Times, camera: PinholeCamera, filter_name: str) -> Pose:
-    """Smooth the joints and the root trajectory of a pose over time. NaN joints stay NaN.
+    """Smooth the joints and the root trajectory of a 3D pose over time.
+
+    The pose is resampled to evenly spaced times, filtered, and resampled back, so the frames need
+    not be evenly spaced.
 
     Args:
-        time: The time of each frame, s. The frames need not be evenly spaced.
-        filter_name: A key of `FILTERS`.
+        pose: The pose in T frames, in metres and camera coordinates.
+        time: The time of each frame in seconds, shape (T,).
+        camera: The intrinsics of each frame, with which the smoothed joints are projected.
+        filter_name: "gaussian" or "savitzky_golay".
+
+    Returns:
+        A copy of the pose with the smoothed 3D joints and their projection. Joints that were NaN
+        stay NaN.
     """
     fps = frame_rate(time)
     even_time = np.linspace(time[0], time[-1], len(time))

@@ -1,4 +1,9 @@
-"""Minimising the energy of a pose sequence by the Levenberg-Marquardt method."""
+"""The solver of the pose refinement, which minimises `PoseEnergy` by Levenberg-Marquardt.
+
+The energy couples only neighbouring frames, apart from one global rotation. So each iteration
+solves a banded linear system, and its time is linear in the number of frames. Long sequences are
+solved in overlapping windows.
+"""
 
 from contextlib import suppress
 from typing import NamedTuple
@@ -22,35 +27,38 @@ from flowpose.types.pose import TermValues
 
 # Long sequences are solved in windows, so that memory does not grow with their length.
 _WINDOW_FRAMES = 600
-# Neighbouring windows share this many frames, in which one fades into the other.
+# Neighbouring windows share this many frames, in which their results are cross-faded.
 _OVERLAP_FRAMES = 60
 
 # Limits the run time in a window that does not converge.
 _MAX_ITERATIONS = 100
-# The solver has converged when a step lowers the energy by less than this fraction. The joints
-# are then about 0.1 mm from the minimum, which takes three times as many steps to reach.
+# The solver has converged when an iteration lowers the energy by less than this fraction. The
+# joints are then about 0.1 mm from the exact minimum, which would take three times as many
+# iterations.
 _RELATIVE_TOLERANCE = 2e-3
-# The damping is relative to the diagonal of the Hessian, which the acceleration term dominates.
-# It starts low, or it would hold back all slow changes.
+# The damping is relative to the diagonal of the Hessian, which the acceleration term dominates. A
+# high initial damping would therefore hold back all corrections that vary slowly over time.
 _INITIAL_DAMPING = 1e-6
-# Keeps the equations regular after many successful steps.
+# A lower limit keeps the equations non-singular after many successful iterations.
 _MIN_DAMPING = 1e-9
-# If no step with less damping lowers the energy, the state is a minimum.
+# If the damping reaches this limit without lowering the energy, the state is taken as a minimum.
 _MAX_DAMPING = 1e6
 # The damping is divided by this after a successful step, and multiplied after a failed one.
 _DAMPING_FACTOR = 10.0
-# Damps variables that no residual depends on. It is a fraction of the largest diagonal element.
+# This fraction of the Hessian's largest diagonal element is added to each one in the damping, so
+# that variables on which no residual depends are damped, too.
 _MIN_RELATIVE_CURVATURE = 1e-6
-# The reweighted equations overrate the curvature of the Huber loss, so longer steps often win.
+# The multiples of each step that are tried. The reweighted equations overestimate the curvature of
+# the Huber loss, so a longer step is often better.
 _STEP_LENGTHS = (1, 2, 4)
 
 
 class EnergyHistory(NamedTuple):
-    """How the energy has fallen in one window of frames.
+    """The values of the energy during its minimisation in one window of frames.
 
     Attributes:
-        total: The energy at the start, and after each iteration.
-        terms: The part of each term, at the start and after the last iteration.
+        total: The total energy at the start, and after each successful iteration.
+        terms: For each term of the energy, by name, its value at the start and at the end.
     """
 
     total: Values
@@ -66,15 +74,25 @@ def minimise_energy(
     config: EnergySettings,
     progress: Progress,
 ) -> tuple[Joints3D, Vectors, EnergyHistory]:
-    """Find the pose sequence with the lowest `PoseEnergy`, in overlapping windows if it is long.
+    """Refine a 3D pose sequence, seen by a static camera, by minimising its energy.
+
+    The energy (`PoseEnergy`) rewards a smooth pose that stays near the estimate and fits the
+    keypoints and the optical flow. A sequence of more than 600 frames is solved in overlapping
+    windows, whose results are cross-faded.
 
     Args:
-        joints: The estimated joints relative to the root, m, shape (T, 14, 3).
-        root: The estimated root translation, m, shape (T, 3).
-        prior_weights: The reliability of each estimated joint, shape (T, 14).
+        joints: The estimated joints relative to the root, in metres and in the camera's axes, shape
+            (T, 14, 3). They are both the starting point and the prior.
+        root: The estimated root translation in camera coordinates, in metres, shape (T, 3).
+        prior_weights: How strongly each joint is held to its estimate, shape (T, 14).
+        observations: The keypoints, their flow and the foot contacts to which the pose is fitted.
+        camera: The intrinsics of each frame.
+        config: The standard deviations that weight the terms of the energy.
+        progress: Wraps the loop over the windows to show progress, like `tqdm`.
 
     Returns:
-        The refined joints, the refined root translation, and the energy of the first window.
+        The refined joints and the refined root translation, with the shapes and unit of the inputs,
+        and the history of the energy in the first window.
     """
     n_frames = len(joints)
     weighted_sum = np.zeros((n_frames, N_VARIABLES))
@@ -104,7 +122,15 @@ def minimise_energy(
 
 
 def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, EnergyHistory]:
-    """Return the variables at the minimum, and how the energy has fallen on the way."""
+    """Minimise the energy of one window of frames by the Levenberg-Marquardt method.
+
+    Each iteration tries the damped step at one, two and four times its length, and takes the best.
+    If none lowers the energy, the damping is raised.
+
+    Returns:
+        The joints and the root translation at the minimum, flattened to shape (T, 45), in metres,
+        and the history of the energy.
+    """
     state = start = energy.evaluate(energy.initial_variables, Rotation.identity())
     damping = _INITIAL_DAMPING
     history = [state.energy]
@@ -131,10 +157,16 @@ def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, EnergyHisto
 
 
 def _compute_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:
-    """Compute the damped Gauss-Newton step: solve (H + damping * diag(H)) step = -gradient.
+    """Compute the damped Gauss-Newton step, by solving (H + damping * diag(H)) step = -gradient.
+
+    H is the approximate Hessian of the energy at `state`.
 
     Returns:
-        The step of the variables, m, and that of the rotation as a rotation vector, rad.
+        The step of the joints and the root translation in metres, shape (T, 45), and the step of
+        the prior's global rotation as a rotation vector in radians, shape (3,).
+
+    Raises:
+        LinAlgError: The equations are numerically singular.
     """
     gradient, rotation_gradient, bands, coupling, rotation_hessian = energy.linearise(state)
     bands[0] += damping * (bands[0] + _MIN_RELATIVE_CURVATURE * bands[0].max())

@@ -1,8 +1,9 @@
-"""Minimising the energy of a pose that a turning camera has filmed.
+"""Compensating for the camera's rotation while the energy of a pose is minimised.
 
-The energy assumes a camera at rest. So keypoints and flow are warped into a virtual camera that has
-the mean orientation of the real one. A wide pan is cut into overlapping segments, each with its own
-virtual camera, because the energy treats depth differently from the other two axes.
+The energy assumes a static camera: a pan would look like an acceleration of the person, and like
+sliding feet. So the pose, the keypoints and the flow are converted to a static virtual camera that
+has the mean orientation of the real one. A wide pan is cut into overlapping segments, each with its
+own virtual camera, because the energy treats depth differently from the other two axes.
 """
 
 from collections.abc import Iterator
@@ -18,10 +19,10 @@ from flowpose.guided.refinement.solver import EnergyHistory, minimise_energy
 from flowpose.settings import EnergySettings
 from flowpose.types.camera import Rotations
 
-# A segment ends when the camera has turned this far. Then the person is no farther from the virtual
-# camera's axis than at the edge of an ordinary image.
+# A segment ends when the camera has turned by this angle. So the person is never farther from the
+# virtual camera's axis than the edge of an ordinary image would be.
 _MAX_SEGMENT_ANGLE_RAD = np.radians(50)
-# One segment fades into the next in a third of its frames, but in no more than these.
+# A segment overlaps the next one by a third of its frames, but by at most this many.
 _MAX_OVERLAP_FRAMES = 60
 # A segment has at least this many frames, so that it has accelerations and an overlap.
 _MIN_SEGMENT_FRAMES = 6
@@ -39,17 +40,27 @@ def minimise_stabilised_energy(
     config: EnergySettings,
     progress: Progress,
 ) -> tuple[Joints3D, Vectors, EnergyHistory]:
-    """Do what `minimise_energy` does, for a camera that may turn.
+    """Refine a 3D pose sequence by minimising its energy, compensating for a rotating camera.
+
+    The energy (`PoseEnergy`) assumes a static camera. If the camera rotates, the sequence is cut
+    into overlapping segments. Each segment is solved in a static virtual camera with the segment's
+    mean orientation, and the results are rotated back and cross-faded.
 
     Args:
-        joints: The estimated joints relative to the root, m, shape (T, 14, 3).
-        root: The estimated root translation, m, shape (T, 3).
-        rotation: From the axes of each frame to fixed ones, shape (T, 3, 3). None if it rests.
-        prior_weights: The reliability of each estimated joint, shape (T, 14).
+        joints: The estimated joints relative to the root, in metres and in the axes of each frame's
+            camera, shape (T, 14, 3).
+        root: The estimated root translation, in the same unit and axes, shape (T, 3).
+        prior_weights: How strongly each joint is held to its estimate, shape (T, 14).
+        observations: The keypoints, their flow and the foot contacts to which the pose is fitted.
+        camera: The intrinsics of each frame.
+        rotation: The rotations from the axes of each frame's camera to fixed axes, shape (T, 3, 3),
+            or None for a static camera.
+        config: The standard deviations that weight the terms of the energy.
+        progress: Wraps the loop over the windows of each segment to show progress, like `tqdm`.
 
     Returns:
-        The refined joints and root translation, which are in the axes of each frame like the
-        estimated ones, and the energy of the first window.
+        The refined joints and the refined root translation, with the shapes, unit and axes of the
+        inputs, and the history of the energy in the first window of frames.
     """
     if rotation is None:
         return minimise_energy(joints, root, prior_weights, observations, camera, config, progress)
@@ -69,7 +80,7 @@ def minimise_stabilised_energy(
             config,
             progress,
         )
-        # In an overlap, a segment counts the less the nearer its end is.
+        # Cross-fade the overlaps: a frame's weight grows with its distance from the segment's ends.
         ramp = np.arange(1, len(segment_root) + 1)[:, None, None]
         weights = np.minimum(ramp, ramp[::-1])
         joints_and_root = np.concatenate([segment_joints, segment_root[:, None]], 1)
@@ -81,7 +92,12 @@ def minimise_stabilised_energy(
 
 
 def _cut_into_segments(rotation: Rotations) -> Iterator[slice]:
-    """Yield overlapping ranges of frames in which the camera looks in about one direction."""
+    """Cut a sequence into overlapping ranges of frames in which the camera turns by only about 50°.
+
+    `rotation` holds the camera's orientation in each frame, shape (T, 3, 3). A segment ends when
+    the optical axis is more than 50 degrees from that of the segment's first frame, or after 6000
+    frames.
+    """
     axes, start = rotation[..., 2], 0
     while True:
         cosines = axes[start + _MIN_SEGMENT_FRAMES : start + _MAX_SEGMENT_FRAMES] @ axes[start]
@@ -94,7 +110,11 @@ def _cut_into_segments(rotation: Rotations) -> Iterator[slice]:
 
 
 def _warp(observations: Observations, camera: PinholeCamera, rotation: Rotations) -> Observations:
-    """Convert keypoints and flow to those of a camera with other axes."""
+    """Convert keypoints and their flow to the pixels that a rotated camera would have seen.
+
+    `rotation` leads from the axes of each frame's camera to those of the rotated camera, shape (T,
+    3, 3). Both cameras have the same position and intrinsics. Flow with the weight 0 is set to 0.
+    """
     keypoints = camera.rotate_pixels(observations.keypoints, rotation)
     ends = observations.keypoints[:-1] + observations.joint_flow
     ends = camera.select_frames(slice(1, None)).rotate_pixels(ends, rotation[1:])

@@ -1,14 +1,15 @@
-"""The rotation and the focal length of the camera, from the background's flow (docs/method.md).
+"""Estimating the camera's rotation and focal length from the optical flow of the background.
 
-A camera that turns by the small angles w moves the image point (x, y), in focal lengths from the
-principal point, by
+The guided method does this before it refines the pose, so that a pan is not mistaken for motion of
+the person (docs/method.md). A camera that rotates by the small angles w moves the image point
+(x, y), measured in focal lengths from the principal point, by
 
     u = -w_x x y      + w_y (1 + x²) - w_z y
     v = -w_x (1 + y²) + w_y x y      + w_z x
 
-whatever its depth (Longuet-Higgins and Prazdny 1980). The quadratic terms show the focal length.
-Flow that no rotation explains shows that the camera travels or zooms. That is not estimated, but it
-must not be taken for a rotation.
+whatever its depth (Longuet-Higgins and Prazdny 1980). The quadratic terms reveal the focal length.
+Flow that no rotation explains means that the camera translates or zooms. Such motion is not
+estimated, but it is detected, so that it is not mistaken for a rotation.
 """
 
 import logging
@@ -32,44 +33,56 @@ from flowpose.types.flow import BackgroundFlow
 _ZOOMS = np.exp(np.arange(-1.05, 1.55, 0.025))
 # The scale of the prior of log(zoom). Most videos come from the main camera of a phone.
 _PRIOR_SCALE = 0.22
-# The degrees of freedom of Student's t, whose tails allow for other lenses.
+# The prior is Student's t distribution with these degrees of freedom. Its heavy tails allow for
+# other lenses.
 _STUDENT_DOF = 4
 # An estimate of log(zoom) with a larger standard deviation is hardly better than the default.
 _MAX_ERROR = 0.2
 
-# The flow is sampled at these nine points, which have the mean 0 and the standard deviation 1.
+# The flow is sampled at these nine points, after they are shifted and scaled to the mean and the
+# standard deviation of the tracked background points. The grid's own are 0 and 1.
 _GRID = 1.5**0.5 * np.array(list(product((-1, 0, 1), repeat=2)), np.float32)
-# A camera rests if the background stays within this fraction of the image: 1 cm at a person.
+# The camera counts as static if the background never shifts by more than this fraction of the
+# image's longer side. That is about 1 cm at the person.
 _MAX_REST_SHIFT = 0.002
-# A shorter gap in the flow, as from motion blur, is bridged by interpolation.
+# Gaps in the flow up to this duration, as motion blur causes them, are interpolated.
 _MAX_GAP_S = 0.5
 # The flow is summed over windows of about this length, in which noise and tremor cancel.
 _WINDOW_S = 1.5
-# The camera travels if more flow than this is not explained, in image sides per s. A hand that
-# sways by 2 cm in a room causes about half as much.
+# The camera translates if a rotation leaves more flow than this unexplained, in image sides per
+# second. A hand that sways by 2 cm in a room causes about half as much.
 _MAX_MISFIT_PER_S = 0.003
-# Lens distortion and a rolling shutter add about this fraction of the flow to the misfit.
+# Lens distortion and a rolling shutter leave about this fraction of the flow unexplained, too.
 _MISFIT_PER_FLOW = 0.015
-# The error of the summed flow, as a fraction of the image, even if it fits perfectly.
+# The error that the summed flow is assumed to have even if it fits perfectly, in image sides.
 _MIN_FLOW_ERROR = 0.0003
-# Errors of lens and hand repeat in each window. So the whole video counts only as the five
-# parameters that a homography has beyond a rotation.
+# The errors that the lens and the hand cause repeat in each window. So the whole video counts as
+# only five independent measurements: the parameters that a homography has beyond a rotation.
 _DEGREES_OF_FREEDOM = 5
 
-_Field = Float[np.ndarray, "n 9 2"]  # points or their flow, for each frame or window
-_Angles = Float[np.ndarray, "n 3"]  # w, rad
+_Field = Float[np.ndarray, "n 9 2"]  # 9 points or their flow, in each frame or time window
+_Angles = Float[np.ndarray, "n 3"]  # the rotation angles w about x, y and z, in radians
 
 _log = logging.getLogger(__name__)
 
 
 def estimate_camera(background: BackgroundFlow | None, header: FramesHeader) -> CameraEstimate:
-    """Estimate how the camera turns, and its focal length if a pan shows it and it was not given.
+    """Estimate the camera's rotation, and if possible its focal length, from the background's flow.
+
+    The focal length is estimated only if the user has given neither it nor the intrinsics, and if
+    the camera pans far enough to reveal it. Translation and zoom are not estimated. If the camera
+    seems to do either, a warning is logged.
 
     Args:
-        background: The flow into each of the header's T frames. If None, the camera is at rest.
+        background: The homography of the background from the previous frame into each of the T
+            frames. If None, the camera is taken to be static.
+        header: The description of these frames, with their timestamps, the size of the video and
+            any known intrinsics.
 
     Returns:
-        The estimate. It is empty if the background is not seen to move.
+        The rotation from the axes of each frame's camera to those of the first frame's, and the
+        focal length in pixels of the original video. The focal length is None unless it was
+        estimated, and both are None if the background does not move.
     """
     motion = background and _CameraMotion(background, header)
     if not (motion and motion.moves):
@@ -79,21 +92,27 @@ def estimate_camera(background: BackgroundFlow | None, header: FramesHeader) -> 
         zoom, focal_px = found, found * float(get_focal_length(video).max())
     if motion.travels(zoom).any():
         _log.warning(
-            "the camera seems to change its place or to zoom, so the path is relative to it"
+            "the camera seems to move or to zoom, which flowpose cannot compensate for, so the "
+            "person's trajectory is relative to the camera and not to the ground"
         )
     return CameraEstimate(motion.estimate_rotation(zoom), focal_px)
 
 
 class _CameraMotion:
-    """The flow of a background, explained by the motion of the camera.
+    """Fits the model of a purely rotating camera to the optical flow of a video's background.
 
-    Focal lengths are given as `zoom`: a multiple of the one that the header has or implies.
+    The flow is sampled at nine points in each frame. To estimate the focal length and to detect a
+    translation, it is summed over time windows of about 1.5 s, in which noise cancels. The methods
+    express a focal length as `zoom`: a multiple of the focal length that was given, or else of the
+    default one.
 
     Args:
-        background: The flow into each of the header's T frames.
+        background: The homography of the background from the previous frame into each of the T
+            frames.
+        header: The description of these frames, with their timestamps and the video's properties.
 
     Attributes:
-        moves: Whether the background is seen to move. Call the methods only if it is.
+        moves: Whether the background moves noticeably. The methods may be called only if it does.
     """
 
     def __init__(self, background: BackgroundFlow, header: FramesHeader) -> None:
@@ -108,7 +127,8 @@ class _CameraMotion:
         shifts = norm(self._flow.cumsum(0)).mean(1)
         self.moves = shifts.max(initial=0) > _MAX_REST_SHIFT * self._side
 
-        # Windows count the frames with a flow, so that none is empty or short.
+        # The windows divide up only the frames with a known flow, so that no window is empty or
+        # short.
         interval = np.diff(time, prepend=time[0])[known]
         n_windows = min(max(round(interval.sum() / _WINDOW_S), 1), len(interval))
         self._window = np.arange(len(interval)) * n_windows // max(len(interval), 1)
@@ -118,15 +138,20 @@ class _CameraMotion:
         self._window_flow = self._sum(_sample_flow(homography, self._window_points[self._window]))
 
     def estimate_zoom(self) -> float | None:
-        """Find the focal length with which a turning camera explains the flow, given a prior.
+        """Estimate the focal length from the perspective distortion of the background during a pan.
+
+        Each candidate focal length is scored by how well a pure rotation then explains the flow,
+        and by a prior that favours the default focal length.
 
         Returns:
-            The posterior mean. None if the camera does not turn on the spot, or turns too little.
+            The posterior mean (taken on a log scale), as a multiple of the default focal length.
+            None if the camera translates in at least half of the time, or if the estimate is too
+            uncertain because the camera rotates too little.
         """
         squares = np.array([self._compute_misfit(zoom) for zoom in _ZOOMS]) ** 2
         best = squares.sum(1).argmin()
         turns = ~self.travels(_ZOOMS[best])
-        # Travelling along a wall looks like a pan with an endless focal length.
+        # A translation along a wall looks like a pan with an infinite focal length.
         if best == len(_ZOOMS) - 1 or turns.mean() <= 0.5:
             return None
         squares = squares[:, turns].mean(1)
@@ -143,10 +168,18 @@ class _CameraMotion:
         return float(np.exp(mean)) if error < _MAX_ERROR else None
 
     def estimate_rotation(self, zoom: float) -> Rotations:
-        """Estimate the orientation of the camera in each frame.
+        """Estimate the camera's orientation in each frame, by chaining frame-to-frame rotations.
+
+        Where the camera also translates, the apparent rotation that the translation causes is
+        subtracted. Gaps in the background's flow of up to 0.5 s are interpolated. During longer
+        gaps, the camera is assumed not to rotate.
+
+        Args:
+            zoom: The focal length, as a multiple of the given or default one.
 
         Returns:
-            The rotations from the axes of each frame to those of the first one, shape (T, 3, 3).
+            The rotations from the axes of each frame's camera to those of the first frame's, shape
+            (T, 3, 3).
         """
         angles = self._fit_angles(self._points, self._flow, zoom)
         false_angles = _find_false_rotation(
@@ -155,6 +188,7 @@ class _CameraMotion:
         angles -= (false_angles * (self.travels(zoom) / self._window_size)[:, None])[self._window]
         angles = resample_linear(angles, self._time[self._known], self._time)
         angles[0] = 0
+        # Only short gaps stay interpolated. In a long one, the camera is assumed not to rotate.
         for gap in find_runs(~self._known):
             if self._time[gap.stop - 1] - self._time[max(gap.start - 1, 0)] > _MAX_GAP_S:
                 angles[gap] = 0
@@ -163,26 +197,52 @@ class _CameraMotion:
 
     @in_batches
     def _fit_angles(self, points: _Field, flow: _Field, zoom: float) -> _Angles:
-        """Fit a rotation to the flow (px) of each frame."""
+        """Fit three small rotation angles, in radians, to the background's flow in each frame.
+
+        The points and their flow are in pixels of the video. `zoom` is the focal length as a
+        multiple of the given or default one.
+        """
         return _fit_rotation(*self._normalise(points, flow, zoom))[0]
 
     def _sum(self, values: np.ndarray) -> np.ndarray:
-        """Sum the values of the frames with a flow over each window."""
+        """Sum per-frame values over each time window of about 1.5 s.
+
+        `values` has one row for each frame whose background flow is known, and the result has one
+        row for each window.
+        """
         sums = np.zeros((len(self._window_size), *values.shape[1:]))
         np.add.at(sums, self._window, values)
         return sums
 
     def _normalise(self, points: _Field, flow: _Field, zoom: float) -> tuple[_Field, _Field]:
-        """Convert points and their flow from px to focal lengths."""
+        """Convert points and their flow from pixels to normalised image coordinates.
+
+        The points are centred on the principal point. Points and flow are divided by the focal
+        length, which is `zoom` times the given or default one.
+        """
         return (points - self._centre) / (zoom * self._focal), flow / (zoom * self._focal)
 
     def _compute_misfit(self, zoom: float) -> Values:
-        """Compute the RMS of the flow that no rotation explains in each window, px."""
+        """Compute how much background flow a pure camera rotation leaves unexplained.
+
+        The result is the RMS residual in pixels for each time window, if the focal length is `zoom`
+        times the given or default one.
+        """
         _, residuals = _fit_rotation(*self._normalise(self._window_points, self._window_flow, zoom))
         return np.sqrt((norm(residuals * zoom * self._focal) ** 2).mean(1))
 
     def travels(self, zoom: float) -> Bool[np.ndarray, "windows"]:
-        """Tell in which windows the camera travels or zooms."""
+        """Detect the time windows in which the camera translates or zooms.
+
+        In such a window, a pure rotation leaves more flow unexplained than the sway of a hand and
+        the distortion of a lens can account for.
+
+        Args:
+            zoom: The focal length, as a multiple of the given or default one.
+
+        Returns:
+            A mask with one element for each time window of about 1.5 s.
+        """
         allowed = _MAX_MISFIT_PER_S * self._side * self._window_s
         allowed += _MISFIT_PER_FLOW * norm(self._window_flow).mean(1)
         return self._compute_misfit(zoom) > allowed
@@ -190,24 +250,39 @@ class _CameraMotion:
 
 @in_batches
 def _sample_flow(homography: Float[np.ndarray, "n 3 3"], points: _Field) -> _Field:
-    """Compute the flow at points by central differences, which suit the model of small angles."""
+    """Compute the displacement in pixels that each frame's homography causes at the given points.
+
+    The displacement is a central difference, half of the forward minus the backward mapping, which
+    suits the small-angle model of the camera's rotation.
+    """
     forward = homography.astype(float)
     ends = (apply_homography(step, points) for step in (forward, np.linalg.inv(forward)))
     return (np.subtract(*ends) / 2).astype(np.float32)
 
 
 def _fit_rotation(points: _Field, flow: _Field) -> tuple[_Angles, _Field]:
-    """Fit the model in the module's docstring. Return the angles and the flow that remains."""
+    """Fit the small-angle model of a rotating camera to the flow at nine points, by least squares.
+
+    The points and the flow are in normalised image coordinates: in focal lengths, measured from the
+    principal point.
+
+    Returns:
+        The rotation angles about x, y and z in radians, and the flow that they leave unexplained.
+    """
     x, y = np.moveaxis(points, -1, 0)
     return _fit_fields([(-x * y, -1 - y * y), (1 + x * x, x * y), (-y, x)], flow)
 
 
 def _find_false_rotation(points: _Field, flow: _Field) -> _Angles:
-    """Find the part of the fitted rotation (rad) that really is a translation of the camera.
+    """Estimate how much of the fitted camera rotation is really caused by a camera translation.
 
-    A level translation past a plane shifts, scales and shears the image, but hardly causes the
-    quadratic terms or the term w_z x. They show the true rotation, though with much noise. So it is
-    taken to lie between 0 and the rotation that explains the most.
+    A horizontal translation past a plane shifts, scales and shears the image. But it hardly causes
+    flow that is quadratic in the image position, or vertical flow that grows with x. These
+    components therefore reveal the true rotation, though with much noise. So the true rotation is
+    clipped to lie between 0 and the rotation that is fitted without any translation.
+
+    The points and the flow are in normalised image coordinates. The result is the angles about x, y
+    and z in radians that should be subtracted from the fitted rotation.
     """
     x, y = np.moveaxis(points, -1, 0)
     zero, one = np.zeros_like(x), np.ones_like(x)
@@ -221,9 +296,17 @@ def _find_false_rotation(points: _Field, flow: _Field) -> _Angles:
 def _fit_fields(
     fields: list[tuple[np.ndarray, np.ndarray]], flow: _Field
 ) -> tuple[Float[np.ndarray, "n fields"], _Field]:
-    """Fit a weighted sum of fields (u, v) to a flow. Return the weights and the residuals."""
+    """Fit a linear combination of basis flow fields to a flow at nine points, by least squares.
+
+    Args:
+        fields: The components (u, v) of each basis field, each of shape (n, 9).
+        flow: The measured flow in n frames or time windows, each of which is fitted separately.
+
+    Returns:
+        The coefficient of each basis field, and the flow that remains unexplained.
+    """
     design = np.stack([np.stack(field, -1) for field in fields], -1).reshape(len(flow), 18, -1)
-    # The small ridge keeps the equations regular if all points lie on a line.
+    # The small ridge term keeps the equations non-singular if all points lie on a line.
     normal = design.mT @ design + 1e-12 * np.eye(len(fields))
     weights = np.linalg.solve(normal, design.mT @ flow.reshape(-1, 18, 1))
     return weights[..., 0], flow - (design @ weights).reshape(flow.shape)

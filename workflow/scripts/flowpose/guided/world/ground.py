@@ -1,11 +1,16 @@
-"""Estimating the world frame of a pose: the direction of gravity, the ground and the heading.
+"""Estimating a world frame from a 3D pose: the direction of gravity, the ground and the heading.
 
-The vertical is the maximum of a posterior over all directions. Its factors say that the person is
-in balance, that the ground is level, and that cameras are usually held upright. The factors are
-broad or have heavy tails, so that the others overrule one on stairs, or under a steep camera.
+This is the last step of the guided method's pose refinement. It needs no images, only the person's
+postures in the axes of a static camera.
 
-Only a standing or hanging body shows the vertical clearly. Any other may rest on a seat or a
-bench that we do not see. So it counts little, and a level camera wins if the person never stands.
+The up direction is the maximum of a posterior over all directions. The posterior's factors say that
+the person is in balance, that the ground is level, and that cameras are usually held upright. Each
+factor is broad or has heavy tails, so that the others can overrule it, for example on stairs or
+under a steep camera.
+
+Only a standing or hanging body shows the vertical clearly. A body in any other posture may rest on
+a seat or a bench that the pose does not show. So such frames count little, and if the person never
+stands, the camera is usually taken to be level.
 """
 
 from collections.abc import Callable
@@ -42,31 +47,34 @@ _WRISTS = WITH_FEET.sides("wrist")
 _CONTACT_SIGMA_M = 0.06
 # The typical distance of the centre of mass from the vertical through a single point of support.
 _BALANCE_SIGMA_M = 0.06
-# On a wide support, this fraction of the standard deviation of its points is added.
+# If the points of support are spread out, this fraction of their standard deviation is added to
+# that distance.
 _SUPPORT_FRACTION = 0.7
-# So many joints touch the ground in standing: ankles, heels and toes.
+# The number of joints that touch the ground in standing: both ankles, heels and toes.
 _N_STANDING_CONTACTS = 6
 # A wrist stands for the whole hand, which counts like the three joints of a foot.
 _CONTACTS_PER_HAND = 3
-# The typical lean of the trunk of somebody who stands or sits.
+# The typical lean of the trunk of a person who stands or sits.
 _TRUNK_SIGMA_RAD = np.radians(8)
-# The same for a shank.
+# The typical lean of that person's shank.
 _SHANK_SIGMA_RAD = np.radians(15)
 # The typical angle between the vertical and the line from a hanging body to its hands.
 _HANGING_SIGMA_RAD = np.radians(6)
-# Hanging is the only explanation of its posture, while standing is both supported and upright.
+# A standing posture scores twice, as supported and as upright. A hanging posture has only one
+# score, which is therefore doubled.
 _HANGING_WEIGHT = 2
 # The typical slope of the line from the left to the right side of the body.
 _SIDEWAYS_SIGMA_RAD = np.radians(6)
-# How likely somebody leans far to the side.
+# The probability that a person leans far to the side.
 _SIDEWAYS_PROBABILITY = 0.1
-# The typical slope of the trunk of somebody who lies, also on an elbow.
+# The typical slope of the trunk of a lying person, who may be propped on an elbow.
 _LYING_SIGMA_RAD = np.radians(20)
-# How likely they lie on the side, compared with the back or the belly.
+# The probability of lying on the side, relative to lying on the back or the belly.
 _ON_THE_SIDE_PROBABILITY = 0.6
-# How likely a posture is in no kind of balance, as in a leap.
+# The probability that a posture is not in balance at all, as in a leap.
 _UNBALANCED_PROBABILITY = 0.01
-# How likely something unseen carries somebody who does not stand, compared with a good balance.
+# The probability that an unseen object, such as a seat, supports a person who does not stand. It is
+# relative to the probability of a good balance.
 _SEAT_PROBABILITY = 0.2
 # A person stands if the thigh and the shank of a leg are within this angle of the trunk's line,
 _MAX_STANDING_BEND_RAD = np.radians(35)
@@ -74,42 +82,45 @@ _MAX_STANDING_BEND_RAD = np.radians(35)
 _MAX_STANDING_TILT_RAD = np.radians(40)
 # but if both hands are this far in front of the chest, the person rather leans on them.
 _PROPPING_REACH_M = 0.25
-# Standing has its full weight if it is seen in this fraction of the frames.
+# The standing frames have their full weight if they are at least this fraction of all frames.
 _ENOUGH_STANDING_FRACTION = 0.4
-# Then the other postures agree with it if they move the vertical by less than this.
+# At that weight, the other postures are accepted if they move the vertical by less than this angle.
 _MAX_DISAGREEMENT_RAD = np.radians(10)
-# The weight of the support if the legs are only guessed.
+# The lowest weight of the legs, which applies if they are not detected but only guessed.
 _MIN_LEG_WEIGHT = 0.1
-# Legs with a lower weight than this are not seen.
+# Legs with a lower weight than this count as not visible.
 _MIN_SEEN_LEG_WEIGHT = 0.5
-# The errors of a pose persist over time. So all standing frames together count as this many
-# postures, and all others as one.
+# The errors of a pose persist over time, so frames are not independent measurements. All standing
+# frames together count as this many postures, and all other frames as one.
 _INDEPENDENT_POSTURES = 4
-# The hips and the shoulders each show the sideways slope.
+# The sideways slope counts as two measurements, one from the hips and one from the shoulders.
 _INDEPENDENT_SIDEWAYS_SLOPES = 2
 # The typical error of the height of the body's lowest point.
 _GROUND_SIGMA_M = 0.04
 # All frames together count as this many measurements of the ground.
 _INDEPENDENT_CONTACTS = 8
-# How likely the ground is not level, as on stairs.
+# The probability that the ground is not level, as on stairs.
 _UNEVEN_PROBABILITY = 0.02
-# Cameras look down more often than up.
+# The mean downward pitch of a camera. Cameras look down more often than up.
 _MEAN_PITCH_RAD = np.radians(15)
-# The typical angle by which a camera is tilted from there, in any direction.
+# The typical angle by which a camera deviates from that mean, in any direction.
 _TILT_SIGMA_RAD = np.radians(30)
-# Many cameras are level to within this angle. This peak is so many times the broad prior.
+# Many cameras are level to within this angle. So the prior has a narrow peak there, which is
+# `_LEVEL_PEAK` times as high as its broad part.
 _LEVEL_SIGMA_RAD = np.radians(5)
 _LEVEL_PEAK = 3
-# Hardly any camera looks down more steeply than about this,
+# Hardly any camera looks down more steeply than this angle. The limit is soft, with the width
+# below.
 _MAX_PITCH_RAD = np.radians(68)
 _MAX_PITCH_SIGMA_RAD = np.radians(5)
-# and so a person's motion must show it clearly.
+# The probability of a steeper camera. It is low, so the person's motion must show one clearly.
 _OVERHEAD_PROBABILITY = 0.02
 # Most people also keep the horizon level, to within this angle.
 _ROLL_SIGMA_RAD = np.radians(4)
 # The typical error of the camera's height above the ground.
 _CAMERA_HEIGHT_SIGMA_M = 0.2
-# How likely the camera is below the person's lowest point, as in front of a stage.
+# The probability that the camera is below the person's lowest point, as in front of a theatre
+# stage.
 _BELOW_GROUND_PROBABILITY = 0.003
 # The degrees of freedom of Student's t distributions. Few give heavy tails.
 _DEGREES_OF_FREEDOM = 3
@@ -120,9 +131,9 @@ _MAX_FRAMES = 120
 _GRID_STEP_RAD = np.radians(6)
 # Each further grid has a third of the spacing. The last one has 0.01 degrees.
 _N_REFINEMENTS = 6
-# This fraction of the frames may be under the ground by an error of the pose.
+# In this fraction of the frames, errors of the pose may put the body below the ground.
 _OUTLIER_FRACTION = 0.02
-# Lowest points within this height are on the same level. A stair is higher.
+# Lowest points within this range of heights are on the same level. The step of a stair is higher.
 _LEVEL_RANGE_M = 0.12
 
 
@@ -133,7 +144,17 @@ FrameScores = Float[np.ndarray, "T K"]
 
 
 def add_world_frame(pose: Pose) -> Pose:
-    """Return a copy of a pose with its world frame, `camera_to_world`."""
+    """Estimate the direction of gravity and the ground from a pose, and store them in the pose.
+
+    Interpolated frames are ignored, unless the pose has no others.
+
+    Args:
+        pose: A 3D pose in the axes of a static camera, such as that of the first frame.
+
+    Returns:
+        A copy of the pose with `camera_to_world`, the rigid transform to a world in which y is up,
+        the ground is at y = 0, and the person mostly faces +x.
+    """
     frames = pose.estimated if pose.estimated.any() else slice(None)
     confidence = None if pose.confidence is None else pose.confidence[frames]
     transform = estimate_camera_to_world(pose.joints_and_feet[frames], confidence)
@@ -144,24 +165,29 @@ def estimate_camera_to_world(
     joints: Points3D,
     confidence: Float[np.ndarray, "T _"] | None = None,
 ) -> Transform:
-    """Estimate the rigid transform from the axes of a fixed camera to those of the world.
+    """Estimate the rigid transform from a static camera to the world, from a person's postures.
 
-    In the world, y is up and the ground is at y = 0. On stairs, that is the lowest step. The hips
-    start above the origin. The person mostly faces +x, with the right side toward +z.
+    In the world, y is up and the ground is at y = 0. On stairs, the ground is the lowest step. The
+    hips start above the origin, and the person mostly faces +x, with their right side toward +z.
+    The up direction is the one in which the person is best balanced on level ground, given that
+    cameras are usually held upright.
 
     Args:
-        joints: METRO_14 or WITH_FEET in camera coordinates in m, shape (T, J, 3); NaN if unknown.
-        confidence: The detector's confidence in these joints, from 0 to 1. Legs count less where
-            it is low. If None, all joints count as seen.
+        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in camera coordinates, in
+            metres, shape (T, J, 3); NaN if unknown.
+        confidence: The detector's confidence in these joints from 0 to 1, shape (T, J). The legs
+            count less in frames where both ankles have a low confidence. If None, all joints count
+            as visible.
 
     Returns:
-        The matrix for homogeneous column vectors, shape (4, 4). If the hips are never known, it
-        only turns the axes of the camera so that y is up.
+        The matrix for homogeneous column vectors, shape (4, 4). If no frame has both hips, the
+        matrix only turns the camera's axes so that y is up.
     """
     frames = np.flatnonzero(is_finite(joints[:, HIPS]).all(1))
     if not len(frames):
         return np.diag([1.0, -1, -1, 1])
-    # Multiples of the golden ratio cover the video evenly, and are in step with no periodic motion.
+    # Multiples of the golden ratio cover the video evenly, without aliasing with any periodic
+    # motion.
     phases = np.arange(_MAX_FRAMES) * (1 + np.sqrt(5)) / 2 % 1
     sample = frames[np.unique((phases * len(frames)).astype(int))]
     leg_weight = np.ones(len(sample))
@@ -179,12 +205,45 @@ def estimate_camera_to_world(
 
 
 def measure_lowest_points(joints: Points3D, up: Direction) -> Float[np.ndarray, "T"]:
-    """Measure the height of the body's underside above the origin in each frame, m."""
+    """Measure the height of the lowest point of the body's surface in each frame.
+
+    Each joint is lowered by its typical distance from a floor on which it rests, such as 7 cm for
+    an ankle, and the minimum over the joints is taken.
+
+    Args:
+        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in metres, shape (T, J, 3); NaN
+            if unknown.
+        up: The unit vector that points up, in the axes of the joints, shape (3,).
+
+    Returns:
+        The height above the origin of the coordinates in metres, shape (T,).
+    """
     return np.asarray(np.nanmin(joints @ up - _CLEARANCE_M[: joints.shape[1]], axis=1))
 
 
 class _Body:
-    """A person's postures in T frames, and how well they agree with K candidates for up."""
+    """Scores candidates for the up direction by how physically plausible they make a person's pose.
+
+    Each `score_` method takes K candidate unit vectors in the camera's axes, and returns an
+    unnormalised likelihood for each of the T frames and each candidate.
+
+    Args:
+        joints: The 3D joints in camera coordinates, in metres, shape (T, J, 3); NaN if unknown.
+            Both hips must be known in every frame.
+        leg_weight: How reliably the legs are detected in each frame, from 0 to 1, shape (T,).
+
+    Attributes:
+        centre: The centre of mass of the known joints, shape (T, 3).
+        offsets: The joints relative to the centre of mass, shape (T, J, 3).
+        clearance: The height of each joint above a floor on which it rests, shape (T, J).
+        leg_weight: The given weight, or its minimum where no ankle is known, shape (T, 1).
+        trunk: The vector from the midpoint of the hips to the neck, shape (T, 3).
+        shanks: The vectors from the right and the left ankle to their knees, shape (2, T, 3).
+        right: The sum of the left-to-right vectors of the hips and the shoulders, shape (T, 3).
+        to_hands: The vector from the centre of mass to the midpoint of the wrists, shape (T, 3).
+        hands_are_up: Whether both wrists are beyond the neck along the trunk, shape (T, 1).
+        stands: Whether the person stands or hangs, shape (T,).
+    """
 
     def __init__(self, joints: Points3D, leg_weight: Float[np.ndarray, "T"]) -> None:
         known = is_finite(joints)
@@ -205,11 +264,15 @@ class _Body:
         self.stands = self._find_standing(joints)
 
     def _find_standing(self, joints: Points3D) -> FrameMask:
-        """Return when the body is straight, and upright for some usual way to hold a camera."""
+        """Find the frames in which the person stands or hangs, before the true vertical is known.
+
+        In these frames, at least one leg is in line with the trunk, and the trunk is roughly
+        upright in the image, allowing for a camera that looks up or down.
+        """
         trunk = normalize(self.trunk)
         bones = normalize(-np.diff(joints[:, LIMBS[0]], axis=1))
         is_aligned = np.vecdot(bones, trunk[:, None, None]) > np.cos(_MAX_STANDING_BEND_RAD)
-        # Who hangs may bend the knees. Guessed legs do not show that the person sits.
+        # A hanging person may bend the knees. Legs that are not visible are no evidence of sitting.
         is_aligned[:, 1] |= self.hands_are_up
         is_straight = is_aligned.all(1).any(1) | (self.leg_weight[:, 0] < _MIN_SEEN_LEG_WEIGHT)
         forward = normalize(np.cross(trunk, self.right))
@@ -219,11 +282,33 @@ class _Body:
         return is_straight & is_upright & (np.abs(trunk[:, 0]) < np.sin(_MAX_STANDING_TILT_RAD))
 
     def heights(self, ups: Directions) -> Float[np.ndarray, "T J K"]:
-        """Return the height of the body's surface under each joint, m from the centre of mass."""
+        """Compute the height of the body's surface below each joint, for candidate up directions.
+
+        Args:
+            ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
+                3).
+
+        Returns:
+            The heights above the centre of mass in metres, shape (T, J, K). Unknown joints are
+            infinitely high.
+        """
         return self.offsets @ ups.T.astype(np.float32) - self.clearance[..., None]
 
     def score_support(self, ups: Directions, heights: Float[np.ndarray, "T J K"]) -> FrameScores:
-        """Return the likelihood that the lowest joints carry the body: feet, hands or back."""
+        """Score candidate up directions by how well the body is balanced over its lowest joints.
+
+        The lowest joints, such as the feet, the hands or the back, are taken to touch the ground.
+        The score is high if there are many such contacts, and if the centre of mass is above them.
+
+        Args:
+            ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
+                3).
+            heights: The height of the body's surface below each joint, for each candidate, in
+                metres, shape (T, J, K).
+
+        Returns:
+            An unnormalised likelihood for each frame and candidate, shape (T, K).
+        """
         gaps = heights - heights.min(1, keepdims=True)
         contact = np.exp(-0.5 * np.minimum(gaps / _CONTACT_SIGMA_M, 8) ** 2)
         contact[:, _WRISTS] *= _CONTACTS_PER_HAND
@@ -239,14 +324,25 @@ class _Body:
         zz = _BALANCE_SIGMA_M**2 + _SUPPORT_FRACTION**2 * (mean(z * z) - mean_z**2)
         xz = _SUPPORT_FRACTION**2 * (mean(x * z) - mean_x * mean_z)
         errors = (zz * mean_x**2 - 2 * xz * mean_x * mean_z + xx * mean_z**2) / (xx * zz - xz**2)
-        # It would be a coincidence if many joints were level in a direction that is not up.
-        # But a body that stands and faces the camera is flat, too. A side bend makes its balance
-        # poor, and it would then seem to lie under a camera at the ceiling.
+        # Many contacts raise the score, because many joints are level only by coincidence in a
+        # direction that is not up. But a standing body that faces the camera is flat, too. If a
+        # side bend makes its balance poor, it would seem to lie under a camera at the ceiling. So a
+        # standing body gets no score for such steep directions.
         n_contacts *= ~np.outer(self.stands, np.abs(ups[:, 2]) > np.sin(_MAX_PITCH_RAD))
         return self.leg_weight * n_contacts / _N_STANDING_CONTACTS * _student(errors, dimensions=2)
 
     def score_upright(self, ups: Directions) -> FrameScores:
-        """Return the likelihood that the person stands or sits with an upright trunk and shank."""
+        """Score candidate up directions by how upright the trunk and at least one shank would be.
+
+        Both are about vertical when a person stands or sits.
+
+        Args:
+            ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
+                3).
+
+        Returns:
+            An unnormalised likelihood from 0 to 1 for each frame and candidate, shape (T, K).
+        """
         trunk = _squared_angles(self.trunk, ups) / _TRUNK_SIGMA_RAD**2
         # The other leg may swing, or be crossed.
         shank = np.fmin(*(_squared_angles(shank, ups) for shank in self.shanks))
@@ -254,21 +350,46 @@ class _Body:
         return np.nan_to_num(_student(trunk + self.leg_weight * shank, dimensions=2))
 
     def score_hanging(self, ups: Directions) -> FrameScores:
-        """Return the likelihood that the centre of mass hangs under the hands."""
+        """Score candidate up directions by whether the centre of mass would hang below the hands.
+
+        Args:
+            ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
+                3).
+
+        Returns:
+            An unnormalised likelihood for each frame and candidate, shape (T, K). The likelihood is
+            0 unless both hands are raised beyond the neck.
+        """
         errors = _squared_angles(self.to_hands, ups) / _HANGING_SIGMA_RAD**2
         return _HANGING_WEIGHT * self.hands_are_up * np.nan_to_num(_student(errors, dimensions=2))
 
     def score_level_sides(self, ups: Directions) -> FrameScores:
-        """Return the likelihood that the left and the right side are at the same height."""
+        """Score candidate up directions by whether the body's left and right side would be level.
+
+        A candidate in which the trunk is horizontal is hardly penalised, because a lying person may
+        lie on one side.
+
+        Args:
+            ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
+                3).
+
+        Returns:
+            An unnormalised likelihood for each frame and candidate, shape (T, K).
+        """
         slopes = np.nan_to_num(normalize(self.right)) @ ups.T
         is_level = _student((slopes / _SIDEWAYS_SIGMA_RAD) ** 2) + _SIDEWAYS_PROBABILITY
-        # Who lies may as well lie on the side. Then this shows nothing, and the camera decides.
+        # A lying person may lie on one side. Then the slope shows nothing, and the camera's prior
+        # decides.
         lies = np.exp(-0.5 * (np.nan_to_num(normalize(self.trunk)) @ ups.T / _LYING_SIGMA_RAD) ** 2)
         return np.maximum(is_level, _ON_THE_SIDE_PROBABILITY * lies)
 
 
 def _find_up(body: _Body) -> Direction:
-    """Find the vertical. All postures count fully only if they agree with the standing ones."""
+    """Find the most probable up direction for a person's postures, as a unit vector in camera axes.
+
+    A first estimate relies mainly on the frames in which the person stands. A second one gives all
+    frames their full weight, and is used only if it is within a few degrees of the first.
+    """
     cautious = _maximise_over_directions(lambda ups: _log_posterior(ups, body, body.stands))
     if body.stands.all() or not body.stands.any():
         return cautious
@@ -278,14 +399,26 @@ def _find_up(body: _Body) -> Direction:
 
 
 def _weigh_standing(stands: FrameMask) -> float:
-    """Return the weight of the frames in which the person stands, from 0 to 1."""
+    """Compute how far the frames with a standing person can be relied on to show the vertical.
+
+    The weight rises linearly from 0 if the person never stands to 1 if they stand in at least 40 %
+    of the frames.
+    """
     return min(float(stands.mean()) / _ENOUGH_STANDING_FRACTION, 1)
 
 
 def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> CandidateScores:
-    """Return the log probability that each direction is up, apart from a constant.
+    """Compute the log posterior that each candidate direction is up, apart from a constant.
 
-    Outside the frames `is_clear`, something unseen may carry the person.
+    The posterior combines the person's balance, the level of their left and right side, a constant
+    height of the ground, and a prior on how cameras are held.
+
+    Args:
+        ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K, 3).
+        body: The person's postures in T frames.
+        is_clear: The mask of the frames in which the person must be in balance by themselves, shape
+            (T,). The other frames count little, because an unseen object such as a seat may support
+            the person.
     """
     heights = body.heights(ups)
     is_upright = body.score_upright(ups)
@@ -297,20 +430,30 @@ def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> Candida
         score += trust * _INDEPENDENT_POSTURES * log_balance
     score += _INDEPENDENT_SIDEWAYS_SLOPES * np.log(body.score_level_sides(ups)).mean(0)
 
-    # The lowest point of the body stays on a level ground. Guessed legs show this less well.
+    # On level ground, the body's lowest point has a constant height. This counts less if the legs
+    # are not visible.
     lowest = heights.min(1) + body.centre @ ups.T
     scatter = np.abs(lowest - np.median(lowest, axis=0)).mean(0) * body.leg_weight.mean()
     is_level = (1 + (scatter / _GROUND_SIGMA_M) ** 2) ** (-_INDEPENDENT_CONTACTS / 2)
     score += np.log(is_level + _UNEVEN_PROBABILITY + (1 - trust) * _SEAT_PROBABILITY)
 
-    # A standing body is exact enough to show a tilt of a few degrees, which this would hide.
+    # Favour an exactly level camera only if the person seldom stands. A standing body is accurate
+    # enough to reveal a tilt of a few degrees, which this peak of the prior would hide.
     is_camera_level = np.exp(-0.5 * (np.arccos(-ups[:, 1]) / _LEVEL_SIGMA_RAD) ** 2)
     score += np.log1p((1 - trust) * _LEVEL_PEAK * is_camera_level)
     return np.asarray(score + _log_camera_prior(ups, camera_height=-lowest.min(0)))
 
 
 def _log_camera_prior(ups: Directions, camera_height: CandidateScores) -> CandidateScores:
-    """Return the log probability that a camera is held like this, at this height in m."""
+    """Compute the log prior of the camera pose that each candidate up direction implies.
+
+    The prior favours a camera that has little roll, looks slightly down, and is above the ground.
+
+    Args:
+        ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K, 3).
+        camera_height: The camera's height above the ground for each candidate, in metres, shape
+            (K,).
+    """
     pitch, roll = np.arcsin([-ups[:, 2], ups[:, 0]])
     tilt = np.hypot(pitch - _MEAN_PITCH_RAD, roll) / _TILT_SIGMA_RAD
     is_level = _student((roll / _ROLL_SIGMA_RAD) ** 2, degrees_of_freedom=1)
@@ -327,17 +470,27 @@ def _student(
     dimensions: int = 1,
     degrees_of_freedom: int = _DEGREES_OF_FREEDOM,
 ) -> Float[np.ndarray, "*n"]:
-    """Return the density of Student's t distribution relative to its peak, for errors in sigmas."""
+    """Evaluate the density of Student's t distribution, scaled so that its peak is 1.
+
+    Args:
+        squared_errors: The squared distances from the mean, in units of the distribution's scale.
+        dimensions: The number of dimensions in which these distances are measured.
+        degrees_of_freedom: The fewer there are, the heavier are the tails.
+    """
     return (1 + squared_errors / degrees_of_freedom) ** (-(degrees_of_freedom + dimensions) / 2)
 
 
 def _squared_angles(vectors: Vectors, ups: Directions) -> FrameScores:
-    """Return the squared angle in rad between each vector and each direction."""
+    """Compute the squared angle in radians between each of T vectors and each of K unit vectors."""
     return np.arccos((normalize(vectors) @ ups.T).clip(-1, 1)) ** 2
 
 
 def _maximise_over_directions(score: Callable[[Directions], CandidateScores]) -> Direction:
-    """Find the best direction on finer and finer grids, for a camera that is not upside down."""
+    """Find the up direction with the highest score, by a coarse-to-fine grid search.
+
+    The first grid covers all pitch and roll angles of a camera that is not upside down. `score`
+    maps K unit vectors in the camera's axes, shape (K, 3), to K numbers.
+    """
     step = _GRID_STEP_RAD
     radius = round(np.pi / 2 / step)
     best = np.zeros(2)
@@ -351,13 +504,17 @@ def _maximise_over_directions(score: Callable[[Directions], CandidateScores]) ->
 
 
 def _horizontal_axes(ups: Directions) -> tuple[Directions, Directions]:
-    """Return two unit vectors that are at right angles to each direction and to each other."""
+    """Compute two orthogonal unit vectors that span the horizontal plane of each up direction."""
     first = normalize(np.cross(ups, np.eye(3)[np.abs(ups).argmin(1)]))
     return first, np.cross(ups, first)
 
 
 def _find_right(joints: Points3D, up: Direction) -> Direction:
-    """Return the horizontal direction in which the person's right side mostly points."""
+    """Find the horizontal unit vector toward which the person's right side points most of the time.
+
+    The direction is the principal axis of the line between the hips, projected onto the plane
+    perpendicular to `up`. It defines the heading of the world frame.
+    """
     horizontal_axes = np.concatenate(_horizontal_axes(up[None]))
     hip_axes = left_to_right(joints, HIPS) @ horizontal_axes.T
     # Unlike the mean, the principal axis does not cancel in a walk there and back.
@@ -366,6 +523,10 @@ def _find_right(joints: Points3D, up: Direction) -> Direction:
 
 
 def _find_lowest_level(heights: Float[np.ndarray, "n"]) -> float:
-    """Return the height of the ground, from that of the body's lowest point in each frame, m."""
+    """Estimate the height of the ground from the height of the body's lowest point in each frame.
+
+    The result is the median of the heights that are less than 12 cm above the lowest ones. So jumps
+    and higher stairs do not count. All heights are in metres.
+    """
     bottom = np.quantile(heights, _OUTLIER_FRACTION, method="lower")
     return float(np.median(heights[heights < bottom + _LEVEL_RANGE_M]))
