@@ -14,11 +14,12 @@ from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.flow_file import read_pairs, write_flows
-from flowpose.io.storage.pose_file import write_keypoints, write_pose
+from flowpose.io.storage.pose_file import write_initial_estimate
 from flowpose.io.storage.truth_file import write_truth
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import read_person
 from flowpose.types.ground_truth import GroundTruth
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Repairs
 from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels
@@ -67,11 +68,11 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
         files[name] = [folder / f"{stem}_{k}.h5" for k in range(len(poses))]
     write_truth(files["truth"], truth, provenance)
     keypoints = Keypoints(poses[-1].joints_2d, np.ones((N, 14)))
-    write_keypoints(files["keypoints"], keypoints, provenance)
 
     has_truth = np.isfinite(np.diff(true, axis=0)).all(-1)
     for k, pose in enumerate(poses):
-        write_pose(files["poses"][k], pose, provenance, header)
+        estimate = InitialEstimate(header, pose, keypoints)
+        write_initial_estimate(files["poses"][k], files["keypoints"], estimate, provenance)
         flows = np.zeros((N - 1, *crop.size[::-1], 2), np.float32)
         flows[:, 60:180, 70:210, 0] = np.reshape([-5, 0, -5, -5, -5], (-1, 1, 1)) if k else 5
         flows += 7

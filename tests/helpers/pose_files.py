@@ -5,7 +5,8 @@ from dataclasses import replace
 import numpy as np
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
-from flowpose.io.storage.pose_file import write_keypoints, write_pose
+from flowpose.io.storage.pose_file import write_initial_estimate, write_pose
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
 
 INDEX = np.array([1, 6, 11, 16, 21, 26])
@@ -34,8 +35,8 @@ def write_pose_files(folder, joints, provenance, missing=(2,), camera_to_world=N
         for points, missing_frames in ((joints + 0.01, missing), (joints, ()))
     )
     after = replace(after, camera_to_world=camera_to_world)
-    write_pose(folder / "pose_0.h5", before, provenance, HEADER)
     write_pose(folder / "pose_2.h5", after, provenance)
     keypoints = Keypoints(after.joints_2d, np.ones(joints.shape[:2]))
-    write_keypoints(folder / "keypoints.h5", keypoints, provenance)
+    initial = InitialEstimate(HEADER, before, keypoints)
+    write_initial_estimate(folder / "pose_0.h5", folder / "keypoints.h5", initial, provenance)
     return folder / "pose_0.h5", folder / "keypoints.h5", folder / "pose_2.h5"

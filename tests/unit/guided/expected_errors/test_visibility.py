@@ -16,10 +16,11 @@ from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import COCO_17, LIMBS, NECK, WITH_FEET
 from flowpose.guided.expected_errors.visibility import estimate_angle_errors
 from flowpose.guided.world.ground import estimate_camera_to_world
-from flowpose.io.storage.pose_file import write_keypoints, write_pose
+from flowpose.io.storage.pose_file import write_initial_estimate
 from flowpose.people.join import _warn_of_unsure_poses
 from flowpose.people.person import read_person
 from flowpose.people.sources.keypoints import BODY_25
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints
 from flowpose.viz.summary import list_caveats
 
@@ -197,8 +198,8 @@ def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance
     residual = np.zeros((len(time), 14))
     residual[:, ANKLE] = 0.3
     pose = replace(pose, residual=residual)
-    write_pose(tmp_path / "pose.h5", pose, provenance, header)
-    write_keypoints(tmp_path / "keypoints.h5", keypoints, provenance)
+    estimate = InitialEstimate(header, pose, keypoints)
+    write_initial_estimate(tmp_path / "pose.h5", tmp_path / "keypoints.h5", estimate, provenance)
     pose = read_person(tmp_path / "pose.h5", tmp_path / "keypoints.h5", tmp_path / "pose.h5")
 
     write_coco(tmp_path / "coco.json", pose)

@@ -24,11 +24,12 @@ from flowpose.io.storage.hdf5 import (
 from flowpose.io.storage.pose_file import (
     read_keypoints,
     read_pose,
-    write_keypoints,
+    write_initial_estimate,
     write_pose,
 )
 from flowpose.io.storage.truth_file import read_truth, write_truth
 from flowpose.types.ground_truth import GroundTruth
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import (
     EstimateTraits,
     Keypoints,
@@ -122,10 +123,11 @@ def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
         read_pose(path)
 
 
-def test_keypoints_survive_a_round_trip(tmp_path, provenance, rng):
+def test_keypoints_survive_a_round_trip(tmp_path, provenance, refined, rng):
     keypoints = Keypoints(rng.uniform(0, 99, (6, 14, 2)), rng.uniform(size=(6, 14)))
     keypoints.joints_2d[2, 3] = np.nan
-    write_keypoints(tmp_path / "keypoints.h5", keypoints, provenance)
+    estimate = InitialEstimate(HEADER, refined, keypoints)
+    write_initial_estimate(tmp_path / "pose.h5", tmp_path / "keypoints.h5", estimate, provenance)
     loaded = read_keypoints(tmp_path / "keypoints.h5")
     np.testing.assert_array_equal(loaded.joints_2d, keypoints.joints_2d)
     np.testing.assert_array_equal(loaded.confidence, keypoints.confidence)

@@ -9,46 +9,33 @@ import numpy as np
 
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import File, Frame, Frames
-from flowpose.geometry.frames import (
-    CropTransform,
-    FramesHeader,
-    TrackingCrop,
-    VideoInfo,
-)
-from flowpose.io.storage.hdf5 import (
-    add,
-    open_file,
-    read,
-    read_bytes_stream,
-    read_stream,
-    read_text_attribute,
-    write_text_attribute,
-)
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
+from flowpose.io.storage import hdf5
 
 
 def add_header(h5: h5py.Group, header: FramesHeader) -> None:
     """Store a header for `read_header`."""
-    add(h5, "index", header.index, axes="frame")
-    add(h5, "time", header.time, axes="frame", unit="s")
+    hdf5.add(h5, "index", header.index, axes="frame")
+    hdf5.add(h5, "time", header.time, axes="frame", unit="s")
     h5.attrs["video_size_px"] = header.video.size
     h5.attrs["video_frames"] = header.video.n_frames
     h5.attrs["video_fps"] = header.video.fps
     h5.attrs["video_px_aspect"] = header.video.aspect
     if header.video.fingerprint:
-        write_text_attribute(h5, "video_fingerprint", header.video.fingerprint)
+        hdf5.write_text_attribute(h5, "video_fingerprint", header.video.fingerprint)
     if header.video.focal_length:
-        write_text_attribute(h5, "focal_length", header.video.focal_length)
+        hdf5.write_text_attribute(h5, "focal_length", header.video.focal_length)
     if header.video.intrinsics:
         h5.attrs["intrinsics_px"] = header.video.intrinsics
     if any(header.video.bars):
         h5.attrs["black_bars_px"] = header.video.bars
     if header.video.cuts:
-        add(h5, "cuts", header.video.cuts, axes="cut")
+        hdf5.add(h5, "cuts", header.video.cuts, axes="cut")
     if header.video.filenames:
         names = np.char.encode(header.video.filenames, "utf-8")
-        add(h5, "filenames", names, axes="image")
+        hdf5.add(h5, "filenames", names, axes="image")
     if isinstance(header.crop, TrackingCrop):
-        add(h5, "crop_px", header.crop.boxes, axes="frame x_y_width_height", unit="px")
+        hdf5.add(h5, "crop_px", header.crop.boxes, axes="frame x_y_width_height", unit="px")
         h5.attrs["size_px"] = header.crop.size
     else:
         h5.attrs["crop_px"] = header.crop.box
@@ -61,10 +48,10 @@ def read_header(path: File) -> FramesHeader:
     Raises:
         InputError: The file is missing or damaged.
     """
-    with open_file(path) as h5:
+    with hdf5.open_file(path) as h5:
         return FramesHeader(
-            index=read(h5, "index"),
-            time=read(h5, "time"),
+            index=hdf5.read(h5, "index"),
+            time=hdf5.read(h5, "time"),
             video=_read_video_info(h5),
             crop=_read_crop(h5),
         )
@@ -77,12 +64,12 @@ def open_frames(path: File) -> Iterator[Frames]:
     Raises:
         InputError: The file is missing or damaged.
     """
-    with open_file(path) as h5:
+    with hdf5.open_file(path) as h5:
         if "jpeg" in h5:
-            jpegs = read_bytes_stream(h5, "jpeg")
+            jpegs = hdf5.read_bytes_stream(h5, "jpeg")
             yield LazyStream(lambda t: decode_jpeg(jpegs[t]), range(len(jpegs)))
         else:
-            yield read_stream(h5, "frames")
+            yield hdf5.read_stream(h5, "frames")
 
 
 def decode_jpeg(jpeg: bytes) -> Frame:
@@ -95,9 +82,7 @@ def decode_jpeg(jpeg: bytes) -> Frame:
 
 def _read_video_info(h5: h5py.Group) -> VideoInfo:
     """Return the video's properties from a header."""
-    filenames = read(h5, "filenames") if "filenames" in h5 else ()
-    has_focal_length = "focal_length" in h5.attrs
-    has_fingerprint = "video_fingerprint" in h5.attrs
+    filenames = hdf5.read(h5, "filenames") if "filenames" in h5 else ()
     bar_width, bar_height = map(int, h5.attrs.get("black_bars_px", (0, 0)))
     return VideoInfo(
         size=tuple(h5.attrs["video_size_px"].tolist()),
@@ -105,16 +90,16 @@ def _read_video_info(h5: h5py.Group) -> VideoInfo:
         n_frames=int(h5.attrs["video_frames"]),
         aspect=float(h5.attrs["video_px_aspect"]),
         filenames=tuple(name.decode() for name in filenames),
-        focal_length=read_text_attribute(h5, "focal_length") if has_focal_length else None,
+        focal_length=h5.attrs.get("focal_length", b"").decode() or None,
         intrinsics=tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None,
         bars=(bar_width, bar_height),
-        cuts=tuple(read(h5, "cuts").tolist()) if "cuts" in h5 else (),
-        fingerprint=read_text_attribute(h5, "video_fingerprint") if has_fingerprint else "",
+        cuts=tuple(hdf5.read(h5, "cuts").tolist()) if "cuts" in h5 else (),
+        fingerprint=h5.attrs.get("video_fingerprint", b"").decode(),
     )
 
 
 def _read_crop(h5: h5py.Group) -> CropTransform | TrackingCrop:
     """Return the crop of a header: a tracking crop is a dataset, a fixed crop an attribute."""
     if "crop_px" in h5:
-        return TrackingCrop(read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
+        return TrackingCrop(hdf5.read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
     return CropTransform(tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist()))

@@ -86,6 +86,8 @@ def add(
     Raises:
         ValueError: The number of axes does not match the array.
     """
+    if values is None:
+        return
     values = np.asarray(values)
     if len(axes.split()) != values.ndim:
         raise ValueError(f"{name}: the axes {axes} for an array of shape {values.shape}")
@@ -158,6 +160,11 @@ def read(h5: h5py.Group, name: str) -> np.ndarray:
     check(name in h5, h5.file.filename, f"{name}: no such dataset", remedy)
     with wrap_read_errors(h5.file.filename):
         return np.asarray(h5[name][()])
+
+
+def read_optional(h5: h5py.Group, name: str) -> np.ndarray | None:
+    """Read a whole dataset, or return None if there is none."""
+    return read(h5, name) if name in h5 else None
 
 
 def read_text_attribute(item: h5py.Group | h5py.Dataset, name: str) -> str:
