@@ -26,6 +26,7 @@ import torch
 from scipy.spatial.transform import Rotation
 from torch import Tensor, nn
 
+from flowpose.errors import check
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
 from flowpose.guided.lifting.network import (
@@ -37,7 +38,12 @@ from flowpose.guided.lifting.network import (
     compute_features,
     project_to_virtual_camera,
 )
-from flowpose.io.datasets.h36m_labels import H36M_32, read_motions
+from flowpose.io.datasets.h36m_labels import (
+    H36M_32,
+    infer_coordinate_frame,
+    read_subject,
+    validate_joints,
+)
 from training.soap import Soap
 
 # The clips of this CMU subject are used only for validation and in the tests.
@@ -129,7 +135,12 @@ def _load_human36m_clips(path: Path, *, held_out: bool) -> Clips:
     """Load the actions of the test subjects or the training subjects from data_3d_h36m.npz."""
     clips = []
     for subject in ("S9", "S11") if held_out else ("S1", "S5", "S6", "S7", "S8"):
-        for joints in read_motions(path, subject):
+        for action, value in read_subject(path, "positions_3d", subject).items():
+            where = f"{path}: {subject} {action}"
+            joints = validate_joints(value, (len(H36M_32), 3), where)
+            is_world = infer_coordinate_frame(joints, where) == "world"
+            remedy = "make the file from human36m.raw"
+            check(is_world, where, "world coordinates are needed", remedy)
             x, y, z = np.moveaxis(convert_joints(joints, H36M_32, METRO_14)[:, :12], -1, 0)
             y_up = np.stack([x, z, -y], -1).astype(np.float32)
             times = np.arange(len(joints)) / _HUMAN36M_RATE_HZ

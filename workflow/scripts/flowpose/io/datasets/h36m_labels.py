@@ -132,25 +132,6 @@ def _check_camera(
         check(matching.name == camera, where, problem, remedy)
 
 
-def read_motions(path: File, subject: str) -> list[Float[np.ndarray, "_ 32 3"]]:
-    """Read all recordings of a subject such as "S1" from `data_3d_h36m.npz`, as training data.
-
-    Returns:
-        For each action, the H36M_32 joints in world coordinates with z up, m, shape (F, 32, 3).
-
-    Raises:
-        InputError: The file is malformed, lacks the subject, or is in camera coordinates.
-    """
-    motions = []
-    for action, value in _read_subject(path, "positions_3d", subject).items():
-        where = f"{path}: {subject} {action}"
-        joints = _validate_joints(value, (len(H36M_32), 3), where)
-        is_world = infer_coordinate_frame(joints, where) == "world"
-        check(is_world, where, "world coordinates are needed", "make the file from human36m.raw")
-        motions.append(joints)
-    return motions
-
-
 def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
     """Tell world from camera coordinates: the pelvis's z is either a height or a depth.
 
@@ -194,11 +175,11 @@ def _read_labels_3d(
     path: File, subject: str, action: str, camera: str
 ) -> tuple[RawJoints, CoordinateFrame]:
     """Read the joints of an action as they are stored, m, and tell their coordinate system."""
-    actions = _read_subject(path, "positions_3d", subject)
+    actions = read_subject(path, "positions_3d", subject)
     expected: CoordinateFrame = "camera" if any("." in key for key in actions) else "world"
     key = f"{action}.{camera}" if expected == "camera" else action
     where = f"{path}: {subject} {key}"
-    joints = _validate_joints(_get_action(actions, key, path, subject), (len(H36M_32), 3), where)
+    joints = validate_joints(_get_action(actions, key, path, subject), (len(H36M_32), 3), where)
     actual = infer_coordinate_frame(joints, where)
     check(
         actual == expected,
@@ -211,7 +192,7 @@ def _read_labels_3d(
 
 def _read_labels_2d(path: File, subject: str, action: str) -> dict[str, Points2D]:
     """Read the 2D joints of an action in px, by camera id."""
-    entry = _get_action(_read_subject(path, "positions_2d", subject), action, path, subject)
+    entry = _get_action(read_subject(path, "positions_2d", subject), action, path, subject)
     where = f"{path}: {subject} {action}"
     is_array = isinstance(entry, np.ndarray) and entry.ndim > 0
     views = list(entry) if is_array or isinstance(entry, list | tuple) else []
@@ -220,7 +201,7 @@ def _read_labels_2d(path: File, subject: str, action: str) -> dict[str, Points2D
     n_joints = views[0].shape[1] if isinstance(views[0], np.ndarray) and views[0].ndim == 3 else 0
     check(n_joints in SKELETONS_BY_SIZE, where, f"expected 17 or 32 joints, found {n_joints}")
     return {
-        camera: _validate_joints(view, (n_joints, 2), f"{where}, camera {camera}")
+        camera: validate_joints(view, (n_joints, 2), f"{where}, camera {camera}")
         for camera, view in zip(CAMERAS, views, strict=True)
     }
 
@@ -239,7 +220,7 @@ def _identify_camera(
     return None
 
 
-def _read_subject(path: File, entry_name: str, subject: str) -> dict[str, object]:
+def read_subject(path: File, entry_name: str, subject: str) -> dict[str, object]:
     """Read the labels of a subject, by the canonical names of the actions."""
     subjects = read_pickled(path, entry_name)
     where = f"{path}: {entry_name}"
@@ -260,7 +241,7 @@ def _get_action(actions: dict[str, object], key: str, path: File, subject: str) 
     return actions[key]
 
 
-def _validate_joints(
+def validate_joints(
     value: object, frame_shape: tuple[int, int], where: str
 ) -> Float[np.ndarray, "F K d"]:
     """Require an array of shape (F, *frame_shape) with at least one finite value."""
