@@ -206,6 +206,11 @@ def _build_array(content: Any, dtype: Any, shape: Any, order: Any = "C") -> np.n
     return np.frombuffer(content, dtype).reshape(shape, order=order)
 
 
+def _build_scalar(dtype: Any, content: Any) -> object:
+    """Return a NumPy scalar."""
+    return _build_array(content, dtype, ())[()]
+
+
 def _build_storage(content: Any) -> object:
     """Return the storage of a tensor, which is a nested pickle, as a flat tensor."""
     import torch  # Only here, as it takes seconds.
@@ -244,9 +249,7 @@ for _core in ("core", "_core"):
     _ALLOWED |= {
         # The array is empty until `load_build`.
         (f"numpy.{_core}.multiarray", "_reconstruct"): lambda *_: np.empty(0),
-        (f"numpy.{_core}.multiarray", "scalar"): lambda dtype, raw: _build_array(raw, dtype, ())[
-            ()
-        ],
+        (f"numpy.{_core}.multiarray", "scalar"): _build_scalar,
         (f"numpy.{_core}.numeric", "_frombuffer"): _build_array,
     }
 

@@ -58,7 +58,10 @@ class FlowFiles:
         person_paths = _select_first_frame_files(self.persons, header) if self.persons else None
         occlusion_paths = select_pair_files(self.occlusions, header) if self.occlusions else None
         for t, flow_path in enumerate(flow_paths):
-            flow = _load_flow(flow_path, header, t)
+            if flow_path is None:
+                flow = np.full((*header.crop.size[::-1], 2), np.nan, np.float32)
+            else:
+                flow = convert_true_flow(read_flow(flow_path), header, t, flow_path)
             person, occluded = (
                 None if paths is None else _load_mask(paths[t], flow_path, header, t)
                 for paths in (person_paths, occlusion_paths)
@@ -173,21 +176,12 @@ def convert_true_flow(
     return flow_to_frames(_crop_and_resize(flow, header, t, where), header.crop, t)
 
 
-def _load_flow(path: Path | None, header: FramesHeader, t: int) -> Flow:
-    """Read the flow of pair t in px of the frames. Without a file, it is NaN."""
-    if path is None:
-        return np.full((*header.crop.size[::-1], 2), np.nan, np.float32)
-    return convert_true_flow(read_flow(path), header, t, path)
-
-
 def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, t: int) -> Mask:
     """Read a mask at the size of frame t. Only a pair without a flow may lack its mask."""
-    if path is None:
-        check(
-            flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow"
-        )
-        return np.zeros(header.crop.size[::-1], bool)
-    return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, t, path) > 0
+    if path is not None:
+        return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, t, path) > 0
+    check(flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow")
+    return np.zeros(header.crop.size[::-1], bool)
 
 
 def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: File) -> np.ndarray:
@@ -200,14 +194,10 @@ def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: Fil
         f"{width} x {height} px, the video has {video_width} x {video_height}",
         "give files of the video's own size; crop and frames.width apply to them, too",
     )
-    transform = header.crop.at(t)
+    crop = header.crop.at(t)
     # Interpolation would mix the motions on both sides of a motion boundary.
-    columns, rows = (
-        start + ((np.arange(length) + 0.5) / scale).astype(int)
-        for start, length, scale in zip(
-            transform.box[:2], transform.size, transform.scale, strict=True
-        )
-    )
+    columns = crop.box[0] + ((np.arange(crop.size[0]) + 0.5) / crop.scale[0]).astype(int)
+    rows = crop.box[1] + ((np.arange(crop.size[1]) + 0.5) / crop.scale[1]).astype(int)
     return image[rows[:, None], columns]
 
 

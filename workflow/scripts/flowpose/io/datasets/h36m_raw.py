@@ -127,21 +127,18 @@ def write_labels(
         skeleton: The joints of the 2D labels: HUMAN36M_17 or H36M_32.
     """
     joint_indices = [H36M_32.index[joint] for joint in skeleton.joints]
-    labels_3d = {}
-    labels_2d = {}
+    labels_3d: dict[str, Actions] = {}
+    labels_2d: dict[str, dict[str, list[np.ndarray]]] = {}
     for subject, actions in subjects.items():
         cameras = [H36mCamera(subject, name) for name in CAMERAS]
-        labels_3d[subject] = {
-            action: joints
-            for action, joints in actions.items()
-            if (subject, action) not in UNLABELLED_RECORDINGS
-        }
-        labels_2d[subject] = {
-            action: [
-                camera.project(camera.from_world(joints[:, joint_indices])) for camera in cameras
-            ]
-            for action, joints in labels_3d[subject].items()
-        }
+        labels_3d[subject] = {}
+        labels_2d[subject] = {}
+        for action, joints in actions.items():
+            if (subject, action) not in UNLABELLED_RECORDINGS:
+                points = joints[:, joint_indices]
+                views = [camera.project(camera.from_world(points)) for camera in cameras]
+                labels_3d[subject][action] = joints
+                labels_2d[subject][action] = views
     left = [i for i, name in enumerate(skeleton.joints) if name.startswith("l_")]
     right = [i for i, name in enumerate(skeleton.joints) if name.startswith("r_")]
     metadata = {"num_joints": len(skeleton), "keypoints_symmetry": [left, right]}

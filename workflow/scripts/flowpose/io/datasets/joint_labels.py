@@ -123,10 +123,8 @@ def read_npz_labels(file: File) -> Labels:
     points = {name: get_numbers(arrays, file, name, *shape, _DIMENSIONS[name]) for name in given}
     if "confidence" in arrays:
         scores = get_numbers(arrays, file, "confidence", *shape)
-        has_label = (
-            clip_confidence(scores, points[first], PEAKS_OR_FLAGS, f"{file}: confidence") > 0
-        )
-        points = {name: mask_points(values, has_label) for name, values in points.items()}
+        confidence = clip_confidence(scores, points[first], PEAKS_OR_FLAGS, f"{file}: confidence")
+        points = {name: mask_points(values, confidence > 0) for name, values in points.items()}
     return make_labels(points, skeleton, {name: f"{file}: {name}" for name in given})
 
 
@@ -143,9 +141,8 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
             fractions of the image.
     """
     first = next(iter(points))
-    known = {
-        name: np.full((*points[first].shape[:2], d), np.nan) for name, d in _DIMENSIONS.items()
-    }
+    shape = points[first].shape[:2]
+    known = {name: np.full((*shape, n_axes), np.nan) for name, n_axes in _DIMENSIONS.items()}
     for name, values in points.items():
         known[name] = mask_points(values.astype(float), is_finite(values) & values.any(-1))
         check(np.isfinite(known[name]).any(), sources[name], "all joints are missing")

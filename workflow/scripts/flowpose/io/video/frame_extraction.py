@@ -2,21 +2,18 @@
 
 import io
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-import numpy as np
 from PIL import Image
 
 from flowpose.arrays import File, Frame, Progress
-from flowpose.geometry.frames import FramesHeader, TrackingCrop, frame_rate
+from flowpose.geometry.frames import FramesHeader, frame_rate
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.frames_file import add_header, decode_jpeg
 from flowpose.io.storage.provenance import Provenance
 from flowpose.io.video.black_bars import BlackBarDetector
 from flowpose.io.video.decoding import open_video
-from flowpose.io.video.frame_selection import (
-    check_frame_count,
-)
+from flowpose.io.video.frame_selection import check_frame_count
 from flowpose.io.video.image_array import VideoInput
 
 # Pillow's default, with which the authors' code saves its frames.
@@ -63,11 +60,9 @@ class FrameExtraction:
 
             indices = indices[:n_frames]
             check_frame_count(self.video, source.info.n_frames, indices)
-            if isinstance(transform, TrackingCrop):
-                transform = TrackingCrop(transform.boxes[:n_frames], transform.size)
-            self.header = FramesHeader(
-                np.array(indices), source.times[indices], bars.describe(source.info), transform
-            ).with_cuts(self.header.video.cuts)
+            video = replace(bars.describe(source.info), cuts=self.header.video.cuts)
+            decoded = self.header.select(range(n_frames))
+            self.header = replace(decoded, time=source.times[indices], video=video)
 
 
 def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:
