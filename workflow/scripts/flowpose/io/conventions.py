@@ -4,7 +4,7 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.arrays import Pixels
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.geometry.vectors import is_finite
 
 # Decoders disagree about the number of frames at the end of a video by up to this many.
@@ -24,7 +24,7 @@ def check_row_count(
         InputError: The numbers differ by more than FRAME_COUNT_TOLERANCE.
     """
     min_rows = 0 if may_end_early else n_frames - FRAME_COUNT_TOLERANCE
-    problem = f"{n_rows} rows, but the video has {n_frames} frames"
+    problem = f"{format_count(n_rows, 'row')}, but the video has {n_frames} frames"
     remedy = "is it from another video or frame rate? Give a row for every frame, NaN if unknown"
     check(min_rows <= n_rows <= n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
 

@@ -43,8 +43,8 @@ def read_npz(path: File) -> Arrays:
         data = np.load(path, allow_pickle=False)
         check(isinstance(data, np.lib.npyio.NpzFile), path, "a single array, not an npz file")
         with data:
-            remedy = "for its keypoints of your own video, set format: videopose3d"
-            check("positions_2d" not in data, path, "a VideoPose3D file", remedy)
+            remedy = "to read the keypoints of your own video from it, set format: videopose3d"
+            check("positions_2d" not in data, path, "this is a VideoPose3D file", remedy)
             return dict(data)
 
 
@@ -56,7 +56,7 @@ def read_joints_npz(path: File) -> Arrays:
     """
     arrays = read_npz(path)
     if unknown := [name for name in arrays if name not in _JOINT_ARRAYS]:
-        message = "%s: the arrays %s are ignored (the format has %s)"
+        message = "%s: the arrays %s are ignored (the npz format has only %s)"
         _log.warning(message, path, ", ".join(unknown), ", ".join(_JOINT_ARRAYS))
     return arrays
 
@@ -187,7 +187,7 @@ def read_joblib(path: File) -> object:
 def _build_dtype(spec: Any, *_: Any) -> np.dtype:
     """Return a dtype of booleans, numbers, text or objects. Records and dates are refused."""
     if not re.fullmatch(r"[biufcSUO]\d*", spec):
-        raise pickle.UnpicklingError(f"refused: a dtype of {spec!r}")
+        raise pickle.UnpicklingError(f"refused: arrays of the dtype {spec!r} are not allowed")
     # A copy, so that a pickle cannot change NumPy's own.
     return np.dtype(spec, copy=True)
 
@@ -201,7 +201,7 @@ def _build_array(content: Any, dtype: Any, shape: Any, order: Any = "C") -> np.n
         content = content.encode("latin1")
     if not isinstance(content, bytes | bytearray):
         # The memory of another array could be freed.
-        raise pickle.UnpicklingError(f"refused: an array of {type(content).__name__}")
+        raise pickle.UnpicklingError(f"refused: an array's data is a {type(content).__name__}")
     # This raises an error for a dtype of objects, whose content would be pointers.
     return np.frombuffer(content, dtype).reshape(shape, order=order)
 
@@ -269,11 +269,9 @@ class _Unpickler(pickle._Unpickler):
 
     def find_class(self, module: str, name: str) -> Any:
         """Return the safe replacement of a global that the pickle names."""
-        problem = (
-            f"refused: the file references {module}.{name}, which is not an array and could run "
-            "code"
-        )
-        check((module, name) in _ALLOWED, self._path, problem, "get it from a source you trust")
+        problem = f"refused: loading the file would call {module}.{name}, which could run any code"
+        remedy = "only plain data, arrays and tensors are loaded: get it from a source you trust"
+        check((module, name) in _ALLOWED, self._path, problem, remedy)
         return _ALLOWED[module, name]
 
     def load_build(self) -> None:
@@ -293,6 +291,6 @@ class _Unpickler(pickle._Unpickler):
             content = self.read(math.prod(state["shape"]) * state["dtype"].itemsize)
             self.stack[-1] = _build_array(content, state["dtype"], state["shape"], state["order"])
         else:
-            raise pickle.UnpicklingError(f"refused: a state of {type(target).__name__}")
+            raise pickle.UnpicklingError(f"refused: it sets the state of a {type(target).__name__}")
 
     dispatch: ClassVar[dict] = {**pickle._Unpickler.dispatch, pickle.BUILD[0]: load_build}

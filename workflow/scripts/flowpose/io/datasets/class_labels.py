@@ -51,22 +51,22 @@ def infer_class_labels(names: list[str]) -> ClassLabels:
     folders = {name: PurePosixPath(normalize("NFC", name)).parent for name in names}
     remedy = "move the folders, or name a CSV file with --labels or with the key labels"
     depths = {len(folder.parts): name for name, folder in folders.items()}
-    problem = "they are at different depths, so the classes are not clear"
+    problem = "the clips are at different folder depths, so their classes cannot be inferred"
     check(len(depths) < 2, " and ".join(depths.values()), problem, remedy)
     above = {folder.parent for folder in folders.values()}
     splits = defaultdict(list)
     for name, folder in folders.items():
-        problem = f"its folder {folder.name} may be a split or a class"
+        problem = f"the folder {folder.name} could name either a split or a class"
         check(not _SPLIT.fullmatch(folder.name), name, problem, remedy)
         if _SPLIT.fullmatch(folder.parent.name):
             splits["_".join(folder.parent.parts)].append(name)
         else:
-            problem = f"its class may be {folder.name} or {folder.parent.name}, which is no split"
+            problem = f"the clip's class could be either {folder.name} or {folder.parent.name}"
             check(len(above) == 1, name, problem, remedy)
-    check(len(splits) in (0, len(above)), names[0], "two splits would have one name", remedy)
+    check(len(splits) in (0, len(above)), names[0], "two splits would get the same name", remedy)
     trained = {f.name for f in folders.values() if f.parent.name.lower().startswith("train")}
     for name, folder in folders.items():
-        problem = f"{folder.name} may be no class, as the training split lacks it"
+        problem = f"the folder {folder.name} may not be a class, as the training split lacks it"
         check(folder.name in trained or not (splits and trained), name, problem, remedy)
     classes = sorted({folder.name for folder in folders.values()} - {""})
     classes = sorted(classes, key=int) if all(map(str.isdecimal, classes)) else classes
@@ -104,24 +104,24 @@ def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
         name = clips.get(fold_name(name), name)
         if _NUMBER.fullmatch(kind):
             kind = "" if float(kind) == NO_LABEL else str(int(float(kind)))
-        problem = f"{name} has the classes {class_of.get(name)!r} and {kind!r}"
+        problem = f"{name} has two different classes, {class_of.get(name)!r} and {kind!r}"
         check(class_of.setdefault(name, kind) == kind, where, problem)
         problem, remedy = f"a split cannot be called {split!r}", "give each split a row of its own"
-        check(split != "all", where, problem, "it has all clips anyway")
+        check(split != "all", where, problem, "that name is reserved for the list of all clips")
         check(re.fullmatch(r"[\w.-]*", split), where, problem, remedy)
         if split:
             splits[split][name] = None
 
     remedy = f"a name is the path below the data set's folder, such as {names[0]}"
-    check(class_of.keys() & names, path, "none of its names is that of a clip", remedy)
+    check(class_of.keys() & names, path, "no name in the file matches a clip", remedy)
     if missing := [name for name in names if name not in class_of]:
         _log.warning("%s: these clips have no row, and so no class: %s", path, name_some(missing))
     if absent := sorted(class_of.keys() - names):
-        _log.warning("%s: these names have no clip: %s", path, name_some(absent))
+        _log.warning("%s: these names match no clip: %s", path, name_some(absent))
     classes = sorted(set(class_of.values()) - {""})
     if any(map(_NUMBER.fullmatch, classes)):
         texts = [kind for kind in classes if not _NUMBER.fullmatch(kind)]
-        check(not texts, path, f"some classes are numbers, but not {name_some(texts)}")
+        check(not texts, path, f"the classes mix numbers with names: {name_some(texts)}")
         classes = list(map(str, range(max(map(int, classes)) + 1)))
     members = {split: [name for name in names if name in own] for split, own in splits.items()}
     return _collect(names, classes, class_of, members)

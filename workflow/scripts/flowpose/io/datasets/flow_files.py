@@ -10,7 +10,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Flow, Folder, Mask
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.warping import flow_to_frames
 from flowpose.io.video.file_names import natural_sort_key
@@ -103,7 +103,7 @@ def list_flows(folder: Folder) -> list[Path]:
     """
     flows = _list_files(folder, ("*.flo", "*.png"), "flow files (.flo or .png)")
     suffixes = {path.suffix for path in flows}
-    check(len(suffixes) == 1, folder, "flows both as .flo and as .png", "keep those of one format")
+    check(len(suffixes) == 1, folder, "it has both .flo and .png files", "keep only one format")
     return flows
 
 
@@ -136,15 +136,15 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
     if len(files) == n_pairs:
         return files
     n_video_pairs = header.video.n_frames - 1
-    check(
-        # Some datasets also have a file for the last frame.
-        header.frame_range.step == 1 and len(files) in (n_video_pairs, n_video_pairs + 1),
-        files[0].parent,
-        f"{len(files)} files for {n_pairs} pairs of frames that are used",
+    # Some datasets also have a file for the last frame.
+    covers_video = header.frame_range.step == 1 and len(files) in (n_video_pairs, n_video_pairs + 1)
+    problem = f"found {format_count(len(files), 'file')} for {n_pairs} selected pairs of frames"
+    remedy = (
         f"provide one file per pair, or one for each of the video's {n_video_pairs} pairs with "
         "frames.step: 1. If only some pairs have a file, use a folder of images and name each "
-        "file after its image",
+        "file after its image"
     )
+    check(covers_video, files[0].parent, problem, remedy)
     return [files[frame] for frame in header.index[:-1].tolist()]
 
 
@@ -156,12 +156,9 @@ def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Se
     if len(masks) == n_used:
         return masks[:-1]
     n_video = header.video.n_frames
-    check(
-        len(masks) == n_video,
-        masks[0].parent,
-        f"{len(masks)} masks for {n_used} frames that are used",
-        f"give one for each of these, or one for each of the video's {n_video} frames",
-    )
+    problem = f"found {format_count(len(masks), 'mask')} for {n_used} selected frames"
+    remedy = f"give one for each selected frame, or one for each of the video's {n_video} frames"
+    check(len(masks) == n_video, masks[0].parent, problem, remedy)
     return [masks[frame] for frame in header.index[:-1]]
 
 
@@ -186,14 +183,10 @@ def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, 
 
 def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: File) -> np.ndarray:
     """Resample an image of the video's size like frame t, by nearest neighbour."""
-    height, width = image.shape[:2]
-    video_width, video_height = header.video.size
-    check(
-        (width, height) == (video_width, video_height),
-        where,
-        f"{width} x {height} px, the video has {video_width} x {video_height}",
-        "give files of the video's own size; crop and frames.width apply to them, too",
-    )
+    size = image.shape[1::-1]
+    problem = "{} x {} px, but the video has {} x {}".format(*size, *header.video.size)
+    remedy = "give files of the video's own size; crop and frames.width apply to them, too"
+    check(size == tuple(header.video.size), where, problem, remedy)
     crop = header.crop.at(t)
     # Interpolation would mix the motions on both sides of a motion boundary.
     columns = crop.box[0] + ((np.arange(crop.size[0]) + 0.5) / crop.scale[0]).astype(int)

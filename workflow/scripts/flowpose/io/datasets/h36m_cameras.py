@@ -100,7 +100,7 @@ class H36mCamera:
     """
 
     def __init__(self, subject: str, name: str) -> None:
-        problem = f"expected one of Human3.6M's, {', '.join(CAMERAS)}"
+        problem = f"expected one of Human3.6M's cameras, {', '.join(CAMERAS)}"
         check(name in CAMERAS, f"camera {name}", problem)
         check(subject in SUBJECTS, f"subject {subject}", f"expected one of {', '.join(SUBJECTS)}")
         self.name = name

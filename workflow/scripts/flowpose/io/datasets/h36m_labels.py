@@ -84,12 +84,8 @@ def read_h36m_labels(
     joints_3d, coordinates = _read_labels_3d(file, subject, action, camera)
     joints_2d = _read_labels_2d(file_2d, subject, action)[camera]
     source = f"{file} and {file_2d}: {subject} {action}"
-    check(
-        len(joints_3d) == len(joints_2d),
-        source,
-        f"3D labels of {len(joints_3d)} frames, 2D labels of {len(joints_2d)}",
-        "make both files from the same data",
-    )
+    problem = f"the 3D labels have {len(joints_3d)} frames, but the 2D labels {len(joints_2d)}"
+    check(len(joints_3d) == len(joints_2d), source, problem, "make both files from the same data")
     if coordinates == "world":
         joints_world = joints_3d
         joints_camera = calibration.from_world(joints_3d)
@@ -145,29 +141,21 @@ def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
     joints = joints[is_finite(joints[:, _PELVIS])]
     pelvis = joints[:, _PELVIS]
     check(len(pelvis) > 0, where, "the pelvis is missing in every frame")
-    check(
-        float(np.abs(pelvis).max()) > _ROOT_RELATIVE_TOLERANCE_M,
-        where,
-        "the pelvis is at the origin in all frames: the labels are relative to it",
-        "labels in world or camera coordinates are needed",
-    )
+    is_root_relative = float(np.abs(pelvis).max()) <= _ROOT_RELATIVE_TOLERANCE_M
+    problem = "the pelvis is at the origin in all frames: the labels are relative to it"
+    check(not is_root_relative, where, problem, "labels in world or camera coordinates are needed")
     box_sizes = np.nanmax(joints, axis=1) - np.nanmin(joints, axis=1)
     extent = np.median(box_sizes.max(-1))
-    check(
-        _MIN_EXTENT_M <= extent <= _MAX_EXTENT_M,
-        where,
-        f"the joints span {extent:.3g} m",
-        "labels in metres are needed, raw files in mm",
-    )
+    problem = f"the joints span {extent:.3g} m, which is not the size of a person"
+    remedy = "label files must be in metres, and raw files in mm"
+    check(_MIN_EXTENT_M <= extent <= _MAX_EXTENT_M, where, problem, remedy)
     x, y, z = np.median(pelvis, axis=0)
     if _MIN_CAMERA_DEPTH_M <= z <= _MAX_CAMERA_DEPTH_M:
         return "camera"
-    check(
-        _MIN_WORLD_HEIGHT_M <= z <= _MAX_WORLD_HEIGHT_M and np.hypot(x, y) <= _MAX_WORLD_RADIUS_M,
-        where,
-        f"the pelvis is mostly at ({x:.3g}, {y:.3g}, {z:.3g}), "
-        "which is neither in the middle of the room nor a few metres in front of a camera",
-    )
+    is_above_floor = _MIN_WORLD_HEIGHT_M <= z <= _MAX_WORLD_HEIGHT_M
+    problem = f"the pelvis is mostly at ({x:.3g}, {y:.3g}, {z:.3g})"
+    remedy = "it must be in the middle of the room, or a few metres in front of a camera"
+    check(is_above_floor and np.hypot(x, y) <= _MAX_WORLD_RADIUS_M, where, problem, remedy)
     return "world"
 
 
@@ -181,12 +169,8 @@ def _read_labels_3d(
     where = f"{path}: {subject} {key}"
     joints = validate_joints(_get_action(actions, key, path, subject), (len(H36M_32), 3), where)
     actual = infer_coordinate_frame(joints, where)
-    check(
-        actual == expected,
-        where,
-        f"expected {expected} coordinates for this key, but the pelvis is in {actual} coordinates",
-        "make the file again",
-    )
+    problem = f"this key calls for {expected} coordinates, but the pelvis is in {actual} ones"
+    check(actual == expected, where, problem, "make the file again")
     return joints, expected
 
 

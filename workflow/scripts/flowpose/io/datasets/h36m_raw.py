@@ -78,7 +78,7 @@ def write_label_files(raw: Mapping[str, File], path_3d: File, path_2d: File, n_j
     subjects = {name: read_raw(path, name, on_bad_file=_log.warning) for name, path in raw.items()}
     for name, actions in subjects.items():
         names = ", ".join(sorted(actions))
-        _log.info("%s: %d of %d actions: %s", name, len(actions), ACTIONS_PER_SUBJECT, names)
+        _log.info("%s: read %d of %d actions: %s", name, len(actions), ACTIONS_PER_SUBJECT, names)
     write_labels(path_3d, path_2d, subjects, SKELETONS_BY_SIZE[n_joints])
 
 
@@ -105,7 +105,7 @@ def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> A
     positions: Actions = {}
     for file in files:
         action = canonical_action(file.action)
-        check(action not in positions, path, f"{action} exists twice")
+        check(action not in positions, path, f"the action {action} exists twice")
         try:
             positions[action] = _read_positions(file)
         except InputError as error:
@@ -186,24 +186,18 @@ def _iter_archive(path: Path, subject: str) -> Iterator[_RawFile]:
                 shutil.copyfileobj(source, target)
             n_files += 1
             yield _RawFile(name.stem, extracted, where)
-    check(
-        n_files > 0,
-        path,
-        f"expected {subject}/MyPoseFeatures/D3_Positions/*.cdf in it, found none",
-        f"the dataset's archive is called Poses_D3_Positions_{subject}.tgz",
-    )
+    problem = f"expected {subject}/MyPoseFeatures/D3_Positions/*.cdf in the archive, found none"
+    remedy = f"the dataset's archive is called Poses_D3_Positions_{subject}.tgz"
+    check(n_files > 0, path, problem, remedy)
 
 
 def _check_member(member: tarfile.TarInfo, where: str) -> None:
     """Refuse links, path traversal and huge files in an archive."""
     name = PurePosixPath(member.name)
-    check(
-        member.isfile() and not name.is_absolute() and ".." not in name.parts,
-        where,
-        "refused: a link, or a path that leads out of the archive",
-        "download the archive from the dataset's site",
-    )
-    check(member.size <= _MAX_MEMBER_BYTES, where, f"refused: {member.size} bytes, too large")
+    is_safe = member.isfile() and not name.is_absolute() and ".." not in name.parts
+    problem = "refused: this entry is a link, or its path leads out of the archive"
+    check(is_safe, where, problem, "download the archive from the dataset's site")
+    check(member.size <= _MAX_MEMBER_BYTES, where, f"refused: {member.size} bytes is too large")
 
 
 def _check_subject(folder_name: str, subject: str, where: object) -> None:
@@ -224,13 +218,13 @@ def _read_positions(file: _RawFile) -> Float32[np.ndarray, "F 32 3"]:
     check(n_columns == _N_COLUMNS, where, problem, _WRONG_FEATURE_REMEDY)
     # The files of D3_Positions_mono are named `<action>.<camera>`.
     camera = file.action.rpartition(".")[2] if "." in file.action else ""
-    problem = f"positions in the coordinates of camera {camera}"
+    problem = f"the positions are in the coordinates of camera {camera}"
     check(not camera, where, problem, _WRONG_FEATURE_REMEDY)
-    check(table.size > 0 and np.isfinite(table).all(), where, "values that are not finite")
+    check(table.size > 0 and np.isfinite(table).all(), where, "some values are not finite")
 
     joints = (table.reshape(-1, len(H36M_32), 3) / 1000).astype(np.float32)
     is_world = infer_coordinate_frame(joints, where) == "world"
-    check(is_world, where, "positions in camera coordinates", _WRONG_FEATURE_REMEDY)
+    check(is_world, where, "the positions are in camera coordinates", _WRONG_FEATURE_REMEDY)
     return joints
 
 
@@ -249,7 +243,7 @@ def _read_table(path: Path, where: str) -> Float[np.ndarray, "*batch F columns"]
     info = cdf.cdf_info()
     names = [name for name in (*info.zVariables, *info.rVariables) if name]
     if not names:
-        raise ValueError("it has no variables")
+        raise ValueError("the CDF file has no variables")
     problem = f"expected a variable Pose, found {', '.join(names)}"
     check("Pose" in names, where, problem, _WRONG_FEATURE_REMEDY)
     return cdf["Pose"]

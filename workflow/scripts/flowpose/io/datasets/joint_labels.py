@@ -90,7 +90,7 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
         time = np.array(content["time"], np.float64)
         origins = [content["bodies"][body]["translation"] for body in _OPENSIM_BODIES]
         joints = np.array(origins, np.float64).reshape(len(origins), len(time), 3).swapaxes(0, 1)
-    check(np.isfinite(joints).all(), f"{file}: translation", "values that are not finite")
+    check(np.isfinite(joints).all(), f"{file}: translation", "some values are not finite")
     check((np.diff(time) > 0).all(), f"{file}: time", "the times do not increase")
     world_mm = 1000 * convert_joints(joints, _OPENSIM_SKELETON, METRO_14)
     labels = _project_to_camera(world_mm, calibration, camera, str(file))
@@ -150,12 +150,10 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
     joints_3d, joints_2d = known.values()
     remarks: tuple[str, ...] = ()
     if "joints_2d" in points:
-        check(
-            (np.abs(joints_2d) > _MAX_NORMALIZED_COORDINATE).any(),
-            sources["joints_2d"],
-            f"all are within {_MAX_NORMALIZED_COORDINATE:g} px of the corner",
-            "are they fractions of the image? Multiply x by the video's width, y by its height",
-        )
+        is_in_px = (np.abs(joints_2d) > _MAX_NORMALIZED_COORDINATE).any()
+        problem = f"all joints are within {_MAX_NORMALIZED_COORDINATE:g} px of the image's corner"
+        remedy = "are they fractions of the image? Multiply x by the video's width, y by its height"
+        check(is_in_px, sources["joints_2d"], problem, remedy)
     else:
         remarks = ("the truth has no joints_2d, so the flow is not scored at the joints",)
     if "joints_3d" in points:
@@ -183,7 +181,7 @@ def _check_camera_coordinates(
     check(fraction > _MIN_FRACTION_IN_FRONT, where, problem, remedy)
 
     is_wrong = correlate_with_image(joints_3d, joints_2d) < _MIN_CORRELATION
-    check(not is_wrong, where, "they do not fit joints_2d", remedy)
+    check(not is_wrong, where, "the projected 3D joints do not fit joints_2d", remedy)
 
 
 def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, source: str) -> Labels:
@@ -192,16 +190,13 @@ def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, sourc
 
     def read_finite(name: str, *shape: int | str) -> Any:
         values = read_array(name, *shape)
-        check(np.isfinite(values).all(), f"{calibration}: {name}", "values that are not finite")
+        check(np.isfinite(values).all(), f"{calibration}: {name}", "some values are not finite")
         return values
 
     camera_mm = world_mm @ read_finite("R", 3, 3).T + read_finite("t_mm", 3)
     distortion = read_finite("distortion", "n")
-    check(
-        len(distortion) in (4, 5, 8, 12, 14),
-        f"{calibration}: distortion",
-        f"expected 4, 5, 8, 12 or 14 coefficients, found {len(distortion)}",
-    )
+    problem = f"expected 4, 5, 8, 12 or 14 coefficients, found {len(distortion)}"
+    check(len(distortion) in (4, 5, 8, 12, 14), f"{calibration}: distortion", problem)
     points, matrix = camera_mm.reshape(-1, 1, 3), read_finite("K", 3, 3)
     pixels, _ = cv2.projectPoints(points, np.zeros(3), np.zeros(3), matrix, distortion)
     calibration_px = pixels.reshape(*camera_mm.shape[:2], 2)

@@ -12,7 +12,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File
-from flowpose.errors import check, wrap_parse_errors
+from flowpose.errors import check, format_count, wrap_parse_errors
 from flowpose.geometry.skeletons import METRO_14, OPENPOSE_18, SMPL_24, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.npz import as_float_array, read_pickle
@@ -100,7 +100,6 @@ def read_with_person(file: File, person_id: int) -> Recording:
     """Read a recording, and raise an InputError unless it has this person."""
     recording = read_recording(file)
     n_people = len(recording.joints_3d)
-    check(
-        person_id < n_people, file, f"no person_id {person_id}: it has {n_people}, numbered from 0"
-    )
+    problem = f"no person_id {person_id}: the file has {format_count(n_people, 'person', 'people')}"
+    check(person_id < n_people, file, problem, "they are numbered from 0")
     return recording

@@ -114,7 +114,7 @@ def check_closed(path: Path) -> None:
 def check_no_files(folder: Path) -> None:
     """Raise an InputError if a new folder would replace any file."""
     is_free = not folder.exists() or (folder.is_dir() and not any(folder.iterdir()))
-    check(is_free, folder, "it exists already", "delete it, or name a new folder")
+    check(is_free, folder, "this path exists already", "delete it, or name a new folder")
 
 
 def _delete(path: Path) -> None:
@@ -183,9 +183,8 @@ def wrap_read_errors(path: Path | str) -> Iterator[None]:
     except (OSError, RuntimeError, KeyError, ValueError, zipfile.BadZipFile) as error:
         # HDF5 raises the same errors for a failing disk.
         check_readable(path)
-        raise InputError(
-            f"{path}: damaged: {error} (delete it, and run the same command again)"
-        ) from error
+        remedy = "delete the file, and run the same command again"
+        raise InputError(f"{path}: damaged: {error} ({remedy})") from error
 
 
 def check_readable(path: Path | str) -> None:
@@ -199,9 +198,8 @@ def check_readable(path: Path | str) -> None:
     except FileNotFoundError:
         return
     except OSError as error:
-        raise FlowposeError(
-            f"{path}: cannot be read: {error.strerror} (check the disk and the permissions)"
-        ) from error
+        remedy = "check the disk and the permissions"
+        raise FlowposeError(f"{path}: cannot be read: {error.strerror} ({remedy})") from error
 
 
 def measure_free(folder: Path | str) -> int:

@@ -63,7 +63,7 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     write_manifest(manifest, fetch(manifest.parent, **download))
     digest = atomic.sha256(manifest)
     if earlier and digest != earlier["manifest"]:
-        _log.warning("its files have changed since the first download")
+        _log.warning("%s: the files have changed since the first download", manifest.parent)
     atomic.write_text(source, json.dumps({"download": download, "manifest": digest}))
 
 
@@ -139,7 +139,7 @@ def _fetch_from_archives(
                 for file in unzip(archive, Path(folder, "extracted")):
                     if file.name == path.name and atomic.sha256(file) == sha256:
                         if failures:
-                            message = "%s comes from its second source, %s, with the same SHA-256"
+                            message = "%s was taken from the fallback %s, with the same SHA-256"
                             _log.warning(message, path.name, *source.values())
                         return file.replace(path)
             failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")

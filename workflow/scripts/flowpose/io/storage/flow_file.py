@@ -98,7 +98,7 @@ def write_flows(
 
         def append(item: Flow | FlowResult) -> float:
             flow, fb_error = item if isinstance(item, tuple) else FlowResult(item)
-            problem = f"the flow of pair {len(h5.get('flow', ()))} is not finite"
+            problem = f"the flow of frame pair {len(h5.get('flow', ()))} is not finite"
             remedy = "if the network was finetuned, the training has diverged"
             check(np.isfinite(flow).all(), path, problem, remedy)
             unit = 1.0 if lossless else choose_flow_unit(flow)

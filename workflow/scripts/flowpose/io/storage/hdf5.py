@@ -90,7 +90,7 @@ def add(
         return
     values = np.asarray(values)
     if len(axes.split()) != values.ndim:
-        raise ValueError(f"{name}: the axes {axes} for an array of shape {values.shape}")
+        raise ValueError(f"{name}: the axes {axes} do not fit an array of shape {values.shape}")
     storage = {}
     row_shape = values.shape[1:]
     # HDF5 cannot chunk scalars or empty rows.

@@ -24,7 +24,7 @@ def exclusive(path: Path, *, quiet: bool = False) -> Iterator[bool]:
             lock.acquire(blocking=False)
         except Timeout:
             if not quiet:
-                message = f"Warning: {path}: waiting for another job that does the same"
+                message = f"Warning: {path}: waiting for another job that holds this lock"
                 print(message, file=sys.stderr)
             lock.acquire(poll_interval=0.5)
     try:

@@ -55,7 +55,7 @@ def check_folder(manifest: Path) -> None:
     remedy = f"delete {manifest}, and run the same command again"
     for file, digest in _read_manifest(manifest).items():
         intact = file.is_file() and sha256(file) == digest
-        check(intact, file, "missing or changed since it was downloaded", remedy)
+        check(intact, file, "the file is missing or changed since it was downloaded", remedy)
 
 
 def unpack_download(manifest: Path, member: str, output: Path) -> None:
@@ -129,10 +129,9 @@ def unzip(archive: Path, folder: Path, member: str = ".") -> list[Path]:
         with silence_pooch():
             return sorted(map(Path, extract(str(archive), "download", None)))
     except (zipfile.BadZipFile, zlib.error) as error:
-        raise FlowposeError(
-            f"{archive}: damaged, or not a zip archive: {error} "
-            f"(delete the folder {archive.parent}, and run the same command again)"
-        ) from error
+        problem = f"damaged, or not a zip archive: {error}"
+        remedy = f"delete the folder {archive.parent}, and run the same command again"
+        raise FlowposeError(f"{archive}: {problem} ({remedy})") from error
 
 
 @contextmanager

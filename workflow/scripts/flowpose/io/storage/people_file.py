@@ -38,7 +38,7 @@ def read_groups(path: File, *required: str) -> dict[str, People]:
     """
     with hdf5.open_file(path) as h5:
         for name in required:
-            check(name in h5, path, f"it has no {name}", "is it of an older version of flowpose?")
+            check(name in h5, path, f"the file has no {name}", "did an older flowpose write it?")
         header = read_header(path)
         names = ("tracks", "pose", "keypoints")
         return {name: _read_people(h5[name], header) for name in names if name in h5}

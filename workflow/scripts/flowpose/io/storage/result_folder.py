@@ -64,7 +64,8 @@ class ResultFolder:
                 # Another process has just deleted it.
                 continue
             except (ValueError, TypeError) as error:
-                raise InputError(f"{file}: damaged (delete it, and run it again)") from error
+                remedy = "delete this file, and run the same command again"
+                raise InputError(f"{file}: the record of a result is damaged ({remedy})") from error
             self.entries[file.stem] = entry if file.suffix == ".json" else entry._replace(record={})
 
     def has(self, name: str, record: Record) -> bool:
@@ -118,7 +119,7 @@ class ResultFolder:
                 with suppress(OSError):
                     os.removedirs((self.path / file).parent)
             elif (self.path / file).exists():
-                _log.warning("%s is outdated, but stays, as it was edited", self.path / file)
+                _log.warning("%s is outdated, but not deleted, as it was edited", self.path / file)
         incomplete.unlink(missing_ok=True)
 
     def check_closed(self, names: Iterable[str]) -> None:
@@ -130,8 +131,8 @@ class ResultFolder:
 
     def check_free(self, file: str) -> None:
         """Raise an InputError if a new file with this relative path would replace the user's."""
-        problem = "flowpose has not written this file, or it has changed since"
-        remedy = "move it away, or use another folder"
+        problem = "a result would replace this file, but it was changed or is not from flowpose"
+        remedy = "move the file away, or use another folder for the results"
         listed = (entry.files[file] for entry in self.entries.values() if file in entry.files)
         is_own = any(self._is_unchanged(file, item) for item in listed)
         check(is_own or not os.path.lexists(self.path / file), self.path / file, problem, remedy)

@@ -21,7 +21,7 @@ from av.sidedata.sidedata import Type
 from av.video.reformatter import Interpolation, VideoReformatter
 
 from flowpose.arrays import File, RgbImage, Size, VideoTimes
-from flowpose.errors import DecodingError, InputError, advise_key, check
+from flowpose.errors import DecodingError, InputError, advise_key, check, format_count
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable, read_state
 from flowpose.io.video.fingerprint import fingerprint_video
@@ -154,19 +154,16 @@ class Video:
         if self._packet_timestamps:
             select = self._decode_selected
         for index, frame in select(indices):
-            width, height = rotate_size((frame.width, frame.height), frame.rotation + self._rotate)
-            problem = (
-                f"frame {index} is {width} x {height} px, but the first is {self.size[0]} x "
-                f"{self.size[1]}"
-            )
-            remedy = "cut the video where its size changes"
-            check((width, height) == self.size, self._path, problem, remedy)
+            actual = rotate_size((frame.width, frame.height), frame.rotation + self._rotate)
+            problem = "frame {} is {} x {} px, but the first is {} x {}"
+            problem = problem.format(index, *actual, *self.size)
+            check(actual == self.size, self._path, problem, "cut the video where its size changes")
             if frame.is_corrupt:
                 damaged.append(index)
             rgb = _to_upright_rgb(frame, unrotated_size, scaler, converter)
             yield index, rotate_image(rgb, self._rotate)
         if damaged:
-            _log.warning("%s: damaged frames: %s", self._path, damaged)
+            _log.warning("%s: damaged frames, used as decoded: %s", self._path, damaged)
 
     def skip_to(self, index: int) -> None:
         """Seek to a key frame before this frame if possible, so that `read_images` decodes less."""
@@ -355,7 +352,7 @@ class Video:
         first, last = self._timestamps[0], self._timestamps[-1]
         # A frame that is lost in the middle would shift the indices of all later ones.
         lost = [timestamp for timestamp in self._undecodable_timestamps if first < timestamp < last]
-        check(not lost, self._path, f"{len(lost)} frames cannot be decoded", remedy)
+        check(not lost, self._path, f"{format_count(len(lost), 'frame')} cannot be decoded", remedy)
 
         n_decoded = len(self._timestamps)
         n_declared = self._stream.frames - self._n_discarded
@@ -434,9 +431,8 @@ def open_video(
         container = _open_container(path)
     except av.error.FFmpegError as error:
         check_readable(path)
-        raise DecodingError(
-            f"{path}: not a video that can be opened (truncated, or of an unknown format)"
-        ) from error
+        problem = "not a video that can be opened (truncated, or of an unknown format)"
+        raise DecodingError(f"{path}: {problem}") from error
     with container:
         yield Video(path, container, threads, fps, rotate)
 

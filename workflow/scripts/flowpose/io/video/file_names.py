@@ -89,7 +89,8 @@ def find_break(images: Sequence[Path]) -> str:
     steps = [_find_step(*pair) for pair in pairwise(images)]
     for n, step in enumerate(steps):
         if step is None or step != steps[0]:
-            return f"its images are no even sequence: {images[n + 1].name} follows {images[n].name}"
+            order = f"{images[n + 1].name} follows {images[n].name}"
+            return f"its images are not numbered evenly: {order}"
     return ""
 
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import numpy as np
 
 from flowpose.arrays import Box, Size, VideoTimes
-from flowpose.errors import advise_key, check
+from flowpose.errors import advise_key, check, format_count
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, frame_rate
 from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import FrameSettings
@@ -133,9 +133,10 @@ def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
     Raises:
         InputError: Fewer than three frames are selected.
     """
-    problem = f"of which {len(indices)} are used (one in {indices.step}, from {indices.start})"
+    selected = f"{len(indices)} (one in {indices.step}, from frame {indices.start})"
+    problem = f"the video has {format_count(n_frames, 'frame')}, and the settings select {selected}"
     remedy = f"at least {MIN_FRAMES} are needed: check the start, the end and the step"
-    check(len(indices) >= MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
+    check(len(indices) >= MIN_FRAMES, video, problem, remedy)
 
 
 def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
@@ -148,11 +149,10 @@ def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
         InputError: The crop leaves the image, or a side of the frames is below 16 px.
     """
     x, y, width, height = transform.box
-    problem = (
-        f"the crop extends to {x + width, y + height}, but the video has {size[0]} x {size[1]} px"
-    )
+    right, bottom = x + width, y + height
+    problem = f"the crop extends to {right, bottom}, but the video has {size[0]} x {size[1]} px"
     remedy = "change the crop, or is it another video?"
-    check(x + width <= size[0] and y + height <= size[1], video, problem, remedy)
-    problem = f"frames would be {transform.size[0]} x {transform.size[1]} px"
+    check(right <= size[0] and bottom <= size[1], video, problem, remedy)
+    problem = f"the cropped and scaled frames would be {transform.size[0]} x {transform.size[1]} px"
     remedy = f"at least {_MIN_SIDE_PX} px are needed: use a larger crop or size"
     check(min(transform.size) >= _MIN_SIDE_PX, video, problem, remedy)

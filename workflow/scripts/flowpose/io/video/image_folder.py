@@ -42,9 +42,8 @@ class ImageFolder:
 
     def __init__(self, folder: File, fps: float, rotate: int = 0) -> None:
         self._rotate = rotate
-        self._files = _list_images(
-            Path(folder), frozenset(entry.name for entry in os.scandir(folder))
-        )
+        entries = frozenset(entry.name for entry in os.scandir(folder))
+        self._files = _list_images(Path(folder), entries)
         check(bool(self._files), folder, f"a folder without images ({', '.join(IMAGE_SUFFIXES)})")
         self.size = rotate_image(_read_image(self._files[0]), rotate).shape[1::-1]
         names = tuple(path.name for path in self._files)
@@ -76,14 +75,12 @@ class ImageFolder:
         Raises:
             InputError: An image is damaged, or has another size than the first.
         """
+        first_name = self._files[0].name
         for index in takewhile(lambda n: n < len(self._files), indices):
             image = rotate_image(_read_image(file := self._files[index]), self._rotate)
-            height, width = image.shape[:2]
-            problem = (
-                f"{width} x {height} px, {self._files[0].name} has {self.size[0]} x {self.size[1]}"
-            )
-            remedy = "all images of a folder must have the same size"
-            check((width, height) == self.size, file, problem, remedy)
+            actual = image.shape[1::-1]
+            problem = "{} x {} px, but {} has {} x {}".format(*actual, first_name, *self.size)
+            check(actual == self.size, file, problem, "all images of a folder need the same size")
             if size:
                 image = np.array(Image.fromarray(image).resize(size))
             yield index, image
@@ -102,7 +99,7 @@ def _read_image(path: Path) -> RgbImage:
     """Return an image as RGB, with its EXIF orientation applied."""
     try:
         with Image.open(path) as image:
-            problem = f"grey levels of more than 8 bits (mode {image.mode})"
+            problem = f"the image has grey levels of more than 8 bits (mode {image.mode})"
             remedy = "convert the images to 8 bits per channel"
             check(not image.mode.startswith(("I", "F")), path, problem, remedy)
             return np.asarray(ImageOps.exif_transpose(image).convert("RGB"))

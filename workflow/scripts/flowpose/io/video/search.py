@@ -57,11 +57,11 @@ def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
             below = drop_suffix(Path(video).relative_to(path)).parts
             parts = below if below and len(paths) == 1 else (name_video(path), *below)
             is_text = video.encode(errors="replace").decode() == video
-            check(is_text, repr(video), "its name is not in UTF-8", "rename it")
+            check(is_text, repr(video), "the file's name is not in UTF-8", "rename the file")
             named.append(("/".join(map(trim_name, parts)), video))
     if fps and sequences and not any(Path(video).is_dir() for _, video in named):
-        problem = f"it would retime the videos, as the images in {sequences[0]} are skipped"
-        check(False, "fps", problem, "leave it out, or move these images")
+        problem = f"the images in {sequences[0]} are skipped, so fps would only retime video files"
+        check(False, "fps", problem, "leave fps out, or move these images to a folder of their own")
     return _collect_names(named)
 
 
@@ -78,7 +78,7 @@ def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list
         skipped = sorted(set(skipped) - set(images))
     if deep and skipped:
         examples = list({file.suffix: str(file) for file in skipped}.values())
-        message = "%s: other files are skipped, %d in all, such as %s"
+        message = "%s: files that are not videos are skipped, %d in all, such as %s"
         _log.warning(message, path, len(skipped), name_some(examples))
     return list(map(str, videos)) or [str(path)]
 
@@ -117,7 +117,7 @@ def _search(
     if not are_frames or not (videos or above[1:]):
         skipped += images
     elif problem := "its images are beside videos" if videos else find_break(images):
-        _log.warning("%s is no clip, as %s", folder, problem)
+        _log.warning("%s is not read as a video, as %s", folder, problem)
         sequences.append(folder)
     else:
         return [folder]
@@ -133,7 +133,7 @@ def _collect_names(videos: Iterable[tuple[str, str]]) -> dict[str, str]:
     named: dict[str, tuple[str, str]] = {}
     for name, video in videos:
         if earlier := named.get(fold_name(name)):
-            problem = f"the results of both would be in the same folder, {name!r}"
+            problem = f"the results of both videos would be in the same folder, {name!r}"
             check(False, f"{earlier[1]} and {video}", problem, "rename one of the videos")
         named[fold_name(name)] = name, video
     return dict(named.values())

@@ -71,13 +71,14 @@ class Snapshot:
         else:
             chosen = (self._hashes[n] for n in frames)
             is_same = all(hash_file(file) == earlier for file, earlier in chosen)
-        check(is_same, self._given, "it has changed or moved since it was opened", "start again")
+        problem = "the video has changed or moved since it was opened"
+        check(is_same, self._given, problem, "start again with the video as it is now")
         self._state = state
 
     def check_output(self, path: Path) -> None:
         """Raise an InputError if a result at this path would replace the video."""
         is_video = isinstance(self._given, Path) and path.resolve() == self._given.resolve()
-        check(not is_video, path, "this is the video itself", "put the results elsewhere")
+        check(not is_video, path, "this is the video itself", "give the result another path")
 
     def _hash_files(self) -> list[tuple[Path, str]]:
         """List the video's file, or all its images, each with its SHA-256."""

@@ -41,13 +41,14 @@ class VideoSource:
         """
         remedy = "was the pose estimated from a different video?"
         with open_video(self.file, self.threads, self.fps) as source:
-            problem = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
+            problem = "the video has {} x {} px, expected {} x {}".format(*source.size, *info.size)
             check(source.size == info.size, self.file, problem, remedy)
             source.skip_to(frames.start)
             decoded = (image for _, image in source.read_images(frames, size))
             for _ in self.progress(frames):
                 image = next(decoded, None)
-                check(image is not None, self.file, f"it ends before frame {frames[-1]}", remedy)
+                problem = f"the video ends before frame {frames[-1]}"
+                check(image is not None, self.file, problem, remedy)
                 yield np.require(image, requirements=["C", "W"])
 
 
