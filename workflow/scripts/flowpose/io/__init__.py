@@ -1,1 +1,8 @@
-"""Reading and writing videos, the estimates of other tools, data sets, and our own files."""
+"""Input and output: videos, ground-truth data sets, and the files that flowpose writes.
+
+* `video` finds, decodes and encodes videos and folders of images.
+* `datasets` reads the ground truth of data sets: joints, optical flow and action classes.
+* `storage` reads and writes flowpose's own result files, and downloads external files.
+* `npz` reads npz and pickle files without running code from them.
+* `conventions` has the rules that apply to the joints of every tool and data set.
+"""

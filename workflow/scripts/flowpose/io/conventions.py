@@ -1,4 +1,8 @@
-"""What holds for the joints of any tool or data set: their rows, their gaps and their scores."""
+"""Rules that apply to the keypoints and labels of every external tool and data set.
+
+The readers of all formats share these functions to compare a file's length with the video's, to
+recognise undetected keypoints, and to convert scores to confidences.
+"""
 
 import numpy as np
 from jaxtyping import Bool, Float
@@ -9,19 +13,29 @@ from flowpose.geometry.vectors import is_finite
 
 # Decoders disagree about the number of frames at the end of a video by up to this many.
 FRAME_COUNT_TOLERANCE = 2
-# The scores that a format may have. All are clipped to confidences from 0 to 1.
+# The ranges of scores that a file format may contain. All are clipped to confidences from 0 to 1.
 PROBABILITIES = 0.0, 1.0
-# A heatmap's peak may be outside that range, as MMPose's are. COCO's flag for a visible joint is 2.
+# Heatmap peaks, such as MMPose's, may lie outside [0, 1], and COCO marks a visible joint with 2.
 PEAKS_OR_FLAGS = -0.1, 2.0
 
 
 def check_row_count(
     source: str, n_rows: int, n_frames: int, *, may_end_early: bool = False
 ) -> None:
-    """Check that there is one row for every frame of a video, or fewer with `may_end_early`.
+    """Check that a file of keypoints, poses or labels has one row for every frame of the video.
+
+    A difference of up to two frames is accepted, because video decoders disagree about the last
+    frames.
+
+    Args:
+        source: The name of the file, for the error message.
+        n_rows: The number of frames for which the file has data.
+        n_frames: The number of frames in the video.
+        may_end_early: Whether the file may have any smaller number of rows, as with labels that
+            stop before the end of the video.
 
     Raises:
-        InputError: The numbers differ by more than FRAME_COUNT_TOLERANCE.
+        InputError: The file has too many or too few rows.
     """
     min_rows = 0 if may_end_early else n_frames - FRAME_COUNT_TOLERANCE
     problem = f"{format_count(n_rows, 'row')}, but the video has {n_frames} frames"
@@ -30,7 +44,16 @@ def check_row_count(
 
 
 def is_detected(points: Pixels) -> Bool[np.ndarray, "*n"]:
-    """Tell keypoints (..., 2) from the placeholders that tools write: NaN, (0, 0) or (-1, -1)."""
+    """Find the 2D keypoints that were really detected, as opposed to placeholders.
+
+    Pose estimators write NaN, (0, 0) or (-1, -1) for a keypoint that they have not detected.
+
+    Args:
+        points: Keypoint positions in pixels, shape (..., 2).
+
+    Returns:
+        A mask of shape (...) that is True where the position is finite and is not a placeholder.
+    """
     is_placeholder = (points == 0).all(-1) | (points == -1).all(-1)
     return np.asarray(is_finite(points) & ~is_placeholder)
 
@@ -41,15 +64,23 @@ def clip_confidence(
     limits: tuple[float, float],
     where: str,
 ) -> Float[np.ndarray, "*n"]:
-    """Clip a tool's scores to confidences from 0 to 1. NaN stays NaN.
+    """Validate the keypoint scores of an external tool, and clip them to confidences from 0 to 1.
 
     Args:
-        points: The joints. Those that are missing may have any score, such as -1.
-        limits: The lowest and the highest score that the format allows, such as PROBABILITIES.
-        where: The file and the field in it, for the message.
+        scores: The score of each joint, shape (...).
+        points: The positions of the same joints, shape (..., 2) or (..., 3). The scores of
+            undetected joints are not validated, because tools give them arbitrary values such as
+            -1.
+        limits: The lowest and the highest score that the file format allows, such as
+            `PROBABILITIES`.
+        where: The file and the field in it, for the error message.
+
+    Returns:
+        The scores clipped to the range from 0 to 1, shape (...). NaN stays NaN.
 
     Raises:
-        InputError: A score is outside the limits, such as a percentage or a logit.
+        InputError: A detected joint has a score outside the limits, such as a percentage or a
+            logit.
     """
     is_outside = is_detected(points[..., :2]) & ((scores < limits[0]) | (scores > limits[1]))
     worst = max(scores[is_outside], key=abs, default=0)

@@ -1,8 +1,11 @@
-"""Reading npz and pickle files without running code from them.
+"""Read npz, pickle and joblib files safely, without running code from them.
 
-METRO, VideoPose3D, PHALP and 3DPW pickle arrays or CUDA tensors. An ordinary unpickler calls any
-function that a file names. This one calls only those in `_ALLOWED`. It replaces NumPy's own
-functions, because they can be tricked into treating bytes as pointers.
+METRO, VideoPose3D, PHALP and 3DPW store their data as pickled arrays or CUDA tensors. An ordinary
+unpickler calls any function that a file names, so a malicious file could run arbitrary code. The
+unpickler in this module calls only the functions listed in `_ALLOWED`. Even NumPy's own functions
+are replaced there, because a file can trick them into treating bytes as pointers.
+
+The module also has functions that look up an array in an npz file and validate its shape.
 """
 
 import io
@@ -27,17 +30,24 @@ Arrays = dict[str, np.ndarray]
 
 # The first byte of a zlib stream.
 _ZLIB_MAGIC = b"\x78"
-# The arrays of the format `npz`.
+# The arrays that a user's npz file of estimates or labels may have.
 _JOINT_ARRAYS = ("joints", "joints_2d", "joints_3d", "confidence")
 
 _log = logging.getLogger(__name__)
 
 
 def read_npz(path: File) -> Arrays:
-    """Read all arrays of an npz file.
+    """Load all arrays of an npz file into a dictionary, and refuse pickled objects.
+
+    Args:
+        path: An npz file that contains only plain arrays of numbers or strings.
+
+    Returns:
+        The arrays by name.
 
     Raises:
-        InputError: The file is missing, damaged, or has pickled objects, which could run code.
+        InputError: The file is missing or damaged, contains pickled objects (which could run code),
+            or is a VideoPose3D file, which has a reader of its own.
     """
     with wrap_parse_errors(path, "a readable npz file of plain arrays"):
         data = np.load(path, allow_pickle=False)
@@ -49,10 +59,19 @@ def read_npz(path: File) -> Arrays:
 
 
 def read_joints_npz(path: File) -> Arrays:
-    """Read an npz file of estimates or labels, and warn of arrays that the format does not have.
+    """Load a user's npz file of pose estimates or labels, and warn about unknown arrays.
+
+    The format `npz` defines the arrays `joints`, `joints_2d`, `joints_3d` and `confidence`. Any
+    other name gets a warning, because the readers ignore that array.
+
+    Args:
+        path: The user's npz file.
+
+    Returns:
+        All arrays of the file by name.
 
     Raises:
-        InputError: The file is missing, damaged, or has pickled objects.
+        InputError: The file is missing or damaged, or contains pickled objects.
     """
     arrays = read_npz(path)
     if unknown := [name for name in arrays if name not in _JOINT_ARRAYS]:
@@ -62,20 +81,35 @@ def read_joints_npz(path: File) -> Arrays:
 
 
 def get_array(data: Arrays, path: File, name: str) -> np.ndarray:
-    """Look up an array in the result of `read_npz`. The path is for error messages.
+    """Look up an array of a loaded npz file, with a helpful error if it is missing.
+
+    Args:
+        data: The arrays of the file by name, as `read_npz` returns them.
+        path: The path of the file, for error messages.
+        name: The name of the wanted array.
+
+    Returns:
+        The array as it was stored.
 
     Raises:
-        InputError: There is no such array.
+        InputError: The file has no array of this name. The message lists the arrays that it has.
     """
     check(name in data, path, f"expected an array {name}, found {', '.join(data)}")
     return data[name]
 
 
 def get_numbers(data: Arrays, path: File, name: str, *shape: int | str) -> np.ndarray:
-    """Look up a numeric array of an npz file as floats, and validate its shape.
+    """Look up a numeric array of a loaded npz file, check its shape, and return it as floats.
 
     Args:
-        *shape: The length of each axis, or a name for an axis of any length.
+        data: The arrays of the file by name, as `read_npz` returns them.
+        path: The path of the file, for error messages.
+        name: The name of the wanted array.
+        *shape: The expected length of each axis. A string such as "frames" allows any length, and
+            names the axis in the error message.
+
+    Returns:
+        The array. Floats keep their dtype, while integers and booleans become float64.
 
     Raises:
         InputError: The array is missing, is not numeric, or has another shape.
@@ -84,17 +118,19 @@ def get_numbers(data: Arrays, path: File, name: str, *shape: int | str) -> np.nd
 
 
 def as_float_array(value: Any, where: str, *shape: int | str) -> np.ndarray:
-    """Validate that a value from a file is a numeric array of a given shape.
+    """Check that a value from a file is a numeric array of a given shape, and return it as floats.
 
     Args:
-        where: The file and the field, for error messages.
-        *shape: The length of each axis, or a name for an axis of any length.
+        value: Any object that was read from a file.
+        where: The file and the field in it, for the error message.
+        *shape: The expected length of each axis. A string such as "frames" allows any length, and
+            names the axis in the error message.
 
     Returns:
-        The array. Floats keep their dtype; integers and booleans become float64.
+        The array. Floats keep their dtype, while integers and booleans become float64.
 
     Raises:
-        InputError: The value is not a numeric array, or has another shape.
+        InputError: The value is not a numeric NumPy array, or has another shape.
     """
     expected = f"expected numbers of shape {shape}".replace("'", "")
     check(isinstance(value, np.ndarray), where, f"{expected}, found {reprlib.repr(value)}")
@@ -109,10 +145,18 @@ def as_float_array(value: Any, where: str, *shape: int | str) -> np.ndarray:
 
 
 def get_strings(data: Arrays, path: File, name: str) -> tuple[str, ...]:
-    """Look up an array of strings of an npz file. Bytes are decoded as UTF-8.
+    """Look up an array of a loaded npz file, such as the joint names, as a tuple of strings.
+
+    Args:
+        data: The arrays of the file by name, as `read_npz` returns them.
+        path: The path of the file, for error messages.
+        name: The name of the wanted array.
+
+    Returns:
+        The elements of the flattened array as strings. Bytes are decoded as UTF-8.
 
     Raises:
-        InputError: There is no such array.
+        InputError: The file has no array of this name.
     """
     items = get_array(data, path, name).ravel().tolist()
     return tuple(
@@ -121,17 +165,23 @@ def get_strings(data: Arrays, path: File, name: str) -> tuple[str, ...]:
 
 
 def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
-    """Select one camera of an npz file whose arrays have the camera as their first axis.
+    """Load a multi-camera npz file, and return a function that reads the arrays of one camera.
+
+    The file lists the camera names in the array `cameras`. The arrays to be read have one entry per
+    camera along their first axis. For example, `read("K", 3, 3)` returns this camera's matrix from
+    an array `K` of shape (n_cameras, 3, 3).
 
     Args:
-        camera: A name in the file's array `cameras`.
+        path: The npz file, such as a calibration of several cameras.
+        camera: One of the names in the array `cameras`.
 
     Returns:
-        A function `read(name, *shape)` that works like `get_numbers`. The shape and the result are
-        without the camera axis.
+        A function `read(name, *shape)` that returns the camera's entry of the named array as
+        floats. `shape` is the expected shape without the camera axis; a mismatch raises an
+        InputError.
 
     Raises:
-        InputError: The file is invalid, or has no such camera.
+        InputError: The file is invalid, or has no camera of this name.
     """
     data = read_npz(path)
     cameras = get_strings(data, path, "cameras")
@@ -141,10 +191,21 @@ def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
 
 
 def read_pickled(path: File, name: str) -> Any:
-    """Safely read an object that `np.savez(path, name=object)` stored. Tensors go to the CPU.
+    """Safely load a Python object, such as a dictionary of arrays, from an entry of an npz file.
+
+    This reads what `np.savez(path, name=some_object)` has stored. Only plain data, NumPy arrays and
+    PyTorch tensors are allowed, so the file cannot run code.
+
+    Args:
+        path: The npz file.
+        name: The name of the entry that holds the pickled object.
+
+    Returns:
+        The stored object. Tensors are loaded onto the CPU.
 
     Raises:
-        InputError: The entry is missing or damaged, or names a function that is not allowed.
+        InputError: The file or the entry is missing or damaged, or the entry refers to a function
+            or class that is not allowed.
     """
     with wrap_parse_errors(path, "a readable npz file"), zipfile.ZipFile(path) as archive:
         members = [member.removesuffix(".npy") for member in archive.namelist()]
@@ -162,20 +223,38 @@ def read_pickled(path: File, name: str) -> Any:
 
 
 def read_pickle(path: File) -> object:
-    """Safely read an object that `pickle.dump` stored, also in Python 2. Tensors go to the CPU.
+    """Safely load a pickle file that contains only plain data, NumPy arrays and PyTorch tensors.
+
+    Unlike with `pickle.load`, the file cannot run code.
+
+    Args:
+        path: A file written by `pickle.dump`, in Python 2 or 3.
+
+    Returns:
+        The stored object. Tensors are loaded onto the CPU.
 
     Raises:
-        InputError: The file is missing or damaged, or names a function that is not allowed.
+        InputError: The file is missing or damaged, or refers to a function or class that is not
+            allowed.
     """
     with wrap_parse_errors(path, "a readable pickle file"), Path(path).open("rb") as stream:
         return _Unpickler(stream, path).load()
 
 
 def read_joblib(path: File) -> object:
-    """Safely read an object that `joblib.dump` stored, plain or with zlib. Tensors go to the CPU.
+    """Safely load a joblib file that contains only plain data, NumPy arrays and PyTorch tensors.
+
+    Unlike with `joblib.load`, the file cannot run code.
+
+    Args:
+        path: A file written by `joblib.dump`, either uncompressed or compressed with zlib.
+
+    Returns:
+        The stored object. Tensors are loaded onto the CPU.
 
     Raises:
-        InputError: The file is missing or damaged, or names a function that is not allowed.
+        InputError: The file is missing or damaged, or refers to a function or class that is not
+            allowed.
     """
     with wrap_parse_errors(path, "a readable joblib file"):
         content = Path(path).read_bytes()
@@ -185,7 +264,11 @@ def read_joblib(path: File) -> object:
 
 
 def _build_dtype(spec: Any, *_: Any) -> np.dtype:
-    """Return a dtype of booleans, numbers, text or objects. Records and dates are refused."""
+    """Create a NumPy dtype for the safe unpickler, from a type code such as "f8".
+
+    Only booleans, numbers, strings and objects are allowed. Structured types and dates raise an
+    UnpicklingError.
+    """
     if not re.fullmatch(r"[biufcSUO]\d*", spec):
         raise pickle.UnpicklingError(f"refused: arrays of the dtype {spec!r} are not allowed")
     # A copy, so that a pickle cannot change NumPy's own.
@@ -193,45 +276,60 @@ def _build_dtype(spec: Any, *_: Any) -> np.dtype:
 
 
 def _build_array(content: Any, dtype: Any, shape: Any, order: Any = "C") -> np.ndarray:
-    """Return an array, if its content fits the dtype and shape."""
+    """Create a NumPy array from the data, dtype and shape found in an untrusted pickle.
+
+    `content` is a list for an array of objects, and otherwise the raw bytes (a string in pickles of
+    Python 2). Data that does not fit the dtype and the shape raises an error.
+    """
     if isinstance(content, list):
         return np.fromiter(content, object).reshape(shape, order=order)
     if isinstance(content, str):
         # Python 2 has one type for text and bytes.
         content = content.encode("latin1")
     if not isinstance(content, bytes | bytearray):
-        # The memory of another array could be freed.
+        # Sharing the memory of another array is unsafe, because that memory could be freed.
         raise pickle.UnpicklingError(f"refused: an array's data is a {type(content).__name__}")
     # This raises an error for a dtype of objects, whose content would be pointers.
     return np.frombuffer(content, dtype).reshape(shape, order=order)
 
 
 def _build_scalar(dtype: Any, content: Any) -> object:
-    """Return a NumPy scalar."""
+    """Create a NumPy scalar from the dtype and the raw bytes found in an untrusted pickle."""
     return _build_array(content, dtype, ())[()]
 
 
 def _build_storage(content: Any) -> object:
-    """Return the storage of a tensor, which is a nested pickle, as a flat tensor."""
-    import torch  # Only here, as it takes seconds.
+    """Safely load the memory of a pickled PyTorch tensor, and return it as a flat CPU tensor.
+
+    PyTorch pickles a tensor's memory (its "storage") as a nested pickle, whose bytes are `content`.
+    """
+    import torch  # Imported only when needed, because that takes seconds.
 
     storage = torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
-    # `weights_only` still loads some classes, which the outer pickle could call. They fail here.
+    # `weights_only` still loads some classes, which the outer pickle could then call. Anything
+    # other than a storage raises an error in this line.
     return torch.empty(0, dtype=storage.dtype).set_(storage)
 
 
 def _build_tensor(storage: Any, offset: Any, size: Any, stride: Any, *_: Any) -> object:
-    """Return a view of a storage. `as_strided` checks that it stays within bounds."""
+    """Rebuild a pickled PyTorch tensor as a view of the flat tensor that holds its memory.
+
+    `as_strided` checks that the offset, size and stride from the untrusted file stay within bounds.
+    """
     return storage.as_strided(size, stride, offset)
 
 
 class _JoblibArray:
-    """Replaces joblib's NumpyArrayWrapper: the shape of an array whose content follows."""
+    """A harmless stand-in for joblib's `NumpyArrayWrapper` during safe unpickling.
+
+    In a joblib file, that wrapper announces an array whose raw bytes follow in the stream. The
+    unpickler reads these bytes, and replaces the stand-in with the array.
+    """
 
 
 # The globals that a pickle may name, and their safe replacements.
 _ALLOWED: dict[tuple[str, str], Any] = {
-    # Only an argument of `_reconstruct`.
+    # Pickles only pass this class to `_reconstruct`, whose replacement ignores its arguments.
     ("numpy", "ndarray"): None,
     ("numpy", "dtype"): _build_dtype,
     ("joblib.numpy_pickle", "NumpyArrayWrapper"): _JoblibArray,
@@ -255,9 +353,11 @@ for _core in ("core", "_core"):
 
 
 class _Unpickler(pickle._Unpickler):
-    """An unpickler for plain data, arrays and tensors.
+    """A restricted unpickler that loads only plain data, NumPy arrays and PyTorch tensors.
 
-    It extends the pure Python unpickler. With the C one, a small bad pickle can fill the memory.
+    A file that refers to any other function or class is refused, so it cannot run code. The base
+    class is the pure-Python unpickler, because a small malicious pickle can make the C version fill
+    the memory.
     """
 
     stack: list
@@ -268,14 +368,30 @@ class _Unpickler(pickle._Unpickler):
         self._path = path
 
     def find_class(self, module: str, name: str) -> Any:
-        """Return the safe replacement of a global that the pickle names."""
+        """Look up the safe replacement for a function or class that the pickle refers to.
+
+        Args:
+            module: The module that the pickle names, such as "numpy".
+            name: The function or class in that module, such as "dtype".
+
+        Raises:
+            InputError: The function or class is not on the list of allowed ones.
+        """
         problem = f"refused: loading the file would call {module}.{name}, which could run any code"
         remedy = "only plain data, arrays and tensors are loaded: get it from a source you trust"
         check((module, name) in _ALLOWED, self._path, problem, remedy)
         return _ALLOWED[module, name]
 
     def load_build(self) -> None:
-        """Handle the BUILD opcode. NumPy gets only states that it made itself, never the file's."""
+        """Handle pickle's BUILD opcode, which fills an object with its stored state, in a safe way.
+
+        Only arrays, dtypes and joblib's array wrappers may be filled. The file's state is never
+        passed to NumPy directly: a valid object is built from it first, and NumPy gets the state of
+        that object.
+
+        Raises:
+            pickle.UnpicklingError: The pickle sets the state of another kind of object.
+        """
         state = self.stack.pop()
         target = self.stack[-1]
         if isinstance(target, np.ndarray):

@@ -1,4 +1,8 @@
-"""The classes and the splits of a data set's clips, from a table or from their folders."""
+"""Determine the action class and the split (train, test, ...) of each clip in a data set.
+
+Both come either from a CSV file or from the names of the clips' folders. They go into the
+annotation files that flowpose exports for training an action classifier with MMAction2.
+"""
 
 import csv
 import logging
@@ -21,19 +25,19 @@ _SPLIT = re.compile(
     r"[\W_]*(set|split|data|videos?|clips|frames)?[\W\d_]*",
     re.IGNORECASE,
 )
-# Such a class is its own label. pandas writes 2.0 if the column has an empty cell.
+# A class that is a number is used as the label. pandas writes 2 as 2.0 if a cell is empty.
 _NUMBER = re.compile(r"-1(\.0)?|[0-9]{1,5}(\.0)?")
 
 _log = logging.getLogger(__name__)
 
 
 class ClassLabels(NamedTuple):
-    """What a classifier learns.
+    """The action classes and the splits (train, test, ...) of the clips in a data set.
 
     Attributes:
-        classes: Their names, in the order of their labels.
-        labels: That of each clip, by its name.
-        splits: The names of the clips in each.
+        classes: The class names. The position of a name in this list is its integer label.
+        labels: The integer label of each clip, by the clip's name. A clip without a class has -1.
+        splits: The names of the clips in each split, by the split's name.
     """
 
     classes: list[str]
@@ -42,10 +46,20 @@ class ClassLabels(NamedTuple):
 
 
 def infer_class_labels(names: list[str]) -> ClassLabels:
-    """Read names such as `train/golf/a`: the folder of a clip is its class, below its split.
+    """Infer the action class and the split of each clip from the folders that contain it.
+
+    The clip `train/golf/a` gets the class "golf" and the split "train". The folder of the split is
+    optional, and is recognised by a usual name such as train, val or test.
+
+    Args:
+        names: The paths of the clips below the data set's folder, without their suffixes.
+
+    Returns:
+        The sorted class names, the integer label of each clip, and the clips of each split.
 
     Raises:
-        InputError: The folders can be read in two ways.
+        InputError: The folder structure is ambiguous. For example, the clips are at different
+            depths, or a folder could name either a class or a split.
     """
     # macOS may store an accent apart from its letter. That must not change the labels.
     folders = {name: PurePosixPath(normalize("NFC", name)).parent for name in names}
@@ -74,16 +88,22 @@ def infer_class_labels(names: list[str]) -> ClassLabels:
 
 
 def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
-    """Read a CSV file with the columns `name`, `class` and perhaps `split`.
+    """Read the action class and the splits of each clip in a data set from a CSV file.
 
-    A clip has a row for each of its splits. The classes are sorted, unless they are all numbers,
-    which are then the labels. A warning names the clips without a row, and the rows without a clip.
+    A clip that belongs to several splits has one row for each. Class names are sorted and then
+    numbered, but classes that are all numbers are used as the labels directly. Clips without a row,
+    and rows without a clip, get a warning.
 
     Args:
-        names: Those of the clips. The file may add the suffix of a video.
+        path: A CSV file with the columns `name`, `class` and optionally `split`.
+        names: The paths of the clips below the data set's folder, without their suffixes. The names
+            in the file may include a video suffix.
+
+    Returns:
+        The class names, the integer label of each clip, and the clips of each split.
 
     Raises:
-        InputError: The file is not valid, or has none of these clips.
+        InputError: The file is invalid, or none of its names matches a clip.
     """
     with wrap_parse_errors(path, "a CSV file in UTF-8"):
         text = normalize("NFC", Path(path).read_text("utf-8-sig"))
@@ -133,6 +153,18 @@ def _collect(
     class_of: Mapping[str, str],
     splits: Mapping[str, list[str]],
 ) -> ClassLabels:
+    """Assign each clip the integer label of its class, and bundle the labels with the splits.
+
+    Args:
+        names: The names of all clips.
+        classes: The class names, in the order of their labels.
+        class_of: The class name of each clip. A clip that is missing here, or whose class is not in
+            `classes`, gets the label -1.
+        splits: The names of the clips in each split.
+
+    Raises:
+        InputError: Two splits have names that differ only in case.
+    """
     problem = "each split gets a file, so their names must differ in more than their case"
     check(len(set(map(fold_name, splits))) == len(splits), ", ".join(splits), problem, "rename one")
     numbers = {kind: n for n, kind in enumerate(classes)}

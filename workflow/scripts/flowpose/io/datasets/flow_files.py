@@ -1,4 +1,8 @@
-"""Reader of folders with a flow file or a mask for each pair of frames."""
+"""Read optical flow from a folder of Middlebury `.flo` or KITTI `.png` files, and masks for it.
+
+The functions match the files to the selected frames of a video, and crop and scale them like those
+frames. They serve both for ground-truth flow and for flow that another program has estimated.
+"""
 
 import struct
 from collections.abc import Iterator, Sequence
@@ -27,12 +31,12 @@ _KITTI_STEP_PX = 1 / 64
 
 @dataclass(frozen=True)
 class FlowFiles:
-    """The files with a video's ground-truth flow, ordered by the numbers in their names.
+    """The paths of a video's ground-truth flow files and masks, in natural order.
 
     Attributes:
-        flows: One flow per pair of frames.
-        persons: One mask of the person per frame, or None.
-        occlusions: One mask of the occluded pixels per pair of frames, or None.
+        flows: One flow file for each pair of frames.
+        persons: One mask image of the person for each frame, or None.
+        occlusions: One mask image of the occluded pixels for each pair of frames, or None.
     """
 
     flows: Sequence[Path]
@@ -40,15 +44,19 @@ class FlowFiles:
     occlusions: Sequence[Path] | None
 
     def iter_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
-        """Read the ground truth of each pair of frames, cropped and scaled like the frames.
+        """Load the true flow and the masks of each frame pair, cropped and scaled like the frames.
 
-        If the video is a folder of images, only some pairs need to have files. Each file then has
-        the name of its pair's first image.
+        If the video is a folder of images, only some pairs need to have files. Each file must then
+        be named like the first image of its pair.
+
+        Args:
+            header: The numbers and the crop of the T selected frames, with the video's properties.
 
         Yields:
-            For each of the T-1 pairs of the header: the flow in px of the frames, shape (H, W, 2),
-            the mask of the person, and the mask of the occluded pixels. The flow is NaN where it is
-            invalid, and everywhere for a pair without a file. A mask is None if it has no folder.
+            For each of the T-1 pairs, the flow in pixels of the cropped and scaled frames (H, W,
+            2), the mask of the person (H, W), and the mask of the occluded pixels (H, W). The flow
+            is NaN where it is invalid, and everywhere for a pair without a file. A mask is None if
+            no folder of such masks was given.
 
         Raises:
             InputError: The number or size of the files does not fit the video, a file is damaged,
@@ -72,18 +80,21 @@ class FlowFiles:
 def read_true_flow(
     folder: Folder, persons: Folder | None = None, occlusions: Folder | None = None
 ) -> FlowFiles:
-    """Read a `.flo` or KITTI `.png` for each pair of frames, and perhaps folders of masks.
+    """Read ground-truth flow from a `.flo` or KITTI `.png` per frame pair, with optional masks.
 
-    All files have the size of the video. They are only listed here, and `FlowFiles.iter_pairs`
-    reads them.
+    This function only lists the files, and `FlowFiles.iter_pairs` loads them later. All files must
+    have the image size of the original video.
 
     Args:
-        folder: Has `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+        folder: A folder of `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
         persons: A folder of `.png` masks that are black except for the person.
-        occlusions: A folder of `.png` masks that are black except for occluded pixels.
+        occlusions: A folder of `.png` masks that are black except for the occluded pixels.
+
+    Returns:
+        The paths of the flows and the masks, sorted by the numbers in their names.
 
     Raises:
-        InputError: A folder has no such files, or the flows have both formats.
+        InputError: A folder has no such files, or the flows are in both formats.
     """
     return FlowFiles(
         list_flows(folder),
@@ -93,13 +104,13 @@ def read_true_flow(
 
 
 def list_flows(folder: Folder) -> list[Path]:
-    """List the flows in a folder, ordered by the numbers in their names.
+    """List the optical flow files in a folder, sorted by the numbers in their names.
 
     Args:
-        folder: Has `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+        folder: A folder of `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
 
     Raises:
-        InputError: There are none, or they have both formats.
+        InputError: The folder has no flow files, or has files of both formats.
     """
     flows = _list_files(folder, ("*.flo", "*.png"), "flow files (.flo or .png)")
     suffixes = {path.suffix for path in flows}
@@ -108,19 +119,35 @@ def list_flows(folder: Folder) -> list[Path]:
 
 
 def read_flow(path: Path) -> Flow:
-    """Read a file of `list_flows`, in px and with NaN where it is invalid."""
+    """Load an optical flow field from a Middlebury `.flo` file or a 16-bit KITTI `.png` file.
+
+    Returns:
+        The flow in pixels, shape (H, W, 2). Pixels that the file marks as invalid are NaN.
+
+    Raises:
+        InputError: The file is damaged, or is not in the format that its suffix implies.
+    """
     return _read_flo(path) if path.suffix == ".flo" else _read_kitti(path)
 
 
 def _list_files(folder: File, patterns: Sequence[str], description: str) -> list[Path]:
-    """List the files that match any pattern, in natural order."""
+    """List the files in a folder that match any glob pattern, sorted by the numbers in their names.
+
+    If there are none, an InputError is raised, in which `description` says what was expected.
+    """
     paths = [path for pattern in patterns for path in Path(folder).glob(pattern)]
     check(paths, folder, f"no {description} in this folder")
     return sorted(paths, key=natural_sort_key)
 
 
 def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
-    """Give each pair the file named like its first image, or None; [] if names do not apply."""
+    """Assign each frame pair the flow or mask file that is named like the pair's first image.
+
+    Returns:
+        A file for each pair, or None where it has none. The list is empty if matching by name is
+        impossible: the video is not a folder of images, frames are skipped, or a file is named like
+        no image.
+    """
     image_names = header.video.stems
     by_name = {path.stem: path for path in files}
     if header.frame_range.step != 1 or not by_name.keys() <= set(image_names):
@@ -129,7 +156,22 @@ def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | N
 
 
 def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
-    """Select the file of each pair of frames that is used; None if a pair has no file."""
+    """Choose the flow file or occlusion mask that belongs to each pair of selected frames.
+
+    Three layouts are accepted: files that are named like the images of an image folder, exactly one
+    file per selected pair, or one file per pair of the whole video. The first and the last layout
+    require that no frames are skipped.
+
+    Args:
+        files: All files of the folder, sorted by the numbers in their names.
+        header: The numbers of the T selected frames, with the video's properties.
+
+    Returns:
+        The file of each of the T-1 pairs. With matching by name, a pair without a file gets None.
+
+    Raises:
+        InputError: The files fit none of the three layouts.
+    """
     if matched := _match_by_name(files, header):
         return matched
     n_pairs = len(header.index) - 1
@@ -149,7 +191,11 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
 
 
 def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
-    """Select, from one mask per frame, that of each pair's first frame; None if it has no mask."""
+    """Choose the person mask for each pair of selected frames: the mask of the pair's first frame.
+
+    `masks` must be named like the video's images, or have one file per selected frame, or one per
+    frame of the whole video. With matching by name, a pair without a mask gets None.
+    """
     if matched := _match_by_name(masks, header):
         return matched
     n_used = len(header.index)
@@ -165,16 +211,32 @@ def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Se
 def convert_true_flow(
     flow: Float[np.ndarray, "h w 2"], header: FramesHeader, t: int, where: File
 ) -> Flow:
-    """Convert the true flow of pair t from the size and the px of the video to those of the frames.
+    """Crop and scale a ground-truth flow field of the original video to match the processed frames.
+
+    The field is resampled by nearest neighbour, and its vectors are rescaled. If the crop follows
+    the person, the crop's own motion is included in the result.
+
+    Args:
+        flow: The flow at the video's full size, in pixels of the video, shape (h, w, 2).
+        header: The numbers and the crop of the selected frames, with the video's properties.
+        t: The index of the frame pair: the flow leads from selected frame t to t + 1.
+        where: The file or argument that the flow came from, for the error message.
+
+    Returns:
+        The flow in pixels of the cropped and scaled frames, shape (H, W, 2).
 
     Raises:
-        InputError: It does not have the size of the video.
+        InputError: The flow does not have the size of the video.
     """
     return flow_to_frames(_crop_and_resize(flow, header, t, where), header.crop, t)
 
 
 def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, t: int) -> Mask:
-    """Read a mask at the size of frame t. Only a pair without a flow may lack its mask."""
+    """Load a mask image as a boolean array, cropped and scaled like the selected frame t.
+
+    If `path` is None, the mask is all False. That is allowed only if the frame pair has no flow
+    file either (`flow_path` is None), and raises an InputError otherwise.
+    """
     if path is not None:
         return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, t, path) > 0
     check(flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow")
@@ -182,7 +244,11 @@ def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, 
 
 
 def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: File) -> np.ndarray:
-    """Resample an image of the video's size like frame t, by nearest neighbour."""
+    """Crop and scale a flow field or mask like the selected frame t, by nearest-neighbour sampling.
+
+    The values are not changed. An `image` that does not have the size of the original video raises
+    an InputError, which names it by `where`.
+    """
     size = image.shape[1::-1]
     problem = "{} x {} px, but the video has {} x {}".format(*size, *header.video.size)
     remedy = "give files of the video's own size; crop and frames.width apply to them, too"
@@ -195,7 +261,10 @@ def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: Fil
 
 
 def _read_flo(path: Path) -> Flow:
-    """Read Middlebury's format. OpenCV's reader would not check the size of a damaged file."""
+    """Load a Middlebury `.flo` file as flow in pixels (H, W, 2), with NaN at invalid pixels.
+
+    OpenCV's reader is not used, because it does not validate the size that a damaged file declares.
+    """
     content = path.read_bytes()
     header_size = _FLO_HEADER.size
     magic, width, height = _FLO_HEADER.unpack(content[:header_size].ljust(header_size, b"\0"))
@@ -209,7 +278,7 @@ def _read_flo(path: Path) -> Flow:
 
 
 def _read_kitti(path: Path) -> Flow:
-    """Read KITTI's 16-bit PNG."""
+    """Load a 16-bit KITTI `.png` file as flow in pixels (H, W, 2), with NaN at invalid pixels."""
     image = _read_image(path, cv2.IMREAD_UNCHANGED)
     problem = "not a flow file in KITTI's format, a PNG of three channels of 16 bits"
     check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem)
@@ -220,7 +289,7 @@ def _read_kitti(path: Path) -> Flow:
 
 
 def _read_image(path: Path, flags: int) -> np.ndarray:
-    """Read an image with OpenCV, which returns None for a damaged file."""
+    """Load an image with OpenCV's `IMREAD_*` flags, and raise an InputError if it is damaged."""
     # On Windows, cv2.imread cannot open a path with letters outside ASCII.
     content = np.fromfile(path, np.uint8)
     image = cv2.imdecode(content, flags) if content.size else None

@@ -1,7 +1,7 @@
-"""Human3.6M's calibrated cameras.
+"""The calibration of Human3.6M's four cameras, with coordinate transforms and projection.
 
-They compute in float32, to reproduce the labels of VideoPose3D exactly (docs/paper.md, 11). That is
-why they do not use OpenCV's `projectPoints`, which rounds differently.
+All computations use float32, to reproduce VideoPose3D's labels bit for bit (docs/paper.md, 11). For
+the same reason, OpenCV's `projectPoints` is not used: it rounds differently.
 """
 
 from collections.abc import Sequence
@@ -77,23 +77,25 @@ SUBJECTS = tuple(_EXTRINSICS)
 
 
 class H36mCamera:
-    """One of the four cameras, as it stood during the recordings of one subject.
+    """One of Human3.6M's four calibrated cameras, as it was set up for one subject's recordings.
 
-    The intrinsics are in VideoPose3D's screen coordinates. Their origin is the middle of the image,
-    and their unit is half of its width.
+    The intrinsics are in VideoPose3D's normalised screen coordinates, whose origin is the centre of
+    the image, and whose unit is half of the image's width.
 
     Args:
-        subject: One of `SUBJECTS`, such as "S9".
-        name: One of `CAMERAS`.
+        subject: The subject, such as "S9".
+        name: The camera's ID, such as "60457274".
 
     Attributes:
-        size: Width and height of its videos, px.
-        orientation: The rotation from camera to world, as a unit quaternion w, x, y, z.
-        position: Its centre in world coordinates, m.
-        focal_length: fx and fy, in screen coordinates.
-        principal_point: cx and cy, in screen coordinates.
-        radial: The distortion coefficients k1, k2, k3.
-        tangential: The distortion coefficients p1, p2.
+        name: The camera's ID.
+        size: The width and height of the camera's videos in pixels.
+        orientation: The rotation from camera to world coordinates, as a unit quaternion (w, x, y,
+            z).
+        position: The camera's centre in world coordinates, in metres.
+        focal_length: fx and fy in screen coordinates.
+        principal_point: cx and cy in screen coordinates.
+        radial: The radial distortion coefficients k1, k2 and k3.
+        tangential: The tangential distortion coefficients p1 and p2.
 
     Raises:
         InputError: There is no calibration for this subject or camera.
@@ -118,24 +120,26 @@ class H36mCamera:
         self.radial, self.tangential = map(_as_float32, _DISTORTIONS[index])
 
     def from_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
-        """Transform points from world to camera coordinates, m, shape (..., 3)."""
+        """Transform 3D points in metres, shape (..., 3), from world to camera coordinates."""
         return _rotate(self.orientation * _CONJUGATE, _as_float32(points) - self.position)
 
     def to_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
-        """Transform points from camera to world coordinates, m, shape (..., 3)."""
+        """Transform 3D points in metres, shape (..., 3), from camera to world coordinates."""
         return _rotate(self.orientation, _as_float32(points)) + self.position
 
     def project(self, points: Float[np.ndarray, "*n 3"]) -> Float32[np.ndarray, "*n 2"]:
-        """Project points to the image, with lens distortion.
+        """Project 3D points in camera coordinates into the image, including the lens distortion.
 
-        With the normalized coordinates x = (X/Z, Y/Z) and r = |x|, the distorted position is
-        x (1 + k1 r^2 + k2 r^4 + k3 r^6 + p.x) + p r^2. OpenCV's tangential term is different.
+        With the normalised coordinates x = (X/Z, Y/Z) and r = |x|, the distorted position is x (1 +
+        k1 r^2 + k2 r^4 + k3 r^6 + p.x) + p r^2, where p.x is the dot product of the tangential
+        coefficients with x. This is VideoPose3D's model, whose tangential term differs from
+        OpenCV's.
 
         Args:
-            points: Camera coordinates, shape (..., 3).
+            points: Positions in camera coordinates, shape (..., 3).
 
         Returns:
-            Positions in px of the video, shape (..., 2).
+            Positions in pixels of the original video, shape (..., 2).
         """
         points = _as_float32(points)
         x = points[..., :2] / points[..., 2:]
@@ -150,12 +154,15 @@ class H36mCamera:
 
 
 def _as_float32(values: Sequence[float] | Num[np.ndarray, "..."]) -> Float32[np.ndarray, "..."]:
-    """Convert numbers to VideoPose3D's precision."""
+    """Convert numbers to a float32 array, the precision of VideoPose3D's labels."""
     return np.asarray(values, np.float32)
 
 
 def _rotate(quaternion: Float32[np.ndarray, "4"], points: _Points) -> _Points:
-    """Rotate points v by a unit quaternion (w, u): v + 2 (w u x v + u x (u x v))."""
+    """Rotate 3D points of shape (..., 3) by a unit quaternion (w, x, y, z).
+
+    With u = (x, y, z), a point v becomes v + 2 (w cross(u, v) + cross(u, cross(u, v))).
+    """
     # VideoPose3D uses PyTorch's cross product. NumPy's differs in the last digit.
     u = torch.as_tensor(quaternion[1:]).expand(points.shape)
     uv = torch.linalg.cross(u, torch.as_tensor(points))

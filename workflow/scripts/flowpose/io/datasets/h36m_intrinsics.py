@@ -1,6 +1,7 @@
-"""The intrinsics of Human3.6M's cameras.
+"""The image size, focal lengths and principal point of each of Human3.6M's four cameras.
 
-The workflow's planning imports this module, so it must not import third-party packages.
+They are separate from the rest of the calibration in `h36m_cameras`, because Snakemake imports this
+module while it plans the jobs, so it must not import third-party packages.
 """
 
 # For each camera: width and height of its videos, and fx, fy, cx, cy; all in px.

@@ -1,11 +1,11 @@
-"""Readers of VideoPose3D's two label files for Human3.6M (docs/paper.md, 11 and B16).
+"""Read Human3.6M's ground truth from VideoPose3D's two label files (docs/paper.md, 11 and B16).
 
-`data_3d_h36m.npz` has `positions_3d`: for each subject and action, joints of shape (F, 32, 3) in m.
-They are in world coordinates. The authors of the paper had them in camera coordinates instead,
-under the keys `"<action>.<camera>"`. Both forms are accepted.
+`data_3d_h36m.npz` has the entry `positions_3d`: for each subject and action, the joints in metres,
+shape (F, 32, 3). VideoPose3D stores them in world coordinates. The paper's authors stored them in
+camera coordinates instead, under the keys `"<action>.<camera>"`. Both forms are accepted.
 
-`data_2d_h36m_gt.npz` has `positions_2d`: for each subject and action, a list with the joints in
-each camera, of shape (F, 17 or 32, 2), in px.
+`data_2d_h36m_gt.npz` has the entry `positions_2d`: for each subject and action, a list with the
+joints in each of the four cameras, in pixels, shape (F, 17 or 32, 2).
 """
 
 from typing import Any, Literal
@@ -63,22 +63,24 @@ CoordinateFrame = Literal["world", "camera"]
 def read_h36m_labels(
     file: File, file_2d: File, *, subject: str, action: str, camera: str
 ) -> Labels:
-    """Read a recording of Human3.6M from VideoPose3D's two label files.
+    """Read the ground-truth joints of one Human3.6M video from VideoPose3D's two label files.
 
-    This also verifies that the 2D labels are those of the camera.
+    The 3D labels are also projected into the image, to verify that the 2D labels belong to the
+    given camera.
 
     Args:
         file: The 3D labels, `data_3d_h36m.npz`.
         file_2d: The 2D labels, `data_2d_h36m_gt.npz`.
-        subject: Such as "S9".
-        action: A canonical name, such as "Walking 1".
-        camera: One of `CAMERAS`.
+        subject: The subject, such as "S9".
+        action: The action with VideoPose3D's name, such as "Walking 1".
+        camera: The camera's ID, such as "60457274".
 
     Returns:
-        The H36M_32 joints in camera coordinates, m, and the 2D joints in px of the video.
+        The 32 joints in metres in camera coordinates, and 17 or 32 joints in pixels of the video.
 
     Raises:
-        InputError: A file is malformed or lacks the recording, or the files do not fit each other.
+        InputError: A file is malformed or lacks the recording, or the two files do not fit each
+            other.
     """
     calibration = H36mCamera(subject, camera)
     joints_3d, coordinates = _read_labels_3d(file, subject, action, camera)
@@ -116,7 +118,16 @@ def read_h36m_labels(
 def _check_camera(
     matching: H36mCamera | None, camera: str, coordinates: CoordinateFrame, where: str
 ) -> None:
-    """Raise an InputError unless the camera that explains the 2D labels is the expected one."""
+    """Raise an InputError if Human3.6M's 2D labels belong to another camera than the requested one.
+
+    Args:
+        matching: The camera that projects the 3D labels onto the 2D labels, or None if no camera
+            does. None is accepted only for 3D labels in camera coordinates, which need no
+            calibration.
+        camera: The ID of the requested camera.
+        coordinates: The coordinate system in which the 3D labels are stored.
+        where: The file and the recording, for the error message.
+    """
     if matching is None:
         problem = f"neither camera {camera} nor another one projects the 3D labels to the 2D labels"
         remedy = "are they from another subject, or in px of a different resolution?"
@@ -129,14 +140,22 @@ def _check_camera(
 
 
 def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
-    """Tell world from camera coordinates: the pelvis's z is either a height or a depth.
+    """Infer whether Human3.6M's 3D joints are in world coordinates or in camera coordinates.
+
+    The median z of the pelvis decides. In world coordinates it is a height of at most 1.5 m, and in
+    camera coordinates a depth of 2 to 9 m.
 
     Args:
-        joints: H36M_32 joints in m, shape (F, 32, 3); NaN where missing.
-        where: Names the joints in error messages.
+        joints: The data set's 32 joints in metres, shape (F, 32, 3), with NaN where they are
+            missing.
+        where: The file and the recording, for error messages.
+
+    Returns:
+        "world" or "camera".
 
     Raises:
-        InputError: The joints are root-relative, not in m, or implausible in both systems.
+        InputError: The joints are relative to the pelvis, are not in metres, or are implausible in
+            both coordinate systems.
     """
     joints = joints[is_finite(joints[:, _PELVIS])]
     pelvis = joints[:, _PELVIS]
@@ -162,7 +181,12 @@ def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
 def _read_labels_3d(
     path: File, subject: str, action: str, camera: str
 ) -> tuple[RawJoints, CoordinateFrame]:
-    """Read the joints of an action as they are stored, m, and tell their coordinate system."""
+    """Read the 3D joints of one Human3.6M recording from `data_3d_h36m.npz`, as stored.
+
+    Returns:
+        The joints in metres, shape (F, 32, 3), and whether the file stores them in "world" or
+        "camera" coordinates. The argument `camera` selects the labels only in the second case.
+    """
     actions = read_subject(path, "positions_3d", subject)
     expected: CoordinateFrame = "camera" if any("." in key for key in actions) else "world"
     key = f"{action}.{camera}" if expected == "camera" else action
@@ -175,7 +199,11 @@ def _read_labels_3d(
 
 
 def _read_labels_2d(path: File, subject: str, action: str) -> dict[str, Points2D]:
-    """Read the 2D joints of an action in px, by camera id."""
+    """Read the 2D joints of one Human3.6M action from `data_2d_h36m_gt.npz`, for all four cameras.
+
+    Returns:
+        By camera ID, the joints in pixels of the video, shape (F, 17 or 32, 2).
+    """
     entry = _get_action(read_subject(path, "positions_2d", subject), action, path, subject)
     where = f"{path}: {subject} {action}"
     is_array = isinstance(entry, np.ndarray) and entry.ndim > 0
@@ -193,7 +221,11 @@ def _read_labels_2d(path: File, subject: str, action: str) -> dict[str, Points2D
 def _identify_camera(
     joints_world: RawJoints, joints_2d: Points2D, subject: str, expected: str
 ) -> H36mCamera | None:
-    """Find the camera that projects the 3D joints to the 2D joints, trying `expected` first."""
+    """Find which of a Human3.6M subject's four cameras projects the 3D labels onto the 2D labels.
+
+    A camera matches if its median reprojection error is below 3 pixels. The camera with the ID
+    `expected` is tried first, and the result is None if no camera matches.
+    """
     step = max(1, len(joints_world) // _N_FRAMES_COMPARED)
     joints = convert_joints(joints_world[::step], H36M_32, SKELETONS_BY_SIZE[joints_2d.shape[1]])
     for name in (expected, *(other for other in CAMERAS if other != expected)):
@@ -205,7 +237,20 @@ def _identify_camera(
 
 
 def read_subject(path: File, entry_name: str, subject: str) -> dict[str, object]:
-    """Read the labels of a subject, by the canonical names of the actions."""
+    """Load all labels of one Human3.6M subject from one of VideoPose3D's label files.
+
+    Args:
+        path: The file `data_3d_h36m.npz` or `data_2d_h36m_gt.npz`.
+        entry_name: The entry of that file: "positions_3d" or "positions_2d", respectively.
+        subject: The subject, such as "S9".
+
+    Returns:
+        The labels of each action as they are stored, not yet validated. The keys are the action
+        names in VideoPose3D's spelling.
+
+    Raises:
+        InputError: The file is malformed, or lacks the subject.
+    """
     subjects = read_pickled(path, entry_name)
     where = f"{path}: {entry_name}"
     check(isinstance(subjects, dict), where, "expected labels by subject and action")
@@ -216,7 +261,11 @@ def read_subject(path: File, entry_name: str, subject: str) -> dict[str, object]
 
 
 def _get_action(actions: dict[str, object], key: str, path: File, subject: str) -> Any:
-    """Look up the labels of an action, or explain why there are none."""
+    """Look up one action in a Human3.6M subject's labels, and raise an InputError if it is missing.
+
+    `key` is the action's name, followed by ".<camera>" for labels in camera coordinates. `path` and
+    `subject` are used for the message, which lists the available actions.
+    """
     reason = UNLABELLED_RECORDINGS.get((subject, key.partition(".")[0]))
     explanation = f": {reason} (leave the sequence out)" if reason else ""
     available = ", ".join(sorted(actions))
@@ -228,7 +277,19 @@ def _get_action(actions: dict[str, object], key: str, path: File, subject: str) 
 def validate_joints(
     value: object, frame_shape: tuple[int, int], where: str
 ) -> Float[np.ndarray, "F K d"]:
-    """Require an array of shape (F, *frame_shape) with at least one finite value."""
+    """Check that a value from a label file is an array of joints that are not all missing.
+
+    Args:
+        value: The object that was read from the file.
+        frame_shape: The expected shape of one frame: the number of joints K, and of coordinates d.
+        where: The file and the recording, for error messages.
+
+    Returns:
+        The joints as a float array of shape (F, K, d).
+
+    Raises:
+        InputError: The value is not a numeric array of this shape, or has no finite element.
+    """
     joints = as_float_array(value, where, "frames", *frame_shape)
     check(np.isfinite(joints).any(), where, "all joints are missing")
     return joints

@@ -1,6 +1,7 @@
-"""Names of Human3.6M's recordings. The action `"Walking 1"` belongs to the activity `"Walking"`.
+"""The names of Human3.6M's cameras, activities and files, and its known faulty recordings.
 
-The workflow's planning imports this module, so it must not import third-party packages.
+An action is one take of an activity: the action "Walking 1" belongs to the activity "Walking".
+Snakemake imports this module while it plans the jobs, so it must not import third-party packages.
 """
 
 from pathlib import Path
@@ -53,14 +54,21 @@ RAW_SUFFIXES = (".cdf", ".cdf.mat", ".h5")
 
 
 def canonical_action(name: str) -> str:
-    """Replace an activity's alias by the labels' name: `"WalkingDog 1"` becomes `"WalkDog 1"`."""
+    """Convert the name of a Human3.6M action to the spelling in VideoPose3D's label files.
+
+    The files of some subjects spell two activities differently: "WalkingDog 1" becomes "WalkDog 1",
+    and "TakingPhoto" becomes "Photo". All other names are returned unchanged.
+    """
     for alias, canonical in _ACTIVITY_ALIASES.items():
         name = name.replace(alias, canonical)
     return name
 
 
 def get_activity(action: str) -> str:
-    """Find which of `ACTIVITIES` an action belongs to: `"Photo"` for `"TakingPhoto 1"`.
+    """Return which of Human3.6M's 15 activities an action (one take of an activity) belongs to.
+
+    Args:
+        action: The name of the action. For example, "TakingPhoto 1" gives "Photo".
 
     Raises:
         InputError: Human3.6M has no such activity.
@@ -72,12 +80,16 @@ def get_activity(action: str) -> str:
 
 
 def split_video_name(video: Path | str) -> tuple[str, str]:
-    """Parse the file name of a video into the canonical action and the camera id.
+    """Parse the file name of a Human3.6M video into the action and the camera's ID.
 
-    `S9/Videos/TakingPhoto 1.60457274.mp4` gives `("Photo 1", "60457274")`.
+    Args:
+        video: The path of the video, such as `S9/Videos/TakingPhoto 1.60457274.mp4`.
+
+    Returns:
+        The action in VideoPose3D's spelling and the camera's ID, such as `("Photo 1", "60457274")`.
 
     Raises:
-        InputError: The name has another form.
+        InputError: The name is not of the form `<action>.<camera ID>.<suffix>`.
     """
     action, _, camera = Path(video).stem.rpartition(".")
     expected = f"a name like 'Walking 1.{CAMERAS[-1]}.mp4', with one of the cameras"

@@ -1,7 +1,8 @@
-"""Conversion of Human3.6M's raw 3D positions to VideoPose3D's label files (docs/paper.md, 11).
+"""Convert Human3.6M's original 3D joint positions to VideoPose3D's two label files.
 
-Each raw file has one action of a subject: x, y, z of 32 joints in every frame, in world
-coordinates, in mm.
+Each original file holds one action of one subject: x, y and z of 32 joints in every frame, in
+millimetres in world coordinates. This is the label preparation of the paper's workflow
+(docs/paper.md, 11), and `h36m_labels` reads the resulting files.
 """
 
 import logging
@@ -56,24 +57,33 @@ _log = logging.getLogger(__name__)
 
 
 class _RawFile(NamedTuple):
-    """The file of one action."""
+    """An original Human3.6M file with the 3D joint positions of one action.
 
-    action: str  # as in the file's name
+    Attributes:
+        action: The action as it is spelt in the file's name, such as "TakingPhoto 1".
+        path: Where the file can be read. For a file from an archive, this is a temporary copy.
+        where: The name of the file in error messages.
+    """
+
+    action: str
     path: Path
-    where: str  # names the file in error messages
+    where: str
 
 
 def write_label_files(raw: Mapping[str, File], path_3d: File, path_2d: File, n_joints: int) -> None:
-    """Make both label files from the original files. An action with a bad file is left out.
+    """Convert Human3.6M's original 3D joint positions to VideoPose3D's 3D and 2D label files.
+
+    An action whose file is damaged or of the wrong kind is left out with a warning.
 
     Args:
-        raw: For each subject, the argument of `read_raw`.
-        path_3d: The file for the joints in world coordinates, m.
-        path_2d: The file for their projections into the four cameras, px.
-        n_joints: The number of joints of the 2D labels: 17 or 32.
+        raw: For each subject, such as "S9", the folder or the official `.tgz` archive with the
+            subject's 3D positions.
+        path_3d: The npz file to write with the 3D joints in world coordinates, in metres.
+        path_2d: The npz file to write with their projections into the four cameras, in pixels.
+        n_joints: The number of joints in the 2D labels: 17 or 32.
 
     Raises:
-        InputError: A subject has no 3D positions, or an archive is damaged or unsafe.
+        InputError: No 3D positions are found for a subject, or an archive is damaged or unsafe.
     """
     subjects = {name: read_raw(path, name, on_bad_file=_log.warning) for name, path in raw.items()}
     for name, actions in subjects.items():
@@ -83,20 +93,21 @@ def write_label_files(raw: Mapping[str, File], path_3d: File, path_2d: File, n_j
 
 
 def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> Actions:
-    """Read the 3D positions of all actions of a subject.
+    """Read the 3D joint positions of all actions of one subject from Human3.6M's original files.
 
     Args:
-        path: The subject's folder, its subfolder with the positions, or the official
+        path: The subject's folder, its subfolder with the positions, or the official archive
             `Poses_D3_Positions_<subject>.tgz`.
-        subject: Such as "S9".
-        on_bad_file: Is called with the InputError of a wrong or damaged file, whose action is then
-            left out. If None, the error is raised.
+        subject: The subject, such as "S9".
+        on_bad_file: A function that receives the InputError for a damaged or wrong file, whose
+            action is then left out. If None, the error is raised.
 
     Returns:
-        By canonical action, the H36M_32 joints in world coordinates, m, shape (F, 32, 3).
+        For each action, by VideoPose3D's name for it, the 32 joints in metres in world coordinates,
+        shape (F, 32, 3).
 
     Raises:
-        InputError: There are no 3D positions of this subject, an action exists twice, the archive
+        InputError: There are no 3D positions of this subject, an action occurs twice, the archive
             is damaged or unsafe, or a file is bad and `on_bad_file` is None.
     """
     path = Path(path)
@@ -118,13 +129,16 @@ def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> A
 def write_labels(
     path_3d: File, path_2d: File, subjects: Mapping[str, Actions], skeleton: Skeleton
 ) -> None:
-    """Write both label files as VideoPose3D does, without `UNLABELLED_RECORDINGS`.
+    """Write Human3.6M's 3D joints and their 2D projections in VideoPose3D's two label files.
+
+    Like VideoPose3D, this leaves out the action "Directions" of S11, which has a damaged video.
 
     Args:
-        path_3d: The file for the joints in world coordinates, m.
-        path_2d: The file for their projections into the four cameras, px.
-        subjects: By subject, the result of `read_raw`.
-        skeleton: The joints of the 2D labels: HUMAN36M_17 or H36M_32.
+        path_3d: The npz file to write with the 3D joints in world coordinates, in metres.
+        path_2d: The npz file to write with their projections into the four cameras, in pixels.
+        subjects: By subject and then by action, the 32 joints in metres in world coordinates, shape
+            (F, 32, 3).
+        skeleton: The joints to include in the 2D labels: `HUMAN36M_17` or `H36M_32`.
     """
     joint_indices = [H36M_32.index[joint] for joint in skeleton.joints]
     labels_3d: dict[str, Actions] = {}
@@ -149,7 +163,12 @@ def write_labels(
 
 
 def _iter_folder(folder: Path, subject: str) -> Iterator[_RawFile]:
-    """Yield the files of the first format and subfolder that has any."""
+    """Yield the files with a Human3.6M subject's 3D joint positions from a folder, one per action.
+
+    The known formats (.cdf, .cdf.mat, .h5) and subfolders are tried in order, and only the first
+    combination that has files is used. An InputError is raised if there is none, or if the folder
+    is named after another subject.
+    """
     root = folder.resolve()
     for subfolder in RAW_FOLDERS:
         if subfolder != "." and root.match(subfolder):
@@ -167,7 +186,12 @@ def _iter_folder(folder: Path, subject: str) -> Iterator[_RawFile]:
 
 
 def _iter_archive(path: Path, subject: str) -> Iterator[_RawFile]:
-    """Extract the files of an archive one by one. Each overwrites the previous one."""
+    """Yield the `.cdf` files with 3D joint positions from a Human3.6M subject's `.tgz` archive.
+
+    All files are extracted to the same temporary path, so each must be read before the next one is
+    requested. An InputError is raised if the archive is damaged or unsafe, belongs to another
+    subject, or has no such files.
+    """
     n_files = 0
     with (
         wrap_parse_errors(path, "a readable file", _DAMAGED_REMEDY),
@@ -192,7 +216,11 @@ def _iter_archive(path: Path, subject: str) -> Iterator[_RawFile]:
 
 
 def _check_member(member: tarfile.TarInfo, where: str) -> None:
-    """Refuse links, path traversal and huge files in an archive."""
+    """Raise an InputError if an entry of a tar archive is unsafe to extract.
+
+    An entry is unsafe if it is not a regular file, if its path leads out of the archive, or if it
+    is larger than 100 MiB. `where` names the entry in the message.
+    """
     name = PurePosixPath(member.name)
     is_safe = member.isfile() and not name.is_absolute() and ".." not in name.parts
     problem = "refused: this entry is a link, or its path leads out of the archive"
@@ -201,13 +229,21 @@ def _check_member(member: tarfile.TarInfo, where: str) -> None:
 
 
 def _check_subject(folder_name: str, subject: str, where: object) -> None:
-    """Refuse a folder that is named after another subject, whose cameras differ."""
+    """Raise an InputError if a folder is named after the wrong Human3.6M subject.
+
+    Such a mix-up would give wrong labels, because the camera calibration differs between subjects.
+    Folder names that are not of the form "S9" pass.
+    """
     is_other_subject = re.fullmatch(r"S\d+", folder_name) and folder_name != subject
     check(not is_other_subject, where, f"expected files of {subject}, found files of {folder_name}")
 
 
 def _read_positions(file: _RawFile) -> Float32[np.ndarray, "F 32 3"]:
-    """Read the joints of one action in m, and verify that they are in world coordinates."""
+    """Read one action's 32 joints from an original Human3.6M file, in metres, shape (F, 32, 3).
+
+    An InputError is raised if the file is damaged, or holds anything other than 3D positions in
+    world coordinates, such as the data set's 2D positions or joint angles.
+    """
     where = file.where
     with wrap_parse_errors(file.path, "a readable file", _DAMAGED_REMEDY, name=where):
         table = np.asarray(_read_table(file.path, where))
@@ -229,7 +265,11 @@ def _read_positions(file: _RawFile) -> Float32[np.ndarray, "F 32 3"]:
 
 
 def _read_table(path: Path, where: str) -> Float[np.ndarray, "*batch F columns"]:
-    """Read a CDF file, or its conversion by VideoPose3D (.mat) or by Martinez et al. (.h5)."""
+    """Load the raw array of a Human3.6M pose file, with one row per frame and unchanged units.
+
+    The file is an original `.cdf`, or its conversion by VideoPose3D (`.mat`) or by Martinez et al.
+    (`.h5`). `where` names the file in error messages.
+    """
     if path.suffix == ".mat":
         variables = loadmat(path)
         check("data" in variables, where, "expected a variable data", "convert the .cdf again")

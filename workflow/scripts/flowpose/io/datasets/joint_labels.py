@@ -1,4 +1,8 @@
-"""Readers of ground-truth joints, except those of Human3.6M (docs/own-estimates.md)."""
+"""Read ground-truth joints from a user's npz file, a multi-camera recording, or OpenCap.
+
+Each reader returns `Labels` for a whole video, against which the estimated poses are scored. The
+formats are described in docs/own-estimates.md. Human3.6M and 3DPW have modules of their own.
+"""
 
 import json
 from dataclasses import replace
@@ -48,15 +52,17 @@ _OPENSIM_SKELETON = Skeleton.with_midpoints(
 
 
 def read_multiview(file: File, camera: str) -> Labels:
-    """Read joints that calibrated cameras have seen, from an npz file like the demo's.
+    """Read 3D joints in world coordinates from an npz file with calibrated cameras.
 
     Args:
-        file: An npz with `joints_world_mm` (F, 14, 3) and the calibration, like that of the demo
-            (resources/demo/README.md). A joint that is NaN or exactly at the origin is missing.
-        camera: A name in its array `cameras`.
+        file: An npz file with the array `joints_world_mm` of shape (F, 14, 3), and the calibration
+            of the cameras (see resources/demo/README.md). A joint that is NaN or exactly at the
+            origin counts as missing.
+        camera: The camera that filmed the video, as named in the file's array `cameras`.
 
     Returns:
-        The METRO_14 joints in this camera's coordinates, m, and projected to px of its video.
+        The 14 joints of METRO_14 in metres in this camera's coordinates, and their projections in
+        pixels of its video.
 
     Raises:
         InputError: The camera or an array is missing or malformed, or all joints are missing.
@@ -70,20 +76,24 @@ def read_multiview(file: File, camera: str) -> Labels:
 
 
 def read_opencap(file: File, calibration: File, camera: str) -> Labels:
-    """Read the JSON of OpenCap's visualizer, with a calibration of its camera.
+    """Read the joint centres in the JSON file of OpenCap's visualizer, with a camera calibration.
 
-    It has the joint centres of an OpenSim model (resources/opencap/README.md).
+    The joint centres are the origins of the body segments of an OpenSim model (see
+    resources/opencap/README.md).
 
     Args:
-        calibration: An npz with the calibration of the cameras and the start times of the videos.
-        camera: A name in its array `cameras`.
+        file: The JSON file of a motion, as OpenCap's visualizer loads it.
+        calibration: An npz file with the calibration of the cameras and the start time of each
+            video.
+        camera: The camera that filmed the video, as named in the calibration's array `cameras`.
 
     Returns:
-        The METRO_14 joints in this camera's coordinates, m, and projected to px of its video. They
-        are sampled at the times of the motion capture. The head is NaN.
+        The 14 joints of METRO_14 in metres in this camera's coordinates, and their projections in
+        pixels of its video. They are sampled at the times of the motion capture, not of the video's
+        frames. The head is NaN.
 
     Raises:
-        InputError: A file is malformed, or lacks the camera or a body.
+        InputError: A file is malformed, or lacks the camera or a body segment.
     """
     with wrap_parse_errors(file, "the JSON of a motion that OpenCap's visualizer shows"):
         content = json.loads(Path(file).read_bytes())
@@ -99,19 +109,20 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
 
 
 def read_npz_labels(file: File) -> Labels:
-    """Read your own 3D labels, 2D labels or both from an npz file.
+    """Read your own ground-truth joints, in 3D, in 2D or both, from an npz file.
 
     Args:
-        file: An npz with the names `joints` (J,), and `joints_3d` (F, J, 3) in m in the camera's
-            coordinates, or `joints_2d` (F, J, 2) in px of the video, or both. NaN, or 0 in the
-            optional array `confidence` (F, J), means that a joint has no label.
+        file: An npz file with the J joint names in `joints`, and at least one of two arrays:
+            `joints_3d` (F, J, 3) in metres in camera coordinates, and `joints_2d` (F, J, 2) in
+            pixels of the video. A joint has no label where it is NaN, or where the optional array
+            `confidence` (F, J) is 0.
 
     Returns:
-        The labels. Those that the file lacks are NaN.
+        The 3D and 2D labels of all F frames. If the file has only one kind, the other is all NaN.
 
     Raises:
-        InputError: An array is missing or malformed, the 3D joints are not in the camera's
-            coordinates, or the 2D joints are fractions of the image.
+        InputError: An array is missing or malformed, the 3D joints are not in camera coordinates,
+            or the 2D joints are fractions of the image instead of pixels.
     """
     arrays = read_joints_npz(file)
     skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
@@ -129,16 +140,22 @@ def read_npz_labels(file: File) -> Labels:
 
 
 def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> Labels:
-    """Check the labels of every frame of a video.
+    """Validate a user's arrays of ground-truth joints, and wrap them as the labels of a video.
 
     Args:
-        points: `joints_3d` (F, J, 3) in m in the camera's coordinates, or `joints_2d` (F, J, 2) in
-            px of the video, or both. NaN or 0 means that a joint has no label.
-        sources: Where each of these is from, for messages.
+        points: One or both of `joints_3d` (F, J, 3) in metres in camera coordinates, and
+            `joints_2d` (F, J, 2) in pixels of the video. A joint that is NaN or exactly at the
+            origin has no label.
+        skeleton: The names and the order of the J joints.
+        sources: For each key of `points`, the file or argument that it came from, for error
+            messages.
+
+    Returns:
+        The 3D and 2D labels of all F frames. If only one kind is given, the other is all NaN.
 
     Raises:
-        InputError: The 3D joints are not in the camera's coordinates, or the 2D joints are
-            fractions of the image.
+        InputError: An array has no labelled joint, the 3D joints lack the hips or are not in camera
+            coordinates, or the 2D joints are fractions of the image instead of pixels.
     """
     first = next(iter(points))
     shape = points[first].shape[:2]
@@ -162,7 +179,11 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
 
 
 def read_no_labels() -> Labels:
-    """Read no labels, so that no errors are computed."""
+    """Read nothing, for a video without ground truth, so that no errors are computed.
+
+    Returns:
+        Empty labels with zero frames.
+    """
     joints_3d = np.empty((0, len(METRO_14), 3))
     joints_2d = np.empty((0, len(METRO_14), 2))
     return Labels("no truth", joints_3d, METRO_14, joints_2d, METRO_14, may_end_early=True)
@@ -171,7 +192,12 @@ def read_no_labels() -> Labels:
 def _check_camera_coordinates(
     joints_3d: Points3D, joints_2d: Points2D, skeleton: Skeleton, where: str
 ) -> None:
-    """Check that 3D labels have hips, are in front of the camera, and fit the 2D labels."""
+    """Raise an InputError unless ground-truth 3D joints are plausibly in camera coordinates.
+
+    Both hips must be labelled in some frame, over 90 % of the joints must be in front of the
+    camera, and their projections must correlate with `joints_2d` if there are 2D labels. `where`
+    names the labels in the error message.
+    """
     has_hips = is_finite(convert_joints(joints_3d, skeleton, METRO_14)[:, HIPS]).all(1)
     check(has_hips.any(), where, "l_hip and r_hip are needed, as errors are relative to them")
     remedy = "use the camera's coordinates: its centre is the origin, x is right, y down, z forward"
@@ -185,7 +211,18 @@ def _check_camera_coordinates(
 
 
 def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, source: str) -> Labels:
-    """Transform world joints to a camera's coordinates, and project them with OpenCV's model."""
+    """Convert ground-truth joints from world to camera coordinates, and project them to 2D.
+
+    Args:
+        world_mm: The METRO_14 joints in world coordinates in millimetres, shape (F, 14, 3).
+        calibration: An npz file with each camera's extrinsics, intrinsics and lens distortion in
+            OpenCV's model.
+        camera: The name of the camera in that file.
+        source: The origin of the joints, for later messages.
+
+    Returns:
+        Labels with the 3D joints in metres, and the 2D joints in pixels of the video.
+    """
     read_array = make_camera_reader(calibration, camera)
 
     def read_finite(name: str, *shape: int | str) -> Any:

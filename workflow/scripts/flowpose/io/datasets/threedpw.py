@@ -1,8 +1,10 @@
-"""Readers of 3DPW (von Marcard et al., ECCV 2018); see docs/benchmarks.md.
+"""Read the ground truth of the data set 3DPW (von Marcard et al., ECCV 2018).
 
-`sequenceFiles/<split>/<name>.pkl` is a dictionary that Python 2 has pickled. Its lists have an item
-for each of one or two people, and their arrays a row for each image. No real file was at hand: the
-format is that which the dataset's README and public loaders describe.
+Each file `sequenceFiles/<split>/<name>.pkl` is a dictionary pickled by Python 2. Its lists have an
+item for each of the one or two people, and each item is an array with a row for each image.
+
+This reader has not been tested on a real file. It follows the format described by the data set's
+README and by public loaders. See docs/benchmarks.md for how to use 3DPW.
 """
 
 from dataclasses import dataclass
@@ -23,14 +25,18 @@ _KEYS = ("jointPositions", "poses2d", "campose_valid", "cam_poses", "cam_intrins
 
 @dataclass(frozen=True)
 class Recording:
-    """The labels of P people in F images, as METRO_14 joints. Missing joints are NaN.
+    """The ground truth of one 3DPW sequence, with P people in F images.
+
+    All joints are converted to the 14 joints of the skeleton METRO_14. Missing joints are NaN.
 
     Attributes:
-        joints_3d: In the axes of each image's camera, m, shape (P, F, 14, 3). They are missing
-            where `campose_valid` is 0.
-        joints_2d: Their projections, px, shape (P, F, 14, 2).
-        keypoints: The dataset's detections of the same people, px, shape (P, F, 14, 2).
-        intrinsics: fx, fy, cx, cy in px.
+        joints_3d: The 3D joints in metres, in the camera coordinates of each image, shape (P, F,
+            14, 3). They are NaN where the data set marks the camera pose as invalid
+            (`campose_valid` is 0).
+        joints_2d: The projections of the 3D joints in pixels, shape (P, F, 14, 2).
+        keypoints: The 2D detections that the data set provides for the same people, in pixels,
+            shape (P, F, 14, 2).
+        intrinsics: The camera's focal lengths and principal point (fx, fy, cx, cy) in pixels.
     """
 
     joints_3d: Float[np.ndarray, "P F 14 3"]
@@ -40,10 +46,17 @@ class Recording:
 
 
 def read_recording(file: File) -> Recording:
-    """Read the labels of all people from the `.pkl` of a sequence of 3DPW.
+    """Read the ground-truth joints of all people in one sequence of the data set 3DPW.
+
+    Args:
+        file: The sequence's `.pkl` file, from the data set's folder `sequenceFiles`.
+
+    Returns:
+        The 3D joints in camera coordinates, their 2D projections, the data set's 2D detections, and
+        the camera's intrinsics.
 
     Raises:
-        InputError: The file is damaged, or an array is missing or has a wrong shape.
+        InputError: The file is damaged, or an array is missing or has the wrong shape.
     """
     data: Any = read_pickle(file)
     lacking = [key for key in _KEYS if not isinstance(data, dict) or key not in data]
@@ -74,14 +87,15 @@ def read_recording(file: File) -> Recording:
 
 
 def read_3dpw_labels(file: File, person_id: int) -> Labels:
-    """Read SMPL's joints of one person from a `.pkl` of 3DPW.
+    """Read the ground-truth SMPL joints of one person from a `.pkl` file of 3DPW.
 
     Args:
-        person_id: The place of the person in the file's lists, from 0.
+        file: The sequence's `.pkl` file, from the data set's folder `sequenceFiles`.
+        person_id: The person's index in the file, counted from 0.
 
     Returns:
-        The METRO_14 joints in the axes of each image's camera, m, and their projections in px.
-        Both are NaN where `campose_valid` is 0.
+        The 14 joints of METRO_14 in metres, in the camera coordinates of each image, and their
+        projections in pixels. Both are NaN where the data set marks the camera pose as invalid.
 
     Raises:
         InputError: The file is malformed, or has no such person.
@@ -97,7 +111,18 @@ def read_3dpw_labels(file: File, person_id: int) -> Labels:
 
 
 def read_with_person(file: File, person_id: int) -> Recording:
-    """Read a recording, and raise an InputError unless it has this person."""
+    """Read the ground truth of a 3DPW sequence, and check that it contains a given person.
+
+    Args:
+        file: The sequence's `.pkl` file, from the data set's folder `sequenceFiles`.
+        person_id: The index of the required person in the file, counted from 0.
+
+    Returns:
+        The ground truth of all people in the sequence, not only of the required one.
+
+    Raises:
+        InputError: The file is malformed, or has no such person.
+    """
     recording = read_recording(file)
     n_people = len(recording.joints_3d)
     problem = f"no person_id {person_id}: the file has {format_count(n_people, 'person', 'people')}"

@@ -1,4 +1,8 @@
-"""Atomic writes, checksums, and clear errors for full disks and damaged files."""
+"""Write files atomically, hash them, and give clear errors for full disks and damaged files.
+
+An atomic write goes to a temporary file that is renamed on success. A crashed or killed job
+therefore never leaves a half-written result that a later run could take for a complete one.
+"""
 
 import hashlib
 import io
@@ -19,25 +23,37 @@ _MIN_FREE_BYTES = 100_000
 
 
 def sha256(path: Path | str) -> str:
-    """Compute the SHA-256 of a file, or of the names and contents of the files in a folder."""
+    """Compute the SHA-256 hash of a file or a folder, without any caching.
+
+    Args:
+        path: A file or a folder. The hash of a folder covers the names and contents of everything
+            in it, recursively, except hidden files.
+
+    Returns:
+        The hash as 64 hexadecimal digits.
+    """
     if Path(path).is_dir():
-        # Without the hidden file that Snakemake writes to folders.
+        # Hidden files are skipped, because Snakemake writes one into each output folder.
         return hash_named_files(sorted(Path(path).glob("[!.]*")), sha256)
     with Path(path).open("rb") as stream:
         return hashlib.file_digest(stream, "sha256").hexdigest()
 
 
 def hash_file(file: Path | str) -> str:
-    """Compute the SHA-256 of a file, and remember it until the file system reports a change.
+    """Compute the SHA-256 hash of a file, and cache it until the file's metadata changes.
 
-    Comparing two results tells cheaply whether a file's content has changed. New permissions, a tag
-    or a new date make this function read the file again, but give the same result.
+    Repeated calls are cheap, so comparing two results is a fast way to detect a change of content.
+    If only the permissions or the modification time change, the file is read again, but the hash
+    stays equal.
+
+    Args:
+        file: The file to hash. It need not exist.
 
     Returns:
-        The SHA-256 in hexadecimal digits, or an empty text if there is no such file.
+        The hash as 64 hexadecimal digits, or an empty string if the file does not exist.
 
     Raises:
-        FlowposeError: The disk fails, or the permission is missing.
+        FlowposeError: The file cannot be read, because of a disk failure or a missing permission.
     """
     return _hash_in_state(Path(file).absolute(), read_state(file))
 
@@ -45,7 +61,11 @@ def hash_file(file: Path | str) -> str:
 # The cache has room for the images of an hour of video.
 @lru_cache(maxsize=2**17)
 def _hash_in_state(file: Path, state: tuple[int, ...]) -> str:
-    """Compute the SHA-256 of a file. `state`, from `read_state`, only serves as the cache's key."""
+    """Compute the SHA-256 hash of a file, cached by its path and its file-system metadata.
+
+    `state` is the file's inode, size and timestamps, and serves as the cache key. An empty tuple
+    means that the file is missing, which gives an empty string.
+    """
     try:
         return sha256(file) if state else ""
     except OSError:
@@ -54,25 +74,38 @@ def _hash_in_state(file: Path, state: tuple[int, ...]) -> str:
 
 
 def hash_named_files(files: Iterable[Path], digest: Callable[[Path], str] = hash_file) -> str:
-    """Compute one SHA-256 of the names and the contents of some files. `digest` hashes one file."""
+    """Compute a single SHA-256 hash of the names and contents of several files.
+
+    Args:
+        files: The files. Their order affects the result, but the folders that they are in do not.
+        digest: The function that hashes the content of one file.
+
+    Returns:
+        The hash as 64 hexadecimal digits.
+    """
     listing = "".join(f"{digest(file)}  {file.name}\n" for file in files)
     return hashlib.sha256(os.fsencode(listing)).hexdigest()
 
 
 @contextmanager
 def atomic_write(path: Path | str) -> Iterator[Path]:
-    """Write a file or folder completely or not at all. Missing parent folders are created.
+    """Provide a temporary path whose content replaces a file or folder only if writing succeeds.
+
+    Use this as a context manager, so that a failure never leaves a half-written result.
+
+    Args:
+        path: The final location of the file or folder. Missing parent folders are created.
 
     Yields:
-        A temporary path to write to. It replaces `path` if the block succeeds, and is deleted
-        otherwise.
+        A temporary path to write to. It is renamed to `path` if the `with` block succeeds, and
+        deleted otherwise.
 
     Raises:
         FlowposeError: The disk is full, or another program has the file open on Windows.
     """
     check_closed(path := Path(path))
     path.parent.mkdir(parents=True, exist_ok=True)
-    # Always the same name, so that the next job deletes what a killed one has remaining.
+    # The name is fixed, so that the next job deletes whatever a killed job has left behind.
     temporary = path.with_name(f".{path.name}.part")
     _delete(temporary)
     try:
@@ -89,18 +122,29 @@ def atomic_write(path: Path | str) -> Iterator[Path]:
 
 
 def write_text(path: Path | str, text: str) -> None:
-    """Write a text file atomically, in UTF-8. Windows gets the same line ends as other systems."""
+    """Write a text file in UTF-8, so that it appears either completely or not at all.
+
+    Args:
+        path: The file to create or replace. Missing parent folders are created.
+        text: The content. Line endings are written unchanged, also on Windows.
+
+    Raises:
+        FlowposeError: The disk is full.
+    """
     with atomic_write(path) as temporary:
         temporary.write_bytes(text.encode())
 
 
 def check_closed(path: Path) -> None:
-    """Check that no other program prevents a file from being replaced or deleted.
+    """Check that a file is not open in another program that would prevent replacing or deleting it.
 
-    On Windows, programs such as Excel and video players do that while they show the file.
+    On Windows, programs such as Excel and video players lock a file while they show it.
+
+    Args:
+        path: The file that is about to be replaced or deleted. It need not exist.
 
     Raises:
-        InputError: The file is open in another program. A missing file is not an error.
+        InputError: The file is open in another program.
     """
     try:
         # This changes nothing, but Windows refuses it whenever it would refuse a deletion.
@@ -112,13 +156,17 @@ def check_closed(path: Path) -> None:
 
 
 def check_no_files(folder: Path) -> None:
-    """Raise an InputError if a new folder would replace any file."""
+    """Check that a path for a new output folder does not exist yet, or is an empty folder.
+
+    Raises:
+        InputError: The path is a file or a folder with content, which would be overwritten.
+    """
     is_free = not folder.exists() or (folder.is_dir() and not any(folder.iterdir()))
     check(is_free, folder, "this path exists already", "delete it, or name a new folder")
 
 
 def _delete(path: Path) -> None:
-    """Delete a file or folder, if there is one."""
+    """Delete a file, or a folder with all its content. A path that does not exist is ignored."""
     if path.is_dir():
         shutil.rmtree(path, ignore_errors=True)
     else:
@@ -127,10 +175,15 @@ def _delete(path: Path) -> None:
 
 @contextmanager
 def wrap_disk_full(path: Path) -> Iterator[None]:
-    """Report errors that a full disk causes, with a remedy. Other errors pass through.
+    """Convert an error in a `with` block into a clear "disk full" error if that is its cause.
+
+    All other errors pass through unchanged.
+
+    Args:
+        path: The file that the block writes. The free space of its disk is measured after an error.
 
     Raises:
-        FlowposeError: The block failed, and the disk is full or the quota is used up.
+        FlowposeError: The block failed, and the disk is full or the user's quota is used up.
     """
     try:
         yield
@@ -146,16 +199,26 @@ def wrap_disk_full(path: Path) -> Iterator[None]:
 
 
 class DeferredErrorFile(io.FileIO):
-    """A file that raises write errors only when it is closed, because they can crash HDF5.
+    """A binary file that postpones write errors until the end of its `with` block.
+
+    HDF5 files are written through this class, because a failing write (for example on a full disk)
+    can crash the HDF5 library.
 
     Attributes:
-        error: The first write error, if any.
+        error: The first write error, or None if all writes have succeeded.
     """
 
     error: OSError | None = None
 
     def write(self, data: Any, /) -> int:
-        """Write all data, or discard it after an error. Return its size in bytes in both cases."""
+        """Write bytes to the file, and store any error in `error` instead of raising it.
+
+        Args:
+            data: A bytes-like object. After the first error, all further data is discarded.
+
+        Returns:
+            The size of `data` in bytes, even if it could not be written.
+        """
         remaining = memoryview(data).cast("B")
         while remaining and self.error is None:
             try:
@@ -172,26 +235,37 @@ class DeferredErrorFile(io.FileIO):
 
 @contextmanager
 def wrap_read_errors(path: Path | str) -> Iterator[None]:
-    """Report read errors with the file's name, and tell a damaged file from a failing disk.
+    """Convert errors from reading a result file in a `with` block into messages that name the file.
+
+    After an error, the file is read once more as plain bytes, to distinguish damaged content from a
+    failing disk.
+
+    Args:
+        path: The file that the block reads.
 
     Raises:
         InputError: The file's content is damaged.
-        FlowposeError: The file cannot be read.
+        FlowposeError: The file cannot be read, because of a disk failure or a missing permission.
     """
     try:
         yield
     except (OSError, RuntimeError, KeyError, ValueError, zipfile.BadZipFile) as error:
-        # HDF5 raises the same errors for a failing disk.
+        # HDF5 raises the same errors for a failing disk as for damaged content, so test the disk.
         check_readable(path)
         remedy = "delete the file, and run the same command again"
         raise InputError(f"{path}: damaged: {error} ({remedy})") from error
 
 
 def check_readable(path: Path | str) -> None:
-    """Check that a file can be read to its end. A missing file is not an error.
+    """Check that the operating system can read a file from start to end.
+
+    Callers use this after a parser has failed, to distinguish a disk failure from damaged content.
+
+    Args:
+        path: The file to read. A missing file is not an error.
 
     Raises:
-        FlowposeError: The disk fails, or the permission is missing.
+        FlowposeError: The file cannot be read, because of a disk failure or a missing permission.
     """
     try:
         sha256(path)
@@ -203,21 +277,28 @@ def check_readable(path: Path | str) -> None:
 
 
 def measure_free(folder: Path | str) -> int:
-    """Measure the free bytes of the disk on which a folder is, or will be."""
+    """Return the free space in bytes on the disk that holds a folder, which need not exist yet."""
     path = Path(folder).resolve()
     return shutil.disk_usage(next(filter(Path.exists, [path, *path.parents]))).free
 
 
 def format_size(n_bytes: float) -> str:
-    """Write a size in MB or GB."""
+    """Format a number of bytes for a message, such as "250 MB" or "1.5 GB"."""
     return f"{n_bytes / 1e6:.0f} MB" if n_bytes < 1e9 else f"{n_bytes / 1e9:,.1f} GB"
 
 
 def read_state(file: Path | str) -> tuple[int, ...]:
-    """Read a file's inode, size and dates. A missing file gives an empty tuple.
+    """Read the file-system metadata that changes whenever a file is edited.
 
-    An edit changes these numbers, but so does a `chmod` or a tag in the Finder. So equal states
-    show that a file is unchanged, and only `hash_file` shows that it has changed.
+    Equal results at two times show cheaply that the file is unchanged. Different results do not
+    prove an edit, because a `chmod` or a tag in the macOS Finder also changes the metadata.
+
+    Args:
+        file: A file or folder. It need not exist.
+
+    Returns:
+        The inode, the size in bytes, and the modification and status-change times in nanoseconds.
+        The tuple is empty if the path does not exist.
     """
     if not Path(file).exists():
         return ()

@@ -1,4 +1,7 @@
-"""Reading and writing flow_k.h5 pair by pair."""
+"""Read and write the dense optical flow of a sequence (flow_k.h5), one frame pair at a time.
+
+The file flow_0.h5 holds the initial flow, and flow_k.h5 the flow after cycle k of a method.
+"""
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -18,13 +21,21 @@ from flowpose.types.flow import FlowResult
 
 
 class FlowReader:
-    """An open flow_k.h5. `reader[n]` loads the flow from frame n to n+1, shape (H, W, 2), px.
+    """Lazy access to the dense optical flow in an open HDF5 flow file.
+
+    `reader[n]` loads the flow from frame n to frame n + 1 in pixels, as float32 of shape (H, W, 2).
+    `len(reader)` is the number of frame pairs.
+
+    Args:
+        h5: The flow file, which must stay open while the reader is used.
 
     Attributes:
-        precision: "float32", "tf32", "bfloat16" or "int8": the coarsest in which the layers of its
-            network have run. It is empty for dense inverse search, and for flows from a folder.
-        device: The name of the device that computed it.
-        fb_errors: The maps of the forward-backward error, px; None if not stored.
+        precision: The lowest numerical precision in which any layer of the flow network has run:
+            "float32", "tf32", "bfloat16" or "int8". Empty if no network was used, as with dense
+            inverse search or flows imported from a folder.
+        device: The name of the device that computed the flow.
+        fb_errors: A lazy sequence with the forward-backward error map of each frame pair, in
+            pixels. None if the file has no such maps.
     """
 
     def __init__(self, h5: h5py.File) -> None:
@@ -45,7 +56,7 @@ class FlowReader:
 
     @property
     def results(self) -> Stream[FlowResult]:
-        """The flows together with their forward-backward errors."""
+        """A lazy sequence of each frame pair's flow, with its forward-backward error if stored."""
         errors = self.fb_errors
         return LazyStream(
             lambda n: FlowResult(self[n], None if errors is None else errors[n]), range(len(self))
@@ -54,7 +65,13 @@ class FlowReader:
 
 @contextmanager
 def open_flows(path: File) -> Iterator[FlowReader]:
-    """Open flow_k.h5, to load one flow at a time.
+    """Open an HDF5 file of dense optical flow in a `with` block, to load one flow at a time.
+
+    Args:
+        path: A flow file, such as flow_0.h5.
+
+    Yields:
+        A reader whose item n is the flow from frame n to frame n + 1 in pixels, shape (H, W, 2).
 
     Raises:
         InputError: The file is missing or damaged.
@@ -64,7 +81,14 @@ def open_flows(path: File) -> Iterator[FlowReader]:
 
 
 def read_pairs(path: File, pairs: Iterable[int]) -> dict[int, Flow]:
-    """Read the flows of a few pairs of frames in px, by their numbers.
+    """Load the dense optical flow of selected frame pairs from an HDF5 flow file.
+
+    Args:
+        path: A flow file, such as flow_0.h5.
+        pairs: The indices of the wanted pairs. Pair t is the flow from frame t to frame t + 1.
+
+    Returns:
+        The flow in pixels, shape (H, W, 2), by pair index.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -83,16 +107,25 @@ def write_flows(
     device: str = "cpu",
     header: FramesHeader | None = None,
 ) -> None:
-    """Write flow_k.h5, one pair of frames at a time.
+    """Write the dense optical flow of a sequence to an HDF5 file, one frame pair at a time.
 
     Args:
-        flows: The flows, shape (H, W, 2), px; alone or with their forward-backward errors.
-        lossless: Store float32 instead of multiples of 1/128 px (coarser above 255 px).
-        precision: See `FlowReader`.
-        header: The frames, if no other file describes them.
+        path: The file to write, such as flow_0.h5.
+        flows: The flow of each frame pair in pixels, shape (H, W, 2). Each item is either a plain
+            array, or a `FlowResult` that also has the forward-backward error.
+        provenance: The record of how the file was made (rule, parameters, input hashes), which is
+            stored in the file's attributes.
+        lossless: Whether to store float32. Otherwise the flow is rounded to 16-bit multiples of
+            1/128 px, or of a coarser unit for a pair with motion above 255 px.
+        precision: The lowest numerical precision in which the flow network has run, such as
+            "bfloat16". Empty if no network was used.
+        device: The name of the device that computed the flow.
+        header: The frame numbers, timestamps and crop of the frames. If given, they are stored too,
+            with a flag for each pair that spans a cut. Use this if no other file describes the
+            frames.
 
     Raises:
-        InputError: A flow is not finite.
+        InputError: A flow contains NaN or infinite values.
     """
     with hdf5.create(path, provenance) as h5:
 

@@ -1,4 +1,9 @@
-"""frames.h5: the selected frames, and a header with their crop, scale and times in the video."""
+"""Read frames.h5, which holds the cropped and scaled frames of a sequence, and their metadata.
+
+The metadata is called the header. It consists of the frame numbers, the timestamps, the crop and
+scale, and the properties of the original video. Other result files, such as pose_0.h5, contain a
+copy of the header. The frames themselves are written by `flowpose.io.video.frame_extraction`.
+"""
 
 import io
 from collections.abc import Iterator
@@ -14,7 +19,12 @@ from flowpose.io.storage import hdf5
 
 
 def add_header(h5: h5py.Group, header: FramesHeader) -> None:
-    """Store a header for `read_header`."""
+    """Store the frame numbers, timestamps, crop and video properties of a sequence in an HDF5 file.
+
+    Args:
+        h5: An HDF5 file or group that is open for writing.
+        header: The metadata of the frames. `read_header` restores it.
+    """
     hdf5.add(h5, "index", header.index, axes="frame")
     hdf5.add(h5, "time", header.time, axes="frame", unit="s")
     h5.attrs["video_size_px"] = header.video.size
@@ -43,7 +53,14 @@ def add_header(h5: h5py.Group, header: FramesHeader) -> None:
 
 
 def read_header(path: File) -> FramesHeader:
-    """Read the header of frames.h5, or its copy in another file such as pose_0.h5.
+    """Read a sequence's frame numbers, timestamps, crop and video properties from an HDF5 file.
+
+    Args:
+        path: The file frames.h5, or another result file with a copy of this metadata, such as
+            pose_0.h5.
+
+    Returns:
+        The metadata of the frames that were selected for processing. No image is loaded.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -59,7 +76,13 @@ def read_header(path: File) -> FramesHeader:
 
 @contextmanager
 def open_frames(path: File) -> Iterator[Frames]:
-    """Open frames.h5, to load its T RGB frames one at a time, shape (H, W, 3).
+    """Open the stored frames of a sequence in a `with` block, to load one frame at a time.
+
+    Args:
+        path: The file frames.h5, which holds the frames either as arrays or as JPEG images.
+
+    Yields:
+        A lazy sequence of the T cropped and scaled RGB frames, each of shape (H, W, 3).
 
     Raises:
         InputError: The file is missing or damaged.
@@ -73,15 +96,18 @@ def open_frames(path: File) -> Iterator[Frames]:
 
 
 def decode_jpeg(jpeg: bytes) -> Frame:
-    """Decode a JPEG to RGB, shape (H, W, 3). Like the authors' code, this uses Pillow."""
-    # Only here, because most jobs read no more than the header.
+    """Decode the bytes of a JPEG image into an RGB array of shape (H, W, 3).
+
+    This uses Pillow, so that the pixel values equal those in the code of the paper's authors.
+    """
+    # Imported only when needed, because most jobs read only the metadata of the frames.
     from PIL import Image
 
     return np.asarray(Image.open(io.BytesIO(jpeg)))
 
 
 def _read_video_info(h5: h5py.Group) -> VideoInfo:
-    """Return the video's properties from a header."""
+    """Read the original video's size, frame rate and other properties from an HDF5 result file."""
     filenames = hdf5.read(h5, "filenames") if "filenames" in h5 else ()
     bar_width, bar_height = map(int, h5.attrs.get("black_bars_px", (0, 0)))
     return VideoInfo(
@@ -99,7 +125,11 @@ def _read_video_info(h5: h5py.Group) -> VideoInfo:
 
 
 def _read_crop(h5: h5py.Group) -> CropTransform | TrackingCrop:
-    """Return the crop of a header: a tracking crop is a dataset, a fixed crop an attribute."""
+    """Read the crop and scale that turn the video's images into frames from an HDF5 result file.
+
+    A crop that follows the person is stored as a dataset with one box per frame, and a fixed crop
+    as an attribute.
+    """
     if "crop_px" in h5:
         return TrackingCrop(hdf5.read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
     return CropTransform(tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist()))

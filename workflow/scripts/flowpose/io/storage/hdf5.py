@@ -1,7 +1,8 @@
-"""Reading and writing the HDF5 files that pass between the rules.
+"""Low-level functions for the HDF5 files that pass results between the workflow's rules.
 
-Each dataset stores its axes and unit as attributes, and each file its provenance. Datasets are
-chunked, with gzip and checksums. The format is that of HDF5 1.8, which all readers support.
+The files describe themselves: each dataset has the names of its axes and its unit as attributes,
+and each file records how it was made. Datasets are chunked, compressed with gzip, and protected by
+checksums. The file format is HDF5 1.8, which all common readers support.
 """
 
 import json
@@ -29,7 +30,17 @@ _FILTERS = {"compression": "gzip", "shuffle": True, "fletcher32": True}
 
 @contextmanager
 def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
-    """Create an HDF5 file with its provenance. It appears only if the block succeeds.
+    """Create an HDF5 result file for writing in a `with` block, and record how it was made.
+
+    The write is atomic: the file appears at `path` only if the block succeeds.
+
+    Args:
+        path: The file to create or replace.
+        provenance: The record of how the file was made (rule, parameters, input hashes), which is
+            stored in the file's attributes.
+
+    Yields:
+        The open file.
 
     Raises:
         FlowposeError: The disk is full.
@@ -47,16 +58,25 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
 
 
 def open_unlocked(path: Path | str) -> h5py.File:
-    """Open any HDF5 file for reading, without a lock: some network disks support none.
+    """Open an HDF5 file for reading without file locking, which some network disks do not support.
 
-    The caller must close it.
+    The caller must close the returned file.
     """
     return h5py.File(path, "r", locking=False)
 
 
 @contextmanager
 def open_file(path: File) -> Iterator[h5py.File]:
-    """Open a result file for reading, and verify its metadata.
+    """Open one of flowpose's HDF5 result files for reading in a `with` block.
+
+    The metadata of all groups and datasets is read at once, so that damage to it is reported
+    immediately and with the file's name.
+
+    Args:
+        path: The result file, such as pose_0.h5.
+
+    Yields:
+        The open file.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -77,14 +97,19 @@ def open_file(path: File) -> Iterator[h5py.File]:
 def add(
     h5: h5py.Group, name: str, values: Any, axes: str, unit: str = "", joints: Sequence[str] = ()
 ) -> None:
-    """Store an array as a dataset.
+    """Store an array as a compressed HDF5 dataset, with its axis names and unit as attributes.
 
     Args:
+        h5: An HDF5 file or group that is open for writing.
+        name: The name of the new dataset.
+        values: The array, or anything that converts to one. None stores nothing, which suits
+            optional fields.
         axes: One name for each axis, separated by spaces, such as "frame joint xy".
-        joints: The names along the joint axis, if there is one.
+        unit: The unit of the values, such as "px" or "m". Empty for values without a unit.
+        joints: The joint names along the joint axis, if the array has one.
 
     Raises:
-        ValueError: The number of axes does not match the array.
+        ValueError: The number of axis names does not match the array.
     """
     if values is None:
         return
@@ -105,12 +130,17 @@ def add(
 
 
 def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = "") -> None:
-    """Append a frame, a flow or a mask to a dataset, which is created at the first call.
+    """Append one image, flow field or mask to an HDF5 dataset, which the first call creates.
 
-    Each image is one chunk. It is compressed here, five times as fast as by HDF5's own filters.
+    Each image becomes one HDF5 chunk. The chunk is compressed in this function, which is five times
+    as fast as HDF5's own filters.
 
     Args:
-        axes: The axes of the whole dataset, such as "frame row column rgb".
+        h5: An HDF5 file or group that is open for writing.
+        name: The name of the dataset.
+        image: The array to append along the dataset's first axis, such as an RGB frame (H, W, 3).
+        axes: The axis names of the whole dataset, such as "frame row column rgb".
+        unit: The unit of the values, such as "px". Empty for values without a unit.
 
     Raises:
         ValueError: The image has another shape than the previous ones.
@@ -131,12 +161,15 @@ def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = 
 
 
 def append_bytes(h5: h5py.Group, name: str, content: bytes) -> None:
-    """Append the content of a compressed file, such as a JPEG, to a dataset of bytes.
+    """Append a byte string of any length, such as a JPEG image, to an HDF5 dataset of bytes.
 
-    The dataset `<name>_end` says where each file ends. Both are created at the first call.
+    All byte strings are concatenated in the dataset `name`, and a second dataset `<name>_end` holds
+    the offset at which each one ends. The first call creates both datasets.
 
     Args:
-        content: At least one byte.
+        h5: An HDF5 file or group that is open for writing.
+        name: The name of the dataset of bytes.
+        content: The bytes to append. There must be at least one.
     """
     if name not in h5:
         storage = {"maxshape": (None,), "chunks": (_CHUNK_BYTES,), "fletcher32": True}
@@ -151,7 +184,11 @@ def append_bytes(h5: h5py.Group, name: str, content: bytes) -> None:
 
 
 def read(h5: h5py.Group, name: str) -> np.ndarray:
-    """Read a whole dataset.
+    """Read a whole HDF5 dataset into a NumPy array.
+
+    Args:
+        h5: An open HDF5 file or group.
+        name: The name of the dataset.
 
     Raises:
         InputError: The dataset is missing or damaged.
@@ -163,17 +200,36 @@ def read(h5: h5py.Group, name: str) -> np.ndarray:
 
 
 def read_optional(h5: h5py.Group, name: str) -> np.ndarray | None:
-    """Read a whole dataset, or return None if there is none."""
+    """Read a whole HDF5 dataset into a NumPy array, or return None if it does not exist.
+
+    Args:
+        h5: An open HDF5 file or group.
+        name: The name of the dataset.
+
+    Raises:
+        InputError: The dataset is damaged.
+    """
     return read(h5, name) if name in h5 else None
 
 
 def read_text_attribute(item: h5py.Group | h5py.Dataset, name: str) -> str:
-    """Read an attribute that `write_text_attribute` wrote."""
+    """Read a string from an HDF5 attribute that holds fixed-length UTF-8 text.
+
+    Args:
+        item: The HDF5 file, group or dataset that has the attribute.
+        name: The name of the attribute.
+    """
     return item.attrs[name].decode()
 
 
 def write_text_attribute(item: h5py.Group | h5py.Dataset, name: str, value: str) -> None:
-    """Store a text as an attribute, in UTF-8."""
+    """Store a string as an HDF5 attribute, in the form of fixed-length UTF-8 text.
+
+    Args:
+        item: The HDF5 file, group or dataset that gets the attribute.
+        name: The name of the attribute.
+        value: The text, which may be empty.
+    """
     # The length is fixed, because HDF5 has no checksums for strings of variable length.
     encoded = value.encode()
     dtype = h5py.string_dtype("utf-8", max(1, len(encoded)))
@@ -181,31 +237,48 @@ def write_text_attribute(item: h5py.Group | h5py.Dataset, name: str, value: str)
 
 
 def read_joint_names(h5: h5py.Group, name: str) -> tuple[str, ...]:
-    """Read the joint names of a dataset, in the order of its joint axis."""
+    """Read the joint names that are stored with an HDF5 dataset of joints.
+
+    Args:
+        h5: An open HDF5 file or group.
+        name: The name of the dataset, such as "joints_2d".
+
+    Returns:
+        The names, in the order of the dataset's joint axis.
+    """
     return tuple(read_text_attribute(h5[name], "joints").split())
 
 
 def add_joints(
     h5: h5py.Group, name: str, values: np.ndarray, joints: Sequence[str], rows: str = "frame"
 ) -> None:
-    """Store an array of joints. Its shape determines the axes and the unit.
+    """Store per-joint values as an HDF5 dataset, and infer the axis names and unit from the shape.
 
     Args:
-        values: Shape (T, J, 3) in m, (T, J, 2) in px, or (T, J) without a unit.
-        rows: The name of the first axis.
+        h5: An HDF5 file or group that is open for writing.
+        name: The name of the new dataset.
+        values: 3D positions in metres (T, J, 3), 2D positions in pixels (T, J, 2), or values
+            without a unit, such as confidences (T, J).
+        joints: The names of the J joints.
+        rows: The name to record for the first axis.
     """
     axis, unit = {(3,): (" xyz", "m"), (2,): (" xy", "px"), (): ("", "")}[values.shape[2:]]
     add(h5, name, values, axes=f"{rows} joint{axis}", unit=unit, joints=joints)
 
 
 def read_fields(h5: h5py.Group, cls: Any, **values: Any) -> Any:
-    """Read a dataclass whose fields are stored as datasets of the same names.
+    """Build a dataclass instance from the HDF5 datasets that are named like its fields.
 
-    Each array is validated against the jaxtyping annotation of its field. Fields with a default
-    may be missing from the file.
+    The shape and dtype of each array are validated against the jaxtyping annotation of its field. A
+    field that has a default may be missing from the file.
 
     Args:
-        **values: Fields that are not read from the file.
+        h5: An open HDF5 file or group.
+        cls: The dataclass to build, such as `Keypoints`.
+        **values: Values for fields that should not be read from the file.
+
+    Returns:
+        The new instance of `cls`.
 
     Raises:
         InputError: A dataset is missing or damaged, or has the wrong shape or dtype.
@@ -227,7 +300,15 @@ def read_fields(h5: h5py.Group, cls: Any, **values: Any) -> Any:
 
 
 def read_stream(h5: h5py.Group, name: str) -> Stream[np.ndarray]:
-    """Access a dataset row by row, while its file is open. A damaged row raises an InputError."""
+    """Wrap an HDF5 dataset as a lazy sequence that loads one element of its first axis at a time.
+
+    Args:
+        h5: An HDF5 file or group, which must stay open while the sequence is used.
+        name: The name of the dataset, such as "frames".
+
+    Returns:
+        A sequence whose item t is `dataset[t]`. Accessing a damaged item raises an InputError.
+    """
     dataset = h5[name]
     path = h5.file.filename
 
@@ -239,9 +320,17 @@ def read_stream(h5: h5py.Group, name: str) -> Stream[np.ndarray]:
 
 
 def read_bytes_stream(h5: h5py.Group, name: str) -> Stream[bytes]:
-    """Access what `append_bytes` has stored, one content at a time, while the file is open.
+    """Wrap the byte strings of an HDF5 dataset, such as JPEG images, as a lazy sequence.
 
-    Loading a damaged one raises an InputError.
+    The strings are concatenated in the dataset `name`, and the dataset `<name>_end` holds the
+    offset at which each one ends, as `append_bytes` writes them.
+
+    Args:
+        h5: An HDF5 file or group, which must stay open while the sequence is used.
+        name: The name of the dataset of bytes.
+
+    Returns:
+        A sequence that loads each byte string on access. A damaged one raises an InputError.
     """
     dataset, bounds, path = h5[name], [0, *read(h5, f"{name}_end")], h5.file.filename
 

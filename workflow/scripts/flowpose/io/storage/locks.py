@@ -1,4 +1,4 @@
-"""A lock between the processes of several runs."""
+"""A file lock that keeps simultaneous runs of flowpose from working on the same results."""
 
 import sys
 from collections.abc import Iterator
@@ -8,12 +8,15 @@ from pathlib import Path
 
 @contextmanager
 def exclusive(path: Path, *, quiet: bool = False) -> Iterator[bool]:
-    """Lock a file within a `with`. If another process has locked it, say so, and wait for it.
+    """Hold an inter-process lock during a `with` block, and wait if another process has the lock.
 
-    `quiet` is for a short wait that is usual.
+    Args:
+        path: The lock file, which is created if necessary.
+        quiet: Whether to wait without printing a warning. This suits short waits that are expected.
 
     Yields:
-        False if the file system has no locks.
+        Whether the lock is held. If the file system does not support locks, the block runs anyway
+        and gets False.
     """
     # Snakemake imports this module while it plans, perhaps without our packages.
     from filelock import FileLock, Timeout

@@ -1,4 +1,7 @@
-"""weights_k.h5, which says how the weights weights_k.pt were made."""
+"""Read and write weights_k.h5, the training record of a finetuned flow network.
+
+The file accompanies the weights in weights_k.pt, and holds the loss curve and the hardware used.
+"""
 
 from collections.abc import Mapping
 
@@ -10,7 +13,16 @@ from flowpose.io.storage.provenance import Provenance
 def write_loss(
     path: File, loss: Losses, provenance: Provenance, hardware: Mapping[str, str]
 ) -> None:
-    """Write the loss before each step of a finetuning, and the `Network.hardware` that did it."""
+    """Write the loss curve of a flow network's finetuning to an HDF5 file.
+
+    Args:
+        path: The file to write, such as weights_1.h5.
+        loss: The training loss before each optimiser step, shape (epochs, frame pairs).
+        provenance: The record of how the file was made (rule, parameters, input hashes), which is
+            stored in the file's attributes.
+        hardware: A description of where and how the network has run, from `Network.hardware`. Each
+            item becomes an attribute of the file.
+    """
     with hdf5.create(path, provenance) as h5:
         hdf5.add(h5, "loss", loss, axes="epoch pair")
         for name, value in hardware.items():
@@ -18,7 +30,13 @@ def write_loss(
 
 
 def read_loss(path: File) -> Losses:
-    """Read the loss before each step from weights_k.h5.
+    """Read the loss curve of a flow network's finetuning from an HDF5 file.
+
+    Args:
+        path: The training record that accompanies finetuned weights, such as weights_1.h5.
+
+    Returns:
+        The training loss before each optimiser step, shape (epochs, frame pairs).
 
     Raises:
         InputError: The file is missing or damaged.

@@ -1,7 +1,8 @@
-"""Listing, checking and unpacking downloads.
+"""Write and verify the checksum lists (manifests) of downloads, and unpack downloaded archives.
 
-`sha256sum --check` can read the manifests. Pooch's registry would not do: it splits names at their
-spaces, and those of Human3.6M have some.
+A manifest is a text file with the SHA-256 hash and the relative path of each downloaded file, in
+the format of `sha256sum --check`. Pooch's registry format is not used, because it splits names at
+spaces, which occur in the file names of Human3.6M.
 """
 
 import json
@@ -22,35 +23,59 @@ FOLDER_MANIFEST = "FOLDER.sha256"
 
 
 def write_manifest(manifest: Path, files: Iterable[Path]) -> None:
-    """List files with their SHA-256. They must be in the manifest's folder or its subfolders."""
+    """Write a checksum file with the SHA-256 hash of each file, in the format of `sha256sum`.
+
+    Args:
+        manifest: The checksum file to write.
+        files: The files to list. They must be in the folder of `manifest` or in its subfolders.
+    """
     names = sorted(file.relative_to(manifest.parent).as_posix() for file in files)
     lines = [f"{sha256(manifest.parent / name)}  {name}\n" for name in names]
     write_text(manifest, "".join(lines))
 
 
 def locate_source(manifest: Path) -> Path:
-    """Locate the file that says from where the files of a manifest were downloaded."""
-    # It is beside their folder, so that it stays if a user deletes that to download them again.
+    """Return the path of the hidden JSON file that records where a download came from.
+
+    Args:
+        manifest: The checksum file in the download's folder.
+
+    Returns:
+        The path `.<folder name>.source.json` next to that folder. The file need not exist.
+    """
+    # The file is outside the folder, so it survives if a user deletes the folder to download again.
     return manifest.parent.with_name(f".{manifest.parent.name}.source.json")
 
 
 def has_other_source(manifest: Path, download: Mapping[str, str]) -> bool:
-    """Tell whether the files came from another address. Files added by hand have none."""
+    """Check whether the files in a download folder came from another source than is configured now.
+
+    Args:
+        manifest: The checksum file that lists the downloaded files, which are in its folder.
+        download: The currently configured source, such as `{"url": ..., "sha256": ...}`.
+
+    Returns:
+        True if the recorded source differs. False if it is equal or if none is recorded, as with
+        files that the user has put there by hand.
+    """
     source = locate_source(manifest)
     return source.exists() and json.loads(source.read_bytes())["download"] != download
 
 
 def _read_manifest(manifest: Path) -> dict[Path, str]:
-    """Return the SHA-256 of each listed file, by path."""
+    """Read a checksum file in the format of `sha256sum`, and return each file's hash by path."""
     lines = (line.split("  ", 1) for line in manifest.read_text("utf-8").splitlines())
     return {manifest.parent / name: digest for digest, name in lines}
 
 
 def check_folder(manifest: Path) -> None:
-    """Verify the files of a manifest.
+    """Verify that all files of a download still exist and have their recorded SHA-256 hashes.
+
+    Args:
+        manifest: The checksum file that lists the downloaded files, which are in its folder.
 
     Raises:
-        InputError: A file is missing or has changed.
+        InputError: A listed file is missing or has changed.
     """
     remedy = f"delete {manifest}, and run the same command again"
     for file, digest in _read_manifest(manifest).items():
@@ -59,14 +84,20 @@ def check_folder(manifest: Path) -> None:
 
 
 def unpack_download(manifest: Path, member: str, output: Path) -> None:
-    """Unpack a file of a download, or a folder with a manifest of its own.
+    """Unpack one file or one folder from a download, to the place where the workflow expects it.
+
+    To request a folder, name the file `FOLDER.sha256` in it. The folder is then unpacked, files
+    left over from an earlier download are deleted, and `FOLDER.sha256` is written with the
+    checksums of the new files.
 
     Args:
-        member: The relative path of the file. For a folder, its name is `FOLDER_MANIFEST`.
-        output: Where that file is written. The path ends with `member`.
+        manifest: The checksum file that lists the downloaded files, which are in its folder.
+        member: The relative path of the wanted file in the download or in one of its zip archives,
+            or `<folder>/FOLDER.sha256` for a folder.
+        output: The path to write that file to. It must end with `member`.
 
     Raises:
-        FlowposeError: The member is missing, or an archive is damaged.
+        FlowposeError: The download has no such file or folder, or an archive is damaged.
     """
     path = Path(member)
     target = output.parents[len(path.parts) - 1]
@@ -83,17 +114,19 @@ def unpack_download(manifest: Path, member: str, output: Path) -> None:
 
 
 def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
-    """Copy a file or folder out of a download, or out of a zip archive or wheel in it.
+    """Copy a file or folder out of a download, also from within its zip archives and Python wheels.
 
     Args:
-        member: The relative path of the file or folder. `.` is everything.
-        target: The destination folder. Files keep their relative paths in it.
+        manifest: The checksum file that lists the downloaded files, which are in its folder.
+        member: The relative path of the wanted file or folder in the download or in one of its
+            archives. "." selects everything.
+        target: The destination folder, in which the files keep their relative paths.
 
     Returns:
-        The new files.
+        The paths of the new copies.
 
     Raises:
-        FlowposeError: The member is missing, or an archive is damaged.
+        FlowposeError: The download has no such file or folder, or an archive is damaged.
     """
     copies = []
     target.mkdir(parents=True, exist_ok=True)
@@ -110,13 +143,16 @@ def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
 
 
 def unzip(archive: Path, folder: Path, member: str = ".") -> list[Path]:
-    """Extract a zip archive into a new folder. This creates no links, and nothing outside it.
+    """Extract a zip archive into a folder, without creating links or any file outside that folder.
 
     Args:
-        member: Only paths that begin with this are extracted. `.` is everything.
+        archive: The zip file or Python wheel.
+        folder: The destination, which should be a new folder.
+        member: Only the paths in the archive that begin with this text are extracted. "." selects
+            everything.
 
     Returns:
-        The extracted files, with absolute paths.
+        The absolute paths of the extracted files, sorted.
 
     Raises:
         FlowposeError: The archive is damaged, or is not a zip file.
@@ -136,7 +172,10 @@ def unzip(archive: Path, folder: Path, member: str = ".") -> list[Path]:
 
 @contextmanager
 def silence_pooch() -> Iterator[None]:
-    """Keep Pooch from printing each download and each extracted file, within a `with`."""
+    """Suppress the progress messages of the download library Pooch during a `with` block.
+
+    Pooch otherwise logs every download and every extracted file. Its warnings still appear.
+    """
     from pooch import get_logger
 
     def is_warning(record: logging.LogRecord) -> bool:

@@ -1,4 +1,9 @@
-"""Reading and writing `People`: the tracker's people.h5, and the output of a user's model."""
+"""Read and write the keypoints and poses of all people in a video as an HDF5 file.
+
+Such a file holds the result of flowpose's tracker (people.h5) in the group "tracks", or the output
+of a user's pose model in the groups "pose" and "keypoints". Each group stores a `People` table,
+with one row for each person in each frame.
+"""
 
 import json
 from collections.abc import Mapping
@@ -23,7 +28,16 @@ _TUPLES = ("ending_at_crossing", "spectators", "motionless", "prominence")
 
 
 def write_people(path: File, groups: Mapping[str, People], provenance: Provenance) -> None:
-    """Write people of one video into groups with the names "tracks", "pose" or "keypoints"."""
+    """Write the keypoints and poses of all people in one video to an HDF5 file.
+
+    Args:
+        path: The file to write, such as people.h5.
+        groups: The tables of people by the name of their HDF5 group: "tracks" for the tracker's
+            result, and "pose" or "keypoints" for the output of a pose model. The frames' metadata
+            is stored once, from the first table.
+        provenance: The record of how the file was made (rule, parameters, input hashes), which is
+            stored in the file's attributes.
+    """
     with hdf5.create(path, provenance) as h5:
         add_header(h5, next(iter(groups.values())).header)
         for name, people in groups.items():
@@ -31,7 +45,15 @@ def write_people(path: File, groups: Mapping[str, People], provenance: Provenanc
 
 
 def read_groups(path: File, *required: str) -> dict[str, People]:
-    """Read all groups of such a file.
+    """Read all tables of people, such as tracks or a model's poses, from an HDF5 file.
+
+    Args:
+        path: A file such as people.h5, written by `write_people`.
+        *required: The names of the HDF5 groups that the file must have.
+
+    Returns:
+        A table for each of the groups "tracks", "pose" and "keypoints" that the file has, by name.
+        A table has one row for each person in each frame.
 
     Raises:
         InputError: The file is missing or damaged, or lacks a required group.
@@ -45,11 +67,28 @@ def read_groups(path: File, *required: str) -> dict[str, People]:
 
 
 def read_people(path: File, name: str = "tracks") -> People:
-    """Read one group. The errors are those of `read_groups`."""
+    """Read one table with the keypoints and poses of all people in a video from an HDF5 file.
+
+    Args:
+        path: A file such as people.h5, written by `write_people`.
+        name: The HDF5 group to read: "tracks" for the tracker's result, and "pose" or "keypoints"
+            for the output of a pose model.
+
+    Returns:
+        The table, with one row for each person in each frame.
+
+    Raises:
+        InputError: The file is missing or damaged, or lacks this group.
+    """
     return read_groups(path, name)[name]
 
 
 def _read_people(h5: h5py.Group, header: FramesHeader) -> People:
+    """Read a table of people, with one row per person and frame, from an HDF5 group.
+
+    `header` is the metadata of the video's frames, which all groups of the file share.
+    """
+
     def read_json(name: str) -> Any:
         return json.loads(hdf5.read_text_attribute(h5, name))
 
@@ -72,6 +111,10 @@ def _read_people(h5: h5py.Group, header: FramesHeader) -> People:
 
 
 def _add_people(h5: h5py.Group, people: People) -> None:
+    """Store a table of people, with one row per person and frame, in an HDF5 group.
+
+    The arrays become datasets, and the other fields become attributes of the group.
+    """
     hdf5.add(h5, "frame", people.frames, axes="row")
     hdf5.add(h5, "person", people.numbers, axes="row")
     hdf5.add(h5, "boxes", people.boxes, axes="row left_top_right_bottom", unit="px")

@@ -1,4 +1,9 @@
-"""Reading and writing pose_k.h5 and keypoints.h5; see docs/results.md."""
+"""Read and write one person's 3D pose (pose_k.h5) and detected 2D keypoints (keypoints.h5).
+
+The file pose_0.h5 holds the initial estimate, together with the frames' metadata and the person's
+identity. The file pose_k.h5 holds the pose after cycle k of a method. All datasets are listed in
+docs/results.md.
+"""
 
 import h5py
 import numpy as np
@@ -20,12 +25,25 @@ _CONFIDENCE_AXES = "frame joint x_y_confidence"
 
 
 def write_pose(path: File, pose: Pose, provenance: Provenance) -> None:
-    """Write pose_k.h5."""
+    """Write the 3D pose of one person in a sequence to an HDF5 file.
+
+    Args:
+        path: The file to write, such as pose_1.h5.
+        pose: The 3D joints in metres and their 2D projections in pixels of the cropped and scaled
+            frames. Optional fields, such as the feet or the optimiser's loss, are stored if they
+            are present.
+        provenance: The record of how the file was made (rule, parameters, input hashes), which is
+            stored in the file's attributes.
+    """
     with hdf5.create(path, provenance) as h5:
         _add_pose(h5, pose)
 
 
 def _add_track(h5: h5py.Group, track: TrackInfo) -> None:
+    """Store the tracking information of a person, such as their number and scores, in an HDF5 file.
+
+    The per-frame scores and face keypoints become datasets, and all other fields become attributes.
+    """
     arrays = "scores", "face"
     h5.attrs.update({name: value for name, value in vars(track).items() if name not in arrays})
     hdf5.add(h5, "scores", track.scores, axes="frame")
@@ -33,7 +51,7 @@ def _add_track(h5: h5py.Group, track: TrackInfo) -> None:
 
 
 def _add_pose(h5: h5py.Group, pose: Pose) -> None:
-    """Store a pose in a file, so that `read_pose` can read it."""
+    """Store the fields of a 3D pose in an open HDF5 file, except optional ones that are None."""
     for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
         if (array := getattr(pose, name)) is not None:
             joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
@@ -55,10 +73,16 @@ def _add_pose(h5: h5py.Group, pose: Pose) -> None:
 
 
 def read_pose(path: File) -> Pose:
-    """Read the pose of pose_k.h5, with 3D joints in m and 2D joints in px of the frames.
+    """Read the 3D pose of one person in a sequence from an HDF5 file.
 
-    It has no `loss` and no `terms`. Otherwise, a job that changes the pose would write the values
-    of the job before.
+    The optimiser's history (`loss` and `terms`) is deliberately not loaded. Otherwise, a job that
+    modifies the pose would write the previous job's history into its own result.
+
+    Args:
+        path: A pose file, such as pose_0.h5 or pose_1.h5.
+
+    Returns:
+        The pose, with 3D joints in metres and 2D joints in pixels of the cropped and scaled frames.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -79,6 +103,7 @@ def read_pose(path: File) -> Pose:
 
 
 def _add_keypoints(h5: h5py.Group, keypoints: Keypoints) -> None:
+    """Store a person's detected 2D keypoints and their confidences in an open HDF5 file."""
     joints = METRO_14.joints
     hdf5.add_joints(h5, "joints_2d", keypoints.joints_2d, joints)
     hdf5.add_joints(h5, "confidence", keypoints.confidence, joints)
@@ -87,6 +112,12 @@ def _add_keypoints(h5: h5py.Group, keypoints: Keypoints) -> None:
 
 
 def _add_joint_flow(h5: h5py.Group, flow: JointFlow) -> None:
+    """Store the optical flow that was measured at a person's keypoints in an open HDF5 file.
+
+    The dataset `tracks/n` holds the position of each keypoint after it was tracked for n frames.
+    The forward-backward errors are stored too, and so are the "votes": keypoint positions predicted
+    by tracking confident keypoints from neighbouring frames.
+    """
     joints = METRO_14.joints
     for offset, tracks in enumerate(flow.tracks, 1):
         hdf5.add_joints(h5, f"tracks/{offset}", tracks, joints)
@@ -95,7 +126,13 @@ def _add_joint_flow(h5: h5py.Group, flow: JointFlow) -> None:
 
 
 def read_keypoints(path: File) -> Keypoints:
-    """Read keypoints.h5, in px of the frames.
+    """Read the detected 2D keypoints of one person in a sequence from an HDF5 file.
+
+    Args:
+        path: The file keypoints.h5 of the sequence.
+
+    Returns:
+        The keypoints in pixels of the cropped and scaled frames, with their confidences.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -107,7 +144,17 @@ def read_keypoints(path: File) -> Keypoints:
 def write_initial_estimate(
     pose_path: File, keypoints_path: File, estimate: InitialEstimate, provenance: Provenance
 ) -> None:
-    """Write pose_0.h5 with the header, and keypoints.h5 with the sparse flow."""
+    """Write a person's unrefined 3D pose and 2D keypoints, the input of every method, to two files.
+
+    Args:
+        pose_path: The HDF5 file for the 3D pose, usually pose_0.h5. It also gets the frame numbers,
+            timestamps and crop, and the person's tracking information.
+        keypoints_path: The HDF5 file for the 2D keypoints, usually keypoints.h5. It also gets the
+            optical flow at the keypoints and the motion of the background, if both were measured.
+        estimate: The pose, the keypoints and the further data to store.
+        provenance: The record of how the files were made (rule, parameters, input hashes), which is
+            stored in their attributes.
+    """
     with hdf5.create(pose_path, provenance) as h5:
         _add_pose(h5, estimate.pose)
         add_header(h5, estimate.header)
@@ -121,7 +168,16 @@ def write_initial_estimate(
 
 
 def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstimate:
-    """Read pose_0.h5, and keypoints.h5 with its sparse flow if it has one.
+    """Read a person's unrefined 3D pose and 2D keypoints, the input of every method, from HDF5.
+
+    Args:
+        pose_path: The file pose_0.h5, with the 3D pose, the frames' metadata and the person's
+            tracking information.
+        keypoints_path: The file keypoints.h5, with the 2D keypoints.
+
+    Returns:
+        The content of both files. The optical flow at the keypoints and the motion of the
+        background are None if they were not stored.
 
     Raises:
         InputError: A file is missing or damaged, or an array has the wrong shape.
@@ -142,7 +198,14 @@ def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstim
 
 
 def read_track(path: File) -> TrackInfo:
-    """Read from pose_0.h5 who the person is.
+    """Read which of a video's tracked people a pose file belongs to, and how reliable the track is.
+
+    Args:
+        path: The file pose_0.h5 with the initial pose estimate.
+
+    Returns:
+        The person's number, the number of other people, the tracker's scores and related details.
+        All fields have their defaults if no person was found in the video.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -163,11 +226,16 @@ def read_track(path: File) -> TrackInfo:
 
 
 def _list_frames(mask: FrameMask) -> tuple[int, ...]:
+    """Convert a boolean mask of shape (T,) into a tuple of the frame indices where it is True."""
     return tuple(np.flatnonzero(mask).tolist())
 
 
 def _add_repairs(h5: h5py.Group, repairs: Repairs) -> None:
-    """Store the left/right swaps, the outliers, and the keypoints that the flow has carried."""
+    """Store masks of the input errors that the pose refinement has repaired in an open HDF5 file.
+
+    The masks mark left/right swaps, outlier keypoints, lost keypoints that were propagated by
+    optical flow (`carried`), and frames in which the depth was mirrored.
+    """
     swap_axes = f"frame {'_'.join(LIMB_GROUPS)}"
     hdf5.add(h5, "repaired", repairs.repaired, axes="frame")
     hdf5.add(h5, "keypoints_swapped", repairs.keypoints_swapped, axes=swap_axes)
@@ -178,12 +246,23 @@ def _add_repairs(h5: h5py.Group, repairs: Repairs) -> None:
 
 
 def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
+    """Store the flags that say which corrections a pose estimate still needs in an open HDF5 file.
+
+    The flags say whether the joints are in the camera of a crop, and whether their depth must still
+    be predicted by the 2D-to-3D lifting network. Frames with an impossible pose are stored as the
+    mask `bad`, of length `n_frames`.
+    """
     h5.attrs.update(in_crop_camera=traits.in_crop_camera, needs_lifting=traits.needs_lifting)
     if traits.bad_frames:
         hdf5.add(h5, "bad", np.isin(range(n_frames), traits.bad_frames), axes="frame")
 
 
 def _read_traits(h5: h5py.Group) -> EstimateTraits:
+    """Read the flags that say which corrections a pose estimate still needs from an HDF5 file.
+
+    The flags say whether the joints are in the camera of a crop, whether their depth must still be
+    predicted by the 2D-to-3D lifting network, and which frames have an impossible pose.
+    """
     return EstimateTraits(
         in_crop_camera=bool(h5.attrs["in_crop_camera"]),
         needs_lifting=bool(h5.attrs["needs_lifting"]),
@@ -192,6 +271,11 @@ def _read_traits(h5: h5py.Group) -> EstimateTraits:
 
 
 def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
+    """Store the extra variables that the paper's pose optimisation needs in an open HDF5 file.
+
+    These are METRO's weak-perspective camera with its crop, and the 2D keypoints that are optimised
+    if there is no 3D pose. Either may be absent.
+    """
     axes, joints = "frame joint x_y_score", METRO_AND_NOSE.joints
     hdf5.add(h5, "keypoints_with_confidence", variables.keypoints, axes=axes, joints=joints)
     if (camera := variables.weak_camera) is not None:
@@ -202,6 +286,11 @@ def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
 
 
 def _read_paper_variables(h5: h5py.Group) -> PaperVariables:
+    """Read the extra variables that the paper's pose optimisation needs from an HDF5 pose file.
+
+    These are METRO's weak-perspective camera with its crop, and the 2D keypoints that are optimised
+    if there is no 3D pose. Each is None if the file lacks it.
+    """
     camera = None
     if "camera" in h5:
         crops, size = hdf5.read(h5, "crop"), int(h5["crop"].attrs["size_px"])

@@ -1,4 +1,4 @@
-"""How a result was made. Each HDF5 file has this in its attributes."""
+"""The record of how a result was made, which every HDF5 result file stores in its attributes."""
 
 import platform
 import re
@@ -23,14 +23,15 @@ _PACKAGES = (
 
 @dataclass(frozen=True)
 class Provenance:
-    """How a file was made.
+    """The record of how a result file was made, stored in the file so that it can be reproduced.
 
     Attributes:
-        stage: The name of the rule.
-        threads: The number of threads, on which the last digits of results depend.
-        code: A digest of the code.
-        inputs: The SHA-256 of each input file, by path.
-        software: The versions of Python and of the packages.
+        stage: The name of the Snakemake rule that wrote the file.
+        parameters: The settings that the rule ran with, by name.
+        threads: The number of threads, which can affect the last digits of the results.
+        code: A hash of the source code that the rule ran.
+        inputs: The SHA-256 hash of each input file, by path.
+        software: The versions of Python and of the numerical packages, by name.
     """
 
     stage: str
@@ -42,7 +43,12 @@ class Provenance:
 
 
 def get_software_versions() -> dict[str, str]:
-    """Look up the versions of Python and of the numerical packages that are installed."""
+    """Look up the versions of Python and of the installed packages that can affect the results.
+
+    Returns:
+        The version strings by name, such as `{"python": "3.12.3", "numpy": "2.1.0"}`. Packages that
+        are not installed are left out.
+    """
     versions = {"python": platform.python_version()}
     for package in _PACKAGES:
         with suppress(PackageNotFoundError):

@@ -1,7 +1,9 @@
-"""A folder of results, in which the user may keep files, too.
+"""Manage an output folder of the `flowpose` command without ever touching the user's own files.
 
-A result is a group of files, such as everybody's BVH. The hidden folder `.flowpose` has an entry
-for each result, which lists its files. No other file is ever deleted or replaced.
+A result is a named group of files, such as the BVH files of all people in a video. For each result,
+the hidden subfolder `.flowpose` has a JSON entry that lists its files with their hashes, and the
+inputs that it was made from. Only files that are listed there and are still unchanged are ever
+deleted or replaced.
 """
 
 import json
@@ -19,10 +21,11 @@ from flowpose.errors import InputError, check
 from flowpose.io.storage.atomic import check_closed, sha256, write_text
 
 HIDDEN = ".flowpose"
-# An entry has this suffix while its files are moved in or deleted, so that a kill shows.
+# A result's entry has this suffix while its files are moved in or deleted. If the process is
+# killed meanwhile, the next run sees that the result is incomplete.
 _INCOMPLETE = ".incomplete"
 
-# This logger says what happens to the results. The command shows it.
+# This logger reports which results are written, reused or deleted. The command prints its lines.
 status = logging.getLogger("flowpose.status")
 _log = logging.getLogger(__name__)
 
@@ -30,12 +33,17 @@ Record = dict[str, Any]
 
 
 class Entry(NamedTuple):
-    """What is known of a result.
+    """The stored description of one result (a group of output files) in an output folder.
+
+    flowpose uses it to decide whether the result is up to date, and which files it may delete.
 
     Attributes:
-        record: What it was made from. It is empty if a kill has left the result incomplete.
-        files: The size, the date and the SHA-256 of each.
-        warnings: Those that were logged while it was written.
+        video: The path of the video that the result was made from.
+        record: The settings and input hashes that the result was made with. Empty if a killed run
+            has left the result incomplete.
+        files: For each file, by its path relative to the output folder: the size in bytes, the
+            modification time in nanoseconds, and the SHA-256 hash.
+        warnings: The warnings that were logged while the result was written.
     """
 
     video: str
@@ -45,13 +53,22 @@ class Entry(NamedTuple):
 
 
 class ResultFolder:
-    """Writes and deletes results. Whoever does that must hold the lock `HIDDEN/lock`.
+    """An output folder in which results are written and deleted without harming the user's files.
+
+    A result is a named group of output files. The hidden subfolder `.flowpose` lists the files of
+    each result with their hashes, so files that the user has added or edited are never replaced or
+    deleted. A caller that writes or deletes results must hold the lock `.flowpose/lock`.
 
     Args:
-        video: Its path, for new entries.
+        path: The output folder. It need not exist yet.
+        video: The path of the video, which is recorded with each new result.
+
+    Attributes:
+        hidden: The path of the subfolder `.flowpose`.
+        entries: The stored description of each result in the folder, by the result's name.
 
     Raises:
-        InputError: An entry is damaged.
+        InputError: The stored description of a result is damaged.
     """
 
     def __init__(self, path: Path, video: str = "") -> None:
@@ -69,19 +86,32 @@ class ResultFolder:
             self.entries[file.stem] = entry if file.suffix == ".json" else entry._replace(record={})
 
     def has(self, name: str, record: Record) -> bool:
-        """Tell whether a result was made with this record, and all its files are unchanged."""
+        """Check whether a result is up to date: made from the same inputs, with unchanged files.
+
+        Args:
+            name: The name of the result, such as "flow.h5".
+            record: The current settings and input hashes, which must equal those stored with the
+                result.
+        """
         if name not in self.entries or self.entries[name].record != record:
             return False
         return all(self._is_unchanged(*item) for item in self.entries[name].files.items())
 
     def write(self, name: str, record: Record, write: Callable[[Path], None]) -> None:
-        """Make a result. Nothing changes until all its files are complete.
+        """Create a result in a temporary folder, and then move its files into the output folder.
+
+        An earlier result of the same name is replaced, but only after all new files are complete.
 
         Args:
-            write: Gets a path with this name in an empty folder. It may write any files there.
+            name: The name of the result, such as "flow.h5".
+            record: The settings and input hashes to store with the result, for later checks of
+                whether it is up to date.
+            write: The function that creates the files. It gets the path `<temporary
+                folder>/<name>`, and may write any files in that temporary folder.
 
         Raises:
-            InputError: A file is in the way that is not ours, or that has been changed.
+            InputError: A new file would replace one that flowpose has not written, or that has been
+                edited since.
         """
         draft, files = self.hidden / "draft", {}
         # A killed run may have left it.
@@ -99,15 +129,22 @@ class ResultFolder:
         status.info("Written: %s", self.describe(name))
 
     def make_way(self, name: str) -> None:
-        """Delete what must go before the new files of a result are moved in."""
+        """Delete the previous version of a result, just before its new files are moved into place.
+
+        Subclasses extend this method to also delete other results that the new files would
+        contradict.
+        """
         if name in self.entries:
             self.delete(name)
 
     def delete(self, name: str) -> None:
-        """Delete a result, but not those of its files that the user has changed.
+        """Delete the files of a result, except those that the user has edited, which get a warning.
+
+        Args:
+            name: The name of the result, such as "flow.h5".
 
         Raises:
-            InputError: Another program has one of the files open. Nothing is deleted then.
+            InputError: Another program has one of the files open. In that case, nothing is deleted.
         """
         self.check_closed([name])
         incomplete = self.hidden / f"{name}{_INCOMPLETE}"
@@ -123,14 +160,29 @@ class ResultFolder:
         incomplete.unlink(missing_ok=True)
 
     def check_closed(self, names: Iterable[str]) -> None:
-        """Raise an InputError if another program has a file of these results open on Windows."""
+        """Check that no file of these results is open elsewhere, which blocks deletion on Windows.
+
+        Args:
+            names: The names of the results that are about to be deleted or replaced.
+
+        Raises:
+            InputError: One of their files is open in another program, such as Excel.
+        """
         for name in names:
             for file, listed in self.entries[name].files.items():
                 if self._is_unchanged(file, listed):
                     check_closed(self.path / file)
 
     def check_free(self, file: str) -> None:
-        """Raise an InputError if a new file with this relative path would replace the user's."""
+        """Check that writing a file into the output folder would not overwrite the user's own data.
+
+        Args:
+            file: The path of the new file, relative to the output folder.
+
+        Raises:
+            InputError: The path is taken by a file that flowpose has not written or that has been
+                edited since, or a file stands where a parent folder is needed.
+        """
         problem = "a result would replace this file, but it was changed or is not from flowpose"
         remedy = "move the file away, or use another folder for the results"
         listed = (entry.files[file] for entry in self.entries.values() if file in entry.files)
@@ -140,18 +192,25 @@ class ResultFolder:
             check(folder.is_dir() or not os.path.lexists(folder), folder, problem, remedy)
 
     def measure_mb(self) -> float:
-        """Add up the sizes of all results, MB."""
+        """Return the total size in MB of all result files that flowpose has written here."""
         sizes = (size for entry in self.entries.values() for size, *_ in entry.files.values())
         return round(sum(sizes) / 1e6, 2)
 
     def describe(self, name: str) -> str:
-        """Name the files of a result for a message."""
+        """List the files of a result briefly for a message, such as "out/a.bvh and 2 more".
+
+        A result without files gives "no <name>".
+        """
         if not (files := list(self.entries[name].files)):
             return f"no {name}"
         return f"{self.path / files[0]}" + (f" and {len(files) - 1} more" if files[1:] else "")
 
     def _publish(self, name: str, entry: Entry, draft: Path) -> None:
-        """Move a result into place. Its entry comes first, so a kill leaves no unknown file."""
+        """Move the files of a new result from the temporary folder `draft` into the output folder.
+
+        The list of files is written first, and marked as incomplete until all have been moved. A
+        killed run therefore never leaves files that flowpose would later take for the user's.
+        """
         incomplete = self.hidden / f"{name}{_INCOMPLETE}"
         write_text(incomplete, json.dumps(entry._asdict()))
         for file in entry.files:
@@ -161,10 +220,18 @@ class ResultFolder:
         self.entries[name] = entry
 
     def _is_unchanged(self, file: str, listed: list[Any]) -> bool:
-        """Tell whether a file is still as it was written. A copy of the folder has other dates."""
+        """Check whether a result file still exists with the content that flowpose has written.
+
+        The size must match, and so must either the modification time or the hash, since copying a
+        folder changes the times. A path that leads out of the output folder always gives False.
+
+        Args:
+            file: The path relative to the output folder.
+            listed: The recorded size, modification time and SHA-256 hash of the file.
+        """
         (size, date, sha), path = listed, self.path / file
-        # An entry may come from somebody else, so it must not lead out of the folder. Windows has
-        # the most ways to do that: drives, and both kinds of slashes.
+        # The list of files may come from an untrusted source, so a path must not lead out of the
+        # folder. Windows' rules catch the most ways to do that: drives, and both kinds of slashes.
         if not PureWindowsPath(file).anchor and ".." not in PureWindowsPath(file).parts:
             with suppress(FileNotFoundError, NotADirectoryError):
                 state = path.lstat()

@@ -1,4 +1,7 @@
-"""shots.csv: a row for each shot of a video."""
+"""Read and write shots.csv, which lists the shots of a video: the stretches between its cuts.
+
+A user can correct the table, and pass it back to flowpose to set the cuts by hand.
+"""
 
 import pandas as pd
 
@@ -9,7 +12,15 @@ from flowpose.io.storage.atomic import write_text
 
 
 def tabulate_shots(header: FramesHeader) -> pd.DataFrame:
-    """List the first and the last frame of each shot among consecutive frames, with their times."""
+    """Make a table with the first and last frame of each shot (a stretch between cuts) of a video.
+
+    Args:
+        header: The numbers and timestamps of consecutive frames, with the video's cuts.
+
+    Returns:
+        One row per shot, indexed by the shot's number from 1. The columns are `first_frame` and
+        `last_frame` (frame numbers in the video), and `first_time_s` and `last_time_s`.
+    """
     first, last = ([rows[end] for rows in header.split_at_cuts()] for end in (0, -1))
     columns = {"first_frame": header.index[first], "last_frame": header.index[last]}
     columns |= {"first_time_s": header.time[first], "last_time_s": header.time[last]}
@@ -17,18 +28,41 @@ def tabulate_shots(header: FramesHeader) -> pd.DataFrame:
 
 
 def write_shots(path: File, header: FramesHeader) -> None:
-    """Write the result of `tabulate_shots`."""
+    """Write a CSV file with the first and last frame of each shot (a stretch between cuts).
+
+    Args:
+        path: The file to write, usually shots.csv.
+        header: The numbers and timestamps of consecutive frames, with the video's cuts.
+    """
     write_text(path, tabulate_shots(header).to_csv(float_format="%.6f", lineterminator="\n"))
 
 
 def read_first_frames(path: File) -> list[int]:
-    """Read a table like shots.csv.
+    """Read the frame numbers at which the shots of a video begin from a CSV file.
+
+    A shot is a continuous stretch of video between two cuts. The command `flowpose` lists the shots
+    that it has detected in shots.csv. To correct them, edit that file, read it with this function,
+    and pass the result as the argument `cuts` of `video_poses` or `video_flow`.
+
+    Args:
+        path: A CSV file with a column `first_frame`, such as shots.csv. Other columns are ignored.
 
     Returns:
-        Its column `first_frame`, which the keyword `cuts` takes.
+        The number of the first frame of each shot, counted from 0, in the order of the rows.
 
     Raises:
-        InputError: The file is missing, or lacks that column.
+        InputError: The file is missing, or has no column `first_frame` of integers.
+
+    Examples:
+        >>> import tempfile
+        >>> from pathlib import Path
+        >>> import pandas as pd
+        >>> from flowpose import steps
+        >>> with tempfile.TemporaryDirectory() as folder:
+        ...     path = Path(folder, "shots.csv")
+        ...     pd.DataFrame({"shot": [1, 2], "first_frame": [0, 120]}).to_csv(path, index=False)
+        ...     steps.read_first_frames(path)
+        [0, 120]
     """
     with wrap_parse_errors(path, "a table with the column first_frame"):
         return pd.read_csv(path, dtype={"first_frame": int})["first_frame"].tolist()

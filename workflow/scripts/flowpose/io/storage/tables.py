@@ -1,4 +1,4 @@
-"""Tables as CSV and Markdown."""
+"""Read and write the tables of results as CSV files, and format them as Markdown."""
 
 from collections.abc import Iterable
 
@@ -9,13 +9,26 @@ from flowpose.io.storage.atomic import atomic_write, wrap_read_errors
 
 
 def write_csv(table: pd.DataFrame, path: File) -> None:
-    """Write a table as CSV, with six significant digits and without its index."""
+    """Write a table to a CSV file atomically, with six significant digits for floats.
+
+    Args:
+        table: The data to write. Its index is left out.
+        path: The CSV file to create or replace.
+    """
     with atomic_write(path) as temporary:
         table.to_csv(temporary, index=False, float_format="%.6g", lineterminator="\n")
 
 
 def read_csv(path: File, texts: Iterable[str]) -> pd.DataFrame:
-    """Read a table. The columns `texts` stay as they are, also if a name is 007 or NA.
+    """Read a table of results from a CSV file, and keep the named columns as literal text.
+
+    Args:
+        path: The CSV file.
+        texts: The names of the columns to read as strings, so that a name such as "007" or "NA"
+            does not become a number or a missing value.
+
+    Returns:
+        The table. Empty cells are empty strings in the text columns, and NaN in the other columns.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -27,11 +40,15 @@ def read_csv(path: File, texts: Iterable[str]) -> pd.DataFrame:
 
 
 def format_markdown_table(cells: pd.DataFrame, n_names: int) -> str:
-    """Format a table as Markdown.
+    """Format a table as Markdown, with columns that are padded to equal width.
 
     Args:
-        cells: The table, with its numbers already formatted.
-        n_names: The number of leading columns to align left. The others are aligned right.
+        cells: The table, with its numbers already formatted as they should appear.
+        n_names: The number of leading columns that hold names and are aligned left. The other
+            columns are aligned right.
+
+    Returns:
+        The Markdown text, without a final line break.
     """
     columns = []
     for n, (heading, column) in enumerate(cells.items()):
@@ -45,5 +62,8 @@ def format_markdown_table(cells: pd.DataFrame, n_names: int) -> str:
 
 
 def name_missing(sequences: Iterable[str]) -> str:
-    """Write the notice with which a table begins if it lacks sequences."""
+    """Format the warning that heads a table of results from which some video sequences are missing.
+
+    For the sequences "a" and "b", the text is "INCOMPLETE, without a, b".
+    """
     return f"INCOMPLETE, without {', '.join(sequences)}"

@@ -1,4 +1,4 @@
-"""Reading and writing true_flow.h5, the ground truth of the flow."""
+"""Read and write true_flow.h5, the ground-truth optical flow against which a flow is scored."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -11,10 +11,15 @@ from flowpose.types.ground_truth import GroundTruthFlow
 
 
 def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: Provenance) -> None:
-    """Write true_flow.h5, one pair of frames at a time.
+    """Write the ground-truth optical flow of a sequence to an HDF5 file, one frame pair at a time.
 
     Args:
-        fields: The T-1 true flows, px. Either all or none of them have each mask.
+        path: The file to write, usually true_flow.h5.
+        fields: The true flow of each of the T-1 frame pairs in pixels, shape (H, W, 2), with
+            optional masks of the person and of the occluded pixels. Each kind of mask must be
+            present for all pairs or for none.
+        provenance: The record of how the file was made (rule, parameters, input hashes), which is
+            stored in the file's attributes.
     """
     with hdf5.create(path, provenance) as h5:
         for field in fields:
@@ -26,7 +31,14 @@ def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: P
 
 @contextmanager
 def open_true_flow(path: File) -> Iterator[Stream[GroundTruthFlow]]:
-    """Open true_flow.h5, to load its T-1 true flows with their masks one at a time.
+    """Open an HDF5 file of ground-truth optical flow in a `with` block, to load one pair at a time.
+
+    Args:
+        path: The file true_flow.h5 of a sequence.
+
+    Yields:
+        A lazy sequence with an item for each of the T-1 frame pairs: the true flow in pixels, shape
+        (H, W, 2), with the masks of the person and of the occluded pixels if the file has them.
 
     Raises:
         InputError: The file is missing or damaged.

@@ -1,4 +1,4 @@
-"""Reading and writing truth.h5, the ground truth of the joints."""
+"""Read and write truth.h5, the ground-truth 3D and 2D joints against which a pose is scored."""
 
 from flowpose.arrays import File
 from flowpose.geometry.skeletons import METRO_14
@@ -9,7 +9,17 @@ from flowpose.types.ground_truth import GroundTruth
 
 
 def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
-    """Write truth.h5, with masks of the valid joints. Joints without a label are NaN."""
+    """Write the ground-truth 3D and 2D joints of a sequence to an HDF5 file.
+
+    The file also gets the timestamps, and masks that mark which joints have a label.
+
+    Args:
+        path: The file to write, usually truth.h5.
+        truth: The 3D joints in metres in camera coordinates, and the 2D joints in pixels of the
+            cropped and scaled frames. Joints without a label are NaN.
+        provenance: The record of how the file was made (rule, parameters, input hashes), which is
+            stored in the file's attributes.
+    """
     with hdf5.create(path, provenance) as h5:
         for name, joints in (("joints_3d", METRO_14.joints), ("joints_2d", truth.names_2d)):
             hdf5.add_joints(h5, name, getattr(truth, name), joints)
@@ -18,7 +28,14 @@ def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
 
 
 def read_truth(path: File) -> GroundTruth:
-    """Read truth.h5, in m and in px. Joints without a label are NaN.
+    """Read the ground-truth 3D and 2D joints of a sequence from an HDF5 file.
+
+    Args:
+        path: The file truth.h5 of the sequence.
+
+    Returns:
+        The 3D joints in metres in camera coordinates, the 2D joints in pixels of the cropped and
+        scaled frames, and the timestamps. Joints without a label are NaN.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.

@@ -1,7 +1,8 @@
-"""The Python files of a user's flow network, pose model, or term of the energy.
+"""Find, check and hash the files of a user's own flow network, pose model or energy term.
 
-Running a model would need PyTorch, and take seconds. So we follow its `import` statements. The user
-lists any other files in the key `files`.
+A result must be recomputed when any of these files changes. Importing the user's code to find them
+would load PyTorch and take seconds, so this module only parses the code and follows its `import`
+statements. The user lists any other files, such as weights, in the config key `files`.
 """
 
 import ast
@@ -21,7 +22,15 @@ from flowpose.settings.fields import is_function
 
 
 def suggest_path(path: str) -> str:
-    """Suggest a similar name for a missing path, or else name the folder that was searched."""
+    """Make a hint for the error message about a path that does not exist.
+
+    Args:
+        path: The missing path, as the user has typed it.
+
+    Returns:
+        "did you mean <similar path>?" if the deepest existing folder on the path has an entry with
+        a similar name, and otherwise "not in <that folder>".
+    """
     missing = Path(path)
     while not missing.parent.exists():
         missing = missing.parent
@@ -32,17 +41,33 @@ def suggest_path(path: str) -> str:
 
 
 def check_user_code(where: str, model: str, files: Iterable[str]) -> None:
-    """Check the keys `model`, such as `my_model.py:build`, and `files` of the part `where`.
+    """Check that the files of a user's own model exist, and that its Python file has valid syntax.
+
+    Args:
+        where: The config section that defines the model, such as "flows.mine", for error messages.
+        model: The value of the config key `model`: a file and a function, such as
+            `my_model.py:build`.
+        files: The value of the config key `files`: further files and folders that the model needs.
 
     Raises:
-        InputError: A file is missing, or the model's is not valid Python.
+        InputError: A file is missing, or the model's file is not valid Python.
     """
     list_user_files(f"{where}.files", "", files)
     check_function(f"{where}.model", model)
 
 
 def check_function(key: str, function: str) -> None:
-    """Raise an InputError unless the file of a value such as `my.py:build` is valid Python."""
+    """Check that the Python file of a user's function exists and has valid syntax.
+
+    The file is not run, and whether it defines the function is not checked.
+
+    Args:
+        key: The config key that names the function, for error messages.
+        function: The file and the function in it, such as `my.py:build`.
+
+    Raises:
+        InputError: The file is missing or is not valid Python.
+    """
     file, where = function.rpartition(":")[0], f"{key}: {function}"
     if not Path(file).is_file():
         raise InputError(f"{where}: no such file ({suggest_path(file)})")
@@ -55,12 +80,18 @@ def check_function(key: str, function: str) -> None:
 def digest_network(
     model: str, files: Iterable[str], digest_file: Callable[[Path], str | None] = sha256
 ) -> dict[str, str]:
-    """Hash each file of a user's model, by its path. Comments and docstrings do not count.
+    """Hash every file of a user's own model, so that results are recomputed when one changes.
+
+    The files are the model's Python file, the local modules that it imports, and the listed extra
+    files. Python files are hashed without their comments and docstrings.
 
     Args:
-        model: Its function, such as `my_model.py:build`.
-        files: Further files and folders.
-        digest_file: Hashes those that are not Python.
+        model: The file and the function that build the model, such as `my_model.py:build`.
+        files: Further files and folders that the model needs, such as its weights.
+        digest_file: The function that hashes files other than Python code.
+
+    Returns:
+        The first 12 digits of each file's hash, by its path relative to the working directory.
     """
     digests = _follow_imports(Path(model.rpartition(":")[0]).resolve())
     for listed in files:
@@ -71,10 +102,20 @@ def digest_network(
 
 
 def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[str]:
-    """List the files below some paths, and the code of a model that is a user's function.
+    """List the user's files that a setting depends on: given paths, and the code of a custom model.
+
+    Args:
+        key: The config key that names the files, for error messages.
+        model: A user's function such as `my.py:build`, whose file is listed with all local modules
+            that it imports. Any other value, such as the name of a built-in model, adds no files.
+        paths: Files, or folders whose files are listed recursively. Items that are None or empty
+            are skipped.
+
+    Returns:
+        The paths of all these files, relative to the working directory.
 
     Raises:
-        InputError: A file is missing, or the model's is not valid Python.
+        InputError: A path does not exist, or the model's file is not valid Python.
     """
     files = []
     for path in filter(None, paths):
@@ -88,9 +129,9 @@ def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[s
 
 
 def _shorten_path(path: Path) -> str:
-    """Name a file from the working directory, so that a project keeps its results if it is moved.
+    """Make a path relative to the working directory, so that moving a project keeps results valid.
 
-    On Windows, no relative path leads to another drive. The path of a file there stays absolute.
+    On Windows, a file on another drive has no relative path, so its absolute path is returned.
     """
     try:
         return os.path.relpath(path)
@@ -99,14 +140,20 @@ def _shorten_path(path: Path) -> str:
 
 
 def delete_bytecode(paths: Iterable[str]) -> None:
-    """Make Python compile these files anew. It misses an edit that keeps the date and the size."""
+    """Delete the cached bytecode (.pyc) of Python source files, to force their recompilation.
+
+    Python would otherwise miss an edit that leaves a file's modification time and size unchanged.
+    """
     for path in paths:
         with suppress(OSError):
             Path(cache_from_source(path)).unlink()
 
 
 def list_files_below(path: Path) -> list[Path]:
-    """List a file, or those below a folder. Hidden files and Python's bytecode are left out."""
+    """List all files in a folder recursively, except hidden files and `__pycache__` folders.
+
+    If `path` is not a folder, the list contains only `path` itself.
+    """
     if not path.is_dir():
         return [path]
     entries = (entry for entry in path.glob("[!.]*") if entry.name != "__pycache__")
@@ -114,7 +161,14 @@ def list_files_below(path: Path) -> list[Path]:
 
 
 def _follow_imports(file: Path) -> dict[Path, str]:
-    """Hash a file, and all that it imports from its folder or from one that it adds to sys.path."""
+    """Find a Python file's local imports recursively, and hash the code of each file found.
+
+    Modules are searched for in the folder of `file`, and in folders that the code adds to
+    `sys.path`. The code is parsed, but never run.
+
+    Returns:
+        The hash of `file` and of each imported local file, by path.
+    """
     digests, imports, roots, frontier = {}, set(), {file.parent}, {file}
     while frontier:
         found = set()
@@ -137,7 +191,13 @@ def _follow_imports(file: Path) -> dict[Path, str]:
 
 @cache
 def _parse(source: bytes) -> tuple[str, list[str], list[str]]:
-    """Return the digest of code, what it imports, and the texts in its calls of `sys.path`."""
+    """Parse Python source code to hash it and to find what it imports, without running it.
+
+    Returns:
+        A hash that ignores comments and docstrings, the imported names, and the string literals in
+        calls such as `sys.path.append(...)`. Code with a syntax error gives the hash of its bytes
+        and two empty lists.
+    """
     try:
         tree = ast.parse(source)
     except (SyntaxError, ValueError):

@@ -1,4 +1,8 @@
-"""Finding the black bars with which editors fill a video up to another shape."""
+"""Detect black bars at the edges of a video (letterboxing or pillarboxing).
+
+Video editors add such bars to fit footage into another aspect ratio. Later steps need their size to
+know where the filmed image really ends.
+"""
 
 from dataclasses import replace
 
@@ -10,25 +14,27 @@ from flowpose.geometry.frames import VideoInfo
 
 # Some videos store black as 16, and compression adds noise.
 _MAX_BLACK_LEVEL = 24
-# This many rows and columns of each image are enough.
+# Only about this many rows and columns of each image are sampled, for speed.
 _N_SAMPLES = 32
-# Logos, subtitles and titles may light this fraction of a bar's pixels.
+# A pixel is "lit" if it is not black. Logos and subtitles may light this fraction of a bar.
 _MAX_LIT_IN_BAR = 0.15
-# In each line of the picture, at least this much more is lit.
+# In each row or column of the filmed content, the lit fraction exceeds the bar's by this much.
 _MIN_LIT_IN_PICTURE = 0.05
 # The two bars may differ by this fraction of the image's side.
 _MAX_ASYMMETRY = 0.015
-# Unlike a dark room, a bar has a straight edge. Within a few px, this much more of a line is lit.
+# Unlike a dark room, a bar has a straight edge: the lit fraction rises by this much in a few px.
 _MIN_LIT_AT_EDGE, _EDGE_PX = 0.25, 3
-# An upright picture fills 0.32 of a wide video. Something much narrower is a person in the dark.
+# Portrait footage fills 0.32 of a 16:9 video. A much narrower lit region is a person in the dark.
 _MIN_PICTURE_FRACTION = 0.25
 
 
 class BlackBarDetector:
-    """Looks at the images of a video while they are decoded for another purpose.
+    """Detects black bars at the edges of a video (letterboxing) from the images passed to it.
+
+    Call `add` for each image while the video is decoded anyway, and `describe` at the end.
 
     Args:
-        size: Their width and height, px.
+        size: The width and height of the video's images in pixels.
     """
 
     def __init__(self, size: Size) -> None:
@@ -36,7 +42,11 @@ class BlackBarDetector:
         self._n_images = 0
 
     def add(self, image: RgbImage) -> None:
-        """Note which columns and rows of a whole image are not black."""
+        """Accumulate, for each row and column of one image, the fraction of non-black pixels.
+
+        Args:
+            image: An uncropped RGB image of the video, shape (H, W, 3).
+        """
         row_step, column_step = (side // _N_SAMPLES + 1 for side in image.shape[:2])
         # Green is most of the brightness.
         green = image[..., 1]
@@ -45,17 +55,31 @@ class BlackBarDetector:
         self._n_images += 1
 
     def describe(self, video: VideoInfo) -> VideoInfo:
-        """Copy a video's properties, with the `bars` of the images so far."""
+        """Measure the black bars in the images added so far, and record them in a `VideoInfo`.
+
+        Args:
+            video: The properties of the video that the images came from.
+
+        Returns:
+            A copy of `video` in which `bars` is the width of each side bar and the height of each
+            of the top and bottom bars, in pixels. Both are 0 if there are no bars, or if the black
+            border is not symmetric.
+        """
         n_images = max(self._n_images, 1)
         columns, rows = self._lit_in_columns / n_images, self._lit_in_rows / n_images
         width, height = _measure_bar(columns), _measure_bar(rows)
-        # Black around a region that is not centred is a mask, which hides a part of the picture.
+        # Black around an off-centre region is not a pair of bars, but a mask that hides content.
         is_centred = _is_centred(columns, width) and _is_centred(rows, height)
         return replace(video, bars=(width, height) if is_centred else (0, 0))
 
 
 def _is_centred(lit: Float[np.ndarray, "n"], bar: int) -> bool:
-    """Tell whether the picture begins just behind a bar of this width (px) at both sides."""
+    """Check that the image content starts right after a black bar of this width on both sides.
+
+    Args:
+        lit: The fraction of non-black pixels in each column (or row) of the video, shape (n,).
+        bar: The width of each of the two opposite bars in pixels. 0 always gives True.
+    """
     if not bar:
         return True
     reach = bar + _EDGE_PX + round(_MAX_ASYMMETRY * len(lit))
@@ -64,7 +88,14 @@ def _is_centred(lit: Float[np.ndarray, "n"], bar: int) -> bool:
 
 
 def _measure_bar(lit: Float[np.ndarray, "n"]) -> int:
-    """Measure one of two equal bars, px, from the fraction of each line that is not black."""
+    """Measure the width in pixels of the two equal black bars on opposite sides of a video.
+
+    Args:
+        lit: The fraction of non-black pixels in each column (or row) of the video, shape (n,).
+
+    Returns:
+        The width of one bar, or 0 if no dark border with a straight edge is found.
+    """
     max_width = int(len(lit) * (1 - _MIN_PICTURE_FRACTION) / 2)
     # Both sides must be black, so the brighter one counts.
     inward = np.maximum(lit, lit[::-1])[:max_width]

@@ -1,4 +1,8 @@
-"""Decoding videos with PyAV: upright RGB images, exact frame times, and checks for damage."""
+"""Decode videos with PyAV into upright RGB images with exact timestamps, and detect damaged files.
+
+`open_video` opens a video file or a folder of images for reading, and `probe_video` returns only
+its size and timestamps. All code that reads video frames goes through these two functions.
+"""
 
 import logging
 import re
@@ -40,7 +44,7 @@ _NO_TIMES_REMEDY = (
 )
 # iPhones write this tag since iOS 26.
 _FOCAL_LENGTH_TAG = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
-# Android writes the rate at which the camera has recorded. A slow motion is stored at about 30 Hz.
+# Android stores the true recording rate in this tag, while a slow motion plays at about 30 Hz.
 # Apple's tag `full-frame-rate-playback-intent` is of no use: it is 0 in ordinary videos, too.
 _CAPTURE_FPS_TAG = "com.android.capture.fps"
 
@@ -49,13 +53,20 @@ _log = logging.getLogger(__name__)
 
 @dataclass
 class _Index:
-    """What is known of a file's frames. Without it, each shot would cost a pass over the video.
+    """Cached timestamps and key frames of one video file, shared by all readers of that file.
+
+    Without this cache, reading each shot of a long video would require another pass over the whole
+    file. Timestamps are in ticks of the video stream's time base.
 
     Attributes:
-        packet_timestamps: The result of `Video._read_packet_timestamps`, once it has run.
-        is_end_checked: Whether `Video.check_end` has corrected them.
-        timestamps: If the packets give none, those of all frames, once these have been decoded.
-        key_frames: The timestamp and the checksum of some key frames among these, by their numbers.
+        packet_timestamps: The timestamps of all frames, read from the compressed packets without
+            decoding. Empty if the file does not allow that, and None until it has been tried.
+        is_end_checked: Whether the last frame has been test-decoded, and removed from
+            `packet_timestamps` if that failed.
+        timestamps: The timestamps of all frames from a complete decoding pass, for files whose
+            packets give none. Empty before that pass.
+        key_frames: The timestamp and the image checksum of some key frames from that pass, by frame
+            number. They serve as targets for seeking.
     """
 
     packet_timestamps: list[int] | None = None
@@ -66,23 +77,33 @@ class _Index:
 
 @lru_cache(maxsize=4)
 def _get_index(path: Path, state: tuple[int, ...]) -> _Index:
-    """Get the index that all readers of an unchanged file share."""
+    """Return the cache of frame timestamps for a video file, which is empty at the first call.
+
+    `state` is the file's inode, size and modification times. As part of the cache key, it makes an
+    edited file start with an empty cache.
+    """
     return _Index()
 
 
 class Video:
-    """An open video, which can be decoded once, in display order. Use `open_video` to get one.
+    """An open video file whose frames can be decoded once, in display order.
 
-    `times` and `info` are available after `read_images` has finished, and `probe` before that.
+    Use `open_video` to create one. The properties `times` and `info` are available only after
+    `read_images` has finished. To get that information earlier, call `probe`.
 
     Args:
-        fps: The frame rate of the recording, Hz. None trusts the file's timestamps.
-        rotate: A further clockwise rotation after the one that the file specifies, degrees.
+        path: The video file.
+        container: The video file, opened with PyAV. The caller must close it.
+        threads: The number of decoder threads.
+        fps: The true frame rate of the recording in Hz, to which the timestamps are rescaled. None
+            keeps the file's timestamps.
+        rotate: A clockwise rotation in degrees, applied after the rotation in the file's metadata.
 
     Attributes:
-        size: Width and height after both rotations, px.
-        aspect: The pixel aspect ratio after both rotations, width by height.
-        focal_length: The 35 mm equivalent, such as "26 mm"; None if unknown.
+        size: The width and height in pixels, after both rotations.
+        aspect: The pixel aspect ratio (width divided by height), after both rotations.
+        focal_length: The 35 mm equivalent focal length from the file's metadata, such as "26 mm".
+            None if unknown.
 
     Raises:
         InputError: The file has no video stream, or no frame can be decoded.
@@ -132,21 +153,24 @@ class Video:
     def read_images(
         self, indices: Container[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
-        """Decode selected frames, and convert them to RGB.
+        """Decode the selected frames of the video, and yield them as upright RGB images.
 
-        If the timestamps are known, from the packets or from an earlier pass, decoding stops after
-        the last selected frame. Otherwise, the whole video is decoded.
+        If the timestamps of all frames are already known, decoding stops after the last selected
+        frame. Otherwise the whole video is decoded, to collect the timestamps and to check for
+        damage. Frames that the decoder marks as corrupt are still yielded, and get a warning.
 
         Args:
-            size: Width and height to scale them to, px. None keeps their size.
+            indices: The numbers of the wanted frames, counted from 0.
+            size: The width and height in pixels to scale the images to. None keeps the original
+                size.
 
         Yields:
-            The index and the upright RGB image of each frame, in order.
+            The frame number and the RGB image of shape (H, W, 3), in display order.
 
         Raises:
             InputError: The video is truncated or damaged, changes its size, or has no timestamps.
         """
-        # Setting these up anew for each frame would take a third of the conversion's time.
+        # Creating new reformatters for each frame would take a third of the conversion's time.
         scaler, converter = VideoReformatter(), VideoReformatter()
         damaged = []
         unrotated_size = None if size is None else rotate_size(size, self._rotate)
@@ -166,7 +190,14 @@ class Video:
             _log.warning("%s: damaged frames, used as decoded: %s", self._path, damaged)
 
     def skip_to(self, index: int) -> None:
-        """Seek to a key frame before this frame if possible, so that `read_images` decodes less."""
+        """Seek close to a frame, so that `read_images` need not decode the video from its start.
+
+        Decoding resumes at a key frame at or before the wanted frame. If no suitable position is
+        known, the call does nothing.
+
+        Args:
+            index: The number of the first frame that will be read.
+        """
         if self._packet_timestamps and index > _SEEK_MARGIN_FRAMES:
             timestamp = self._packet_timestamps[index - _SEEK_MARGIN_FRAMES]
             self._container.seek(timestamp, stream=self._stream)
@@ -175,9 +206,13 @@ class Video:
             self._skip_to_key_frame(earlier)
 
     def check_end(self) -> None:
-        """Decode the last frame, so that no later `probe` of this file counts a damaged one."""
+        """Try to decode the video's last frame, and remove it from the frame count if that fails.
+
+        This matters for files whose frames are counted without decoding (H.264 and HEVC in MP4).
+        The corrected count is cached for later calls of `probe` on the same file.
+        """
         if self._packet_timestamps and not self._index.is_end_checked:
-            # Other damage matters only to those who read these frames.
+            # Damage to other frames is reported later, if these frames are read at all.
             with suppress(InputError):
                 self.skip_to(last := len(self._packet_timestamps) - 1)
                 deque(self._decode_selected([last]), maxlen=0)
@@ -185,7 +220,17 @@ class Video:
             self._index.is_end_checked = True
 
     def probe(self) -> FramesHeader:
-        """Return the result of `probe_video`. The images can still be read afterwards."""
+        """Determine the video's size, frame rate and timestamps, without consuming its frames.
+
+        If the timestamps are neither cached nor readable from the packets, a second reader decodes
+        the whole file.
+
+        Returns:
+            The frame numbers, timestamps and video properties for all frames, without a crop.
+
+        Raises:
+            InputError: The video is truncated or damaged, or has no timestamps.
+        """
         if known := self._packet_timestamps or self._index.timestamps:
             self._timestamps = known
             return FramesHeader.for_all_frames(self.info, self.times)
@@ -196,7 +241,11 @@ class Video:
 
     @property
     def times(self) -> VideoTimes:
-        """The time of each frame since the first, shape (F,), s; strictly increasing."""
+        """The time of each of the F frames in seconds after the first frame, shape (F,).
+
+        The times are strictly increasing: frames that repeat a timestamp are spread evenly up to
+        the next one. Available after `read_images` has finished.
+        """
         ticks, tick_s = self._count_ticks()
         numerator, denominator = tick_s.as_integer_ratio()
         times = np.array([tick * numerator / denominator for tick in ticks])
@@ -210,7 +259,10 @@ class Video:
 
     @property
     def info(self) -> VideoInfo:
-        """The properties of the video, after it has been decoded."""
+        """The video's size, mean frame rate, frame count and other properties.
+
+        Available after `read_images` has finished.
+        """
         n_frames = len(self._timestamps)
         # Fractions keep the rate exact: 60 Hz gives 60.0.
         ticks, tick_s = self._count_ticks()
@@ -222,14 +274,16 @@ class Video:
 
     @property
     def _packet_timestamps(self) -> list[int]:
+        """The cached timestamps of all frames in ticks, or [] if finding them needs decoding."""
         if self._index.packet_timestamps is None:
             self._index.packet_timestamps = self._read_packet_timestamps()
         return self._index.packet_timestamps
 
     def _read_packet_timestamps(self) -> list[int]:
-        """List the sorted timestamps of all frames without decoding; none if that is not possible.
+        """Read the sorted timestamps of all frames from the compressed packets, without decoding.
 
-        It works if the file is complete and each packet is one frame, as in videos from phones.
+        This is reliable only for complete, non-interlaced H.264 or HEVC in MP4, where each packet
+        is one frame, as in videos from phones. For any other file, the list is empty.
         """
         is_mp4 = "mp4" in self._container.format.name
         is_known_codec = self._stream.codec_context.name in ("h264", "hevc")
@@ -247,7 +301,11 @@ class Video:
         return timestamps if is_complete and len(set(timestamps)) == len(timestamps) else []
 
     def _decode_all(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
-        """Decode all frames for their timestamps, and yield the selected ones."""
+        """Decode the whole video, and yield the number and the frame for each of `indices`.
+
+        This first pass also collects all timestamps and some key frames, checks that the video is
+        complete, and caches the result for later readers.
+        """
         key_frames, latest = {}, 0
         for index, frame in enumerate(self._frames):
             self._timestamps.append(self._get_timestamp(frame))
@@ -262,7 +320,11 @@ class Video:
         self._index.timestamps, self._index.key_frames = self._timestamps, key_frames
 
     def _decode_again(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
-        """Yield the selected frames of a video that has been checked, and stop at the last."""
+        """Yield the wanted frames with their numbers, from a video that was fully decoded before.
+
+        The earlier pass has cached the timestamps and checked for damage, so decoding stops after
+        the last wanted frame.
+        """
         self._timestamps = self._index.timestamps
         last = max((n for n in range(len(self._timestamps)) if n in indices), default=-1)
         for index, frame in zip(range(self._n_skipped, last + 1), self._frames, strict=False):
@@ -270,9 +332,14 @@ class Video:
                 yield index, frame
 
     def _skip_to_key_frame(self, numbers: list[int]) -> None:
-        """Continue at the last of these key frames, or else start again.
+        """Seek to a key frame known from an earlier pass, or restart the video if seeking fails.
 
-        Many containers seek only roughly, so a frame is recognised by its content.
+        Many containers seek only approximately, so the key frame is recognised by its timestamp and
+        a checksum of its image.
+
+        Args:
+            numbers: The ascending frame numbers of cached key frames. The last one is the target,
+                and the one before it is a second place to seek to.
         """
         wanted = self._index.key_frames[numbers[-1]]
         for start in reversed(numbers[-2:]):
@@ -287,11 +354,17 @@ class Video:
         self._frames = self._decode_from_start()
 
     def _decode_from_start(self) -> Iterator[av.VideoFrame]:
+        """Reopen the video file and yield its frames from the start, as a fallback for seeking."""
         with _open_container(self._path) as container:
             yield from Video(self._path, container, self._threads, self._fps, self._rotate)._frames
 
     def _decode_selected(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
-        """Yield the selected frames, which are known by their timestamps, and stop at the last."""
+        """Yield the wanted frames with their numbers, identifying them by their packet timestamps.
+
+        This also works after seeking, and stops after the last wanted frame. Frames that cannot be
+        decoded are dropped from the timestamps if they are the last one or two of the video; a gap
+        in the middle raises an InputError.
+        """
         timestamps = self._packet_timestamps
         wanted = {timestamp: n for n, timestamp in enumerate(timestamps) if n in indices}
         while wanted and (frame := next(self._frames, None)):
@@ -303,10 +376,11 @@ class Video:
         self._check_complete()
 
     def _get_timestamp(self, frame: av.VideoFrame) -> int:
-        """Return the time of a frame in ticks.
+        """Return the timestamp of a decoded frame, in ticks of the video stream's time base.
 
-        AVI has only decoding times (dts), and the display times that FFmpeg computes from them may
-        be wrong. The last frames may have none; then the previous interval is repeated.
+        This is normally the presentation timestamp (pts). AVI files store only decoding timestamps
+        (dts), and the pts that FFmpeg derives from them may be wrong, so the dts is used there. If
+        the last frames of an AVI file have no dts, the previous frame interval is repeated.
         """
         if self._is_avi and frame.dts is not None:
             return frame.dts
@@ -318,7 +392,12 @@ class Video:
         return frame.pts or 0
 
     def _count_ticks(self) -> tuple[list[int], Fraction]:
-        """Return each frame's time since the first in ticks, and the real duration of a tick, s."""
+        """Express the frame times exactly, as integer ticks since the first frame.
+
+        Returns:
+            The ticks of each frame, and the duration of one tick in seconds. The duration is
+            rescaled if the user has given the true frame rate.
+        """
         ticks, tick_s = np.subtract(self._timestamps, self._timestamps[0]), self._time_base
         # Matroska rounds to milliseconds. At a constant rate, that would only add jitter.
         if tick_s == Fraction(1, 1000) and self._stated_rate:
@@ -330,7 +409,11 @@ class Video:
         return ticks.tolist(), tick_s
 
     def _decode_frames(self) -> Iterator[av.VideoFrame]:
-        """Yield all decodable frames, and keep count of the packets that give none."""
+        """Yield all decodable frames from the current position in the video file.
+
+        Packets that are undecodable, or that the file marks as discarded, are recorded for the
+        later check of whether the video is complete.
+        """
         try:
             for packet in self._container.demux(self._stream):
                 # An edit list may trim the video. The packets before its start are discarded.
@@ -347,7 +430,11 @@ class Video:
             raise DecodingError(f"{self._path}: the video is damaged ({error.strerror})") from error
 
     def _check_complete(self) -> None:
-        """Raise an InputError if frames are missing at the end, or cannot be decoded."""
+        """Raise an InputError if the decoded video is truncated, or has lost frames in the middle.
+
+        The decoded frames are compared with the frame count or the duration that the file declares.
+        Up to two missing frames at the end are tolerated.
+        """
         remedy = "the video is truncated or damaged: copy or download it again"
         first, last = self._timestamps[0], self._timestamps[-1]
         # A frame that is lost in the middle would shift the indices of all later ones.
@@ -372,10 +459,10 @@ class Video:
             check(decoded_s >= declared_s - tolerance_s, self._path, problem, remedy)
 
     def _only_empty_frames_missing(self) -> bool:
-        """Return whether the video is complete, although fewer frames were decoded than declared.
+        """Check whether a video is complete although it has fewer frames than its file declares.
 
-        Containers also count empty frames, which cameras write if they have no new image. Such a
-        video still reaches its declared end, whereas a truncated one does not.
+        Containers also count the empty frames that a camera writes when it has no new image. Such a
+        video still reaches its declared end, whereas a truncated video does not.
         """
         if self._is_avi:
             # It may end with empty frames, and FFmpeg corrects the duration of truncated files.
@@ -389,7 +476,7 @@ class Video:
         return (decoded_end + tolerance - start) * self._time_base >= declared_s
 
     def _declared_duration(self) -> Fraction | None:
-        """Return the duration that the file declares for the video, s; None if unknown."""
+        """Return the video's duration in seconds according to the file's metadata, or None."""
         if self._stream.duration is not None:
             return self._stream.duration * self._time_base
         tag = self._stream.metadata.get("DURATION", "")
@@ -405,16 +492,21 @@ class Video:
 def open_video(
     path: VideoInput, threads: int = 1, fps: float | None = None
 ) -> Iterator[Video | ImageFolder | ImageArray]:
-    """Open a video or a folder of images.
+    """Open a video file, a folder of images or images in memory for reading in a `with` block.
 
     Args:
-        path: The result of `rotate_video` opens with rotated images.
-        fps: The frame rate of the recording, Hz. A folder needs it. The times of a video are scaled
-            to match it, for example for slow motion.
+        path: A video file or a folder of images. If it was wrapped by `rotate_video`, all images
+            are rotated. An `ImageFolder` or `ImageArray` is passed through unchanged.
+        threads: The number of decoder threads.
+        fps: The true frame rate of the recording in Hz. A folder of images requires it. For a video
+            file, it rescales the timestamps, for example of slow motion; None keeps them.
+
+    Yields:
+        A reader with the methods `probe`, `skip_to` and `read_images`.
 
     Raises:
         InputError: The path is missing or is not a video, or it is a folder and `fps` is None.
-        FlowposeError: The file cannot be read.
+        FlowposeError: The file cannot be read, because of a disk failure or a missing permission.
     """
     if isinstance(path, ImageFolder | ImageArray):
         yield path
@@ -438,7 +530,7 @@ def open_video(
 
 
 def _open_container(path: File) -> InputContainer:
-    """Open a video file with PyAV. The caller must close it."""
+    """Open a video file with PyAV, and return the container, which the caller must close."""
     # Without `file:`, a name with a colon would be taken for a protocol.
     return av.open(f"file:{path}", metadata_errors="replace")
 
@@ -446,17 +538,21 @@ def _open_container(path: File) -> InputContainer:
 def probe_video(
     path: VideoInput, threads: int = 1, fps: float | None = None, *, check_end: bool = False
 ) -> FramesHeader:
-    """Find the size of a video or a folder of images, and the times of all its frames.
+    """Determine the image size and all frame timestamps of a video or a folder of images.
 
-    H.264 and HEVC in MP4 are usually not decoded for this, so their last frame may later turn out
-    to be damaged. Other videos are decoded completely.
+    For H.264 and HEVC in MP4, the timestamps can usually be read without decoding, which is fast.
+    Other videos are decoded completely.
 
     Args:
-        fps: The frame rate of the recording, Hz; see `open_video`.
-        check_end: Whether to decode that last frame now.
+        path: A video file, a folder of images, or images in memory.
+        threads: The number of decoder threads.
+        fps: The true frame rate of the recording in Hz. A folder of images requires it. For a video
+            file, it rescales the timestamps, for example of slow motion; None keeps them.
+        check_end: Whether to test-decode the last frame of a video that is otherwise not decoded.
+            Without this test, a damaged last frame is counted, although it cannot be read later.
 
     Returns:
-        A header for all frames, without a crop.
+        The frame numbers, timestamps and video properties for all frames, without a crop.
 
     Raises:
         InputError: The video is missing, truncated or damaged, or has no timestamps.
@@ -468,12 +564,12 @@ def probe_video(
 
 
 def _identify(frame: av.VideoFrame) -> tuple[int, int]:
-    """Return a frame's timestamp, and a checksum of its image."""
+    """Return a frame's timestamp and a checksum of its pixels, to recognise it after seeking."""
     return frame.pts or 0, zlib.crc32(frame.to_ndarray(format="gray").tobytes())
 
 
 def _is_complete_avi(path: File) -> bool:
-    """Return whether an AVI file is as long as its RIFF chunks declare."""
+    """Check that an AVI file is not truncated, by comparing its size with its RIFF headers."""
     size = Path(path).stat().st_size
     end = 0
     with Path(path).open("rb") as file:
@@ -490,7 +586,14 @@ def _is_complete_avi(path: File) -> bool:
 def _to_upright_rgb(
     frame: av.VideoFrame, size: Size | None, scaler: VideoReformatter, converter: VideoReformatter
 ) -> RgbImage:
-    """Return a frame as RGB: scaled, then rotated and mirrored as its file specifies."""
+    """Convert a decoded video frame to an RGB array, rotated and mirrored as its metadata says.
+
+    Args:
+        frame: The frame from PyAV, in the codec's pixel format.
+        size: The width and height in pixels of the upright result. None keeps the original size.
+        scaler: The PyAV reformatter for scaling, which is reused across frames for speed.
+        converter: The PyAV reformatter for the colour conversion, reused likewise.
+    """
     scaled = (
         scaler.reformat(frame, *rotate_size(size, frame.rotation), threads=1) if size else frame
     )

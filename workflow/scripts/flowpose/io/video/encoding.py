@@ -1,4 +1,4 @@
-"""Encoding videos for browsers: H.264 in MP4, with the index at the start."""
+"""Write videos that play in web browsers (H.264 in MP4), such as the overlay of a pose."""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -17,7 +17,7 @@ from flowpose.io.storage.atomic import atomic_write
 _TIME_BASE_S = Fraction(1, 240_000)
 # Fast, without visible artefacts. Without B-frames (bf), the container has each frame's duration.
 _X264_OPTIONS = {"preset": "veryfast", "crf": "20", "bf": "0"}
-# A fifth faster, and a little softer. That suits filmed images, but not text or pictures of flow.
+# A fifth faster, and a little softer. That suits filmed images, but not text or rendered flow.
 _FAST_X264_OPTIONS = _X264_OPTIONS | {"preset": "superfast", "crf": "24"}
 # With the index at the start, a browser can play the video while it loads.
 _MP4_OPTIONS = {"movflags": "+faststart"}
@@ -28,9 +28,14 @@ _PLAYBACK_HZ = 30
 
 
 def compute_slowdown(fps: float) -> float:
-    """Choose how many times slower a recording of `fps` Hz is played.
+    """Compute the factor by which a high-speed recording is slowed down for playback.
 
-    The result is 1, unless the recording is slow motion.
+    Args:
+        fps: The frame rate of the recording in Hz.
+
+    Returns:
+        1 for rates of up to 90 Hz, which play in real time. Faster recordings play as slow motion
+        at 30 Hz, so 240 Hz gives 8.
     """
     return fps / _PLAYBACK_HZ if fps > _SLOW_MOTION_HZ else 1.0
 
@@ -39,16 +44,21 @@ def compute_slowdown(fps: float) -> float:
 def create_video(
     path: File, size: Size, fps: float, *, title: str, threads: int = 1, fast: bool = False
 ) -> Iterator[Callable[[np.ndarray, float, float], None]]:
-    """Write an MP4 file atomically, frame by frame.
+    """Create an H.264 MP4 video in a `with` block, to which frames are added one at a time.
+
+    The file appears only if the block succeeds.
 
     Args:
-        size: Width and height, px. Both must be even.
-        fps: The nominal frame rate, Hz. Each frame has its own time.
-        fast: Whether to give up a little quality for speed.
+        path: The MP4 file to write.
+        size: The width and height of the frames in pixels. Both must be even.
+        fps: The nominal frame rate in Hz. The actual timing comes from the times of each frame.
+        title: The title to store in the file's metadata.
+        threads: The number of encoder threads.
+        fast: Whether to encode about a fifth faster, at slightly lower quality.
 
     Yields:
-        A function `add_frame(image, start, end)`. It adds an RGB image of shape (H, W, 3), which is
-        shown from `start` to `end`, s.
+        A function `add_frame(image, start, end)`. It appends an RGB image of shape (H, W, 3), which
+        is shown from the time `start` to the time `end`, in seconds.
     """
     with (
         atomic_write(path) as temporary,

@@ -1,4 +1,7 @@
-"""The names of images and videos. Planning uses this, so it has no third-party imports."""
+"""Recognise, sort and compare the file names of videos and images, and name a video's results.
+
+Snakemake imports this module while it plans the jobs, so it must not import third-party packages.
+"""
 
 import os
 import re
@@ -32,60 +35,107 @@ VIDEO_SUFFIXES = (
 
 
 def is_image_file(path: Path) -> bool:
-    """Recognise an image file by its suffix, in upper or lower case. It need not exist."""
+    """Check whether a path has an image suffix such as .png or .JPG. The file need not exist."""
     return path.suffix.lower() in IMAGE_SUFFIXES
 
 
 def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
-    """Make a key that sorts file names by the numbers in them: 10 after 9."""
+    """Make a sort key that orders file names by their numbers, so "9.png" precedes "10.png"."""
     # Text and numbers alternate, so Python never compares one with the other.
     tokens = re.split(r"(\d+)", path.name.lower())
     return [int(token) if n % 2 else token for n, token in enumerate(tokens)], path.name
 
 
 def name_video(video: Path | str) -> str:
-    """Name the results of a video or a folder: as its file, without the suffix."""
+    """Derive the name for a video's results from its path: "walk" for "clips/walk.mp4".
+
+    Args:
+        video: A video file or a folder of images.
+
+    Returns:
+        The last component of the path, without a video suffix, leading dots, or trailing dots and
+        spaces.
+    """
     name = drop_suffix(Path(os.path.normpath(Path(video).absolute()))).name
     return trim_name(name.lstrip("."))
 
 
 def trim_name(name: str) -> str:
-    """Remove the dots and spaces at the end of a name, because Windows allows none in a folder."""
+    """Strip trailing dots and spaces from a name, because Windows forbids them in folder names.
+
+    If nothing remains, the result is "video".
+    """
     return name.rstrip(". ") or "video"
 
 
 def fold_name(name: str) -> str:
-    """Reduce a name to a form that is equal for all the spellings that may mean the same file.
+    """Normalise a file name, so that all spellings that may refer to the same file compare equal.
 
-    Windows and macOS ignore the case of names. macOS may store "é" as an "e" and an accent, and
-    Windows also separates folders with backslashes.
+    Windows and macOS ignore the case of names, macOS may store "é" as an "e" plus a separate
+    accent, and Windows also separates folders with backslashes. The result removes these
+    differences, and is meant only for comparisons.
     """
     return unicodedata.normalize("NFD", name).casefold().replace("\\", "/")
 
 
 def name_sequence(video: Path | str) -> str:
-    """Do the same without the characters that Snakemake cannot use."""
+    """Derive a name that is safe for Snakemake from a video's path: "a_1_" for "clips/a(1).mp4".
+
+    Args:
+        video: A video file or a folder of images.
+
+    Returns:
+        The file name without its video suffix. Each character other than letters, digits, dots,
+        spaces and hyphens is replaced by an underscore, and leading dots, spaces and hyphens are
+        removed.
+    """
     name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name_video(video))).lstrip(". -")
     return name or "video"
 
 
 def list_files(folder: Path | str) -> list[Path]:
-    """List what a folder has, without hidden files, and sorted by the numbers in the names."""
+    """List the non-hidden files and subfolders of a folder in natural order (9 before 10)."""
     return sorted(Path(folder).glob("[!.]*"), key=natural_sort_key)
 
 
 def list_frames(video: Path) -> list[Path]:
-    """List the images of a folder, or else the path itself."""
+    """List the files that make up a video: a folder's images in frame order, or the video file.
+
+    For a path that is not a folder with images, the list contains only the path itself.
+    """
     return list(filter(is_image_file, list_files(video))) or [video]
 
 
 def hash_video(video: Path) -> str:
-    """Compute the SHA-256 of a video file, or of the names and contents of a folder's images."""
+    """Hash every byte of a video with SHA-256, to decide whether cached results are still valid.
+
+    Any edit changes this hash, but computing it reads the whole video. In contrast,
+    `fingerprint_video` reads only a few samples, which is cheap enough for every opening of a
+    video, and suffices to tell different videos apart.
+
+    Args:
+        video: A video file, or a folder of images. For a folder, the hash covers the names and the
+            contents of its images.
+
+    Returns:
+        The hash as 64 hexadecimal digits, or an empty string if the path does not exist.
+    """
     return hash_named_files(list_frames(video)) if video.is_dir() else hash_file(video)
 
 
 def find_break(images: Sequence[Path]) -> str:
-    """Say where the names of sorted images leave one even sequence. It is empty if they do not."""
+    """Find the first irregularity in the numbering of image files, such as a missing frame.
+
+    The numbering is regular if the names differ only in their numbers, and the first number that
+    changes always grows by the same amount, as in `f5.png`, `f10.png`, `f15.png`.
+
+    Args:
+        images: The image files in natural order.
+
+    Returns:
+        A clause for a message that names the two files at the irregularity, or an empty string if
+        the numbering is regular.
+    """
     steps = [_find_step(*pair) for pair in pairwise(images)]
     for n, step in enumerate(steps):
         if step is None or step != steps[0]:
@@ -95,7 +145,12 @@ def find_break(images: Sequence[Path]) -> str:
 
 
 def _find_step(first: Path, second: Path) -> tuple[int, int] | None:
-    """Find which number in a name grows first, and by how much. The text must stay the same."""
+    """Find which number differs first between two file names, and by how much.
+
+    Returns:
+        The position of that number among the numbers in the name, and its increase. For "cam1_10"
+        and "cam1_15", this is (1, 5). None if the names differ in their text, or in no number.
+    """
     old, new = (re.split(r"(\d+)", path.stem) for path in (first, second))
     if old[::2] != new[::2]:
         return None
@@ -104,5 +159,5 @@ def _find_step(first: Path, second: Path) -> tuple[int, int] | None:
 
 
 def drop_suffix(path: PurePath) -> PurePath:
-    """Remove the suffix of a video. Any other stays."""
+    """Remove a video suffix such as .mp4 from a path, and leave any other suffix in place."""
     return path.with_suffix("") if path.suffix.lower() in VIDEO_SUFFIXES else path

@@ -1,4 +1,8 @@
-"""Decoding the frames of a video that a sequence uses, cropped and scaled."""
+"""Decode, crop and scale the selected frames of a video, and write them to frames.h5.
+
+This is the first processing step of a sequence. `frame_selection` has chosen the frames and their
+crop beforehand.
+"""
 
 import io
 from collections.abc import Iterator
@@ -22,15 +26,19 @@ _PAPER_JPEG_QUALITY = 75
 
 @dataclass
 class FrameExtraction:
-    """The selected frames of a video. Iterating decodes, crops and scales them, one at a time.
+    """An iterable that decodes the selected frames of a video, and crops and scales each one.
 
     Attributes:
-        video: The video, or a folder of images.
-        header: The frames and their crop. After an iteration, it has the frames that were really
-            decoded: probing may count a last frame that cannot be. It then has the black bars, too.
-        fps: The frame rate of the recording, Hz; see `open_video`.
-        jpeg: Compress the frames as JPEG, as the authors' code does (docs/paper.md, B8). Ignored
-            for a folder of images.
+        video: A video file, a folder of images, or images in memory.
+        header: The numbers, timestamps and crop of the frames to extract. A complete iteration
+            updates it: a last frame that could not be decoded is dropped, and the size of any black
+            bars is added.
+        fps: The true frame rate of the recording in Hz. A folder of images requires it. For a video
+            file, it rescales the timestamps, for example of slow motion; None keeps them.
+        jpeg: Whether to pass the frames through JPEG compression, as the code of the paper's
+            authors does (docs/paper.md, B8). Ignored for a folder of images.
+        threads: The number of decoder threads.
+        progress: A function that wraps an iterable to show a progress bar. The default shows none.
     """
 
     video: VideoInput
@@ -42,14 +50,24 @@ class FrameExtraction:
 
     @property
     def is_compressed(self) -> bool:
-        """Whether the frames have the artefacts of JPEG."""
+        """Whether the frames get JPEG compression: `jpeg` is set, except for a folder of images."""
         return self.jpeg and not self.header.video.filenames
 
     def __iter__(self) -> Iterator[Frame]:
         return map(jpeg_round_trip, self.decode()) if self.is_compressed else self.decode()
 
     def decode(self) -> Iterator[Frame]:
-        """Decode, crop and scale the frames. They are RGB, and not compressed yet."""
+        """Decode, crop and scale the selected frames, without the optional JPEG compression.
+
+        After the last frame, `header` is updated to the frames that were really decoded, and to the
+        black bars found in them.
+
+        Yields:
+            The RGB frames, each of shape (H, W, 3).
+
+        Raises:
+            InputError: The video is damaged, or fewer than three of the selected frames exist.
+        """
         indices, transform, n_frames = self.header.frame_range, self.header.crop, 0
         with open_video(self.video, self.threads, self.fps) as source:
             bars = BlackBarDetector(source.size)
@@ -66,7 +84,16 @@ class FrameExtraction:
 
 
 def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:
-    """Decode the frames, and write them to frames.h5.
+    """Decode, crop and scale the selected frames of a video, and write them to an HDF5 file.
+
+    The file also gets the frame numbers, timestamps and crop.
+
+    Args:
+        path: The file to write, usually frames.h5.
+        frames: The video with its frame selection and crop. If it asks for JPEG compression, the
+            frames are stored as JPEG images, and otherwise losslessly.
+        provenance: The record of how the file was made (rule, parameters, input hashes), which is
+            stored in the file's attributes.
 
     Raises:
         InputError: The video is damaged or too short.
@@ -83,12 +110,15 @@ def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) ->
 
 
 def jpeg_round_trip(frame: Frame) -> Frame:
-    """Compress an RGB frame (H, W, 3) as JPEG of quality 75 and decode it, as the authors do."""
+    """Add JPEG artefacts to an RGB frame (H, W, 3) by encoding it at quality 75 and decoding it.
+
+    This reproduces the input of the paper's authors, whose code saves all frames as JPEG files.
+    """
     return decode_jpeg(_encode_jpeg(frame))
 
 
 def _encode_jpeg(frame: Frame) -> bytes:
-    """Compress an RGB frame as the authors' code does."""
+    """Encode an RGB frame as JPEG bytes with Pillow at quality 75, as the paper's authors do."""
     stream = io.BytesIO()
     Image.fromarray(frame).save(stream, "JPEG", quality=_PAPER_JPEG_QUALITY)
     return stream.getvalue()

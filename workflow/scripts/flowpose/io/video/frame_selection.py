@@ -1,4 +1,8 @@
-"""Which frames of a video a sequence uses, and how they are cropped. Nothing is decoded."""
+"""Choose which frames of a video are processed, and how they are cropped and scaled.
+
+The functions apply the config section `frames` to a video's timestamps, and check the result. No
+image is decoded here; `frame_extraction` does that afterwards.
+"""
 
 import logging
 from bisect import bisect_left
@@ -12,7 +16,7 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, 
 from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import FrameSettings
 
-# Finds a crop, from the indices of the selected frames and the header of all frames.
+# A function that finds a crop, given the selected frame numbers and the whole video's metadata.
 CropFinder = Callable[[range, FramesHeader], Box | TrackingCrop]
 # An acceleration needs three frames.
 MIN_FRAMES = 3
@@ -29,12 +33,18 @@ _log = logging.getLogger(__name__)
 def select_indices(
     settings: FrameSettings, times: VideoTimes, frame_range: range | None = None
 ) -> range:
-    """Select the indices of the frames to use. There may be none.
+    """Compute the numbers of the video frames that the settings select for processing.
 
     Args:
-        settings: Without a step and a rate, no frame is skipped.
-        times: The times of all frames of the video, shape (F,), s.
-        frame_range: Use only frames with these indices, such as those that show the person.
+        settings: The config section `frames`, with the time interval (`start`, `end`), the offset
+            `first`, the `step` or target `rate`, and the maximum `count`. Without a step or a rate,
+            no frame is skipped.
+        times: The timestamps of all F frames of the video in seconds, shape (F,).
+        frame_range: If given, only the selected frames between its start and stop are retained, for
+            example those in which the person is visible.
+
+    Returns:
+        The evenly spaced frame numbers. The range may be empty.
     """
     limits_s = (settings.start or 0, np.inf if settings.end is None else settings.end)
     begin, stop = np.searchsorted(times, limits_s).tolist()
@@ -52,17 +62,40 @@ def select_indices(
 
 
 def select_span(settings: FrameSettings, times: VideoTimes) -> range:
-    """Select all frames of the part that is used, also those that the step skips."""
+    """Compute the range of consecutive video frames that spans the selection of the settings.
+
+    Unlike the selection itself, the span includes the frames that `step` or `rate` skips.
+
+    Args:
+        settings: The config section `frames`, with the time interval (`start`, `end`), the offset
+            `first`, the `step` or target `rate`, and the maximum `count`.
+        times: The timestamps of all F frames of the video in seconds, shape (F,).
+
+    Returns:
+        The frame numbers, with a step of 1. With a `count`, the range ends at the last selected
+        frame, and otherwise at the end of the time interval.
+    """
     if settings.count and (used := select_indices(settings, times)):
         return range(used[0], used[-1] + 1)
     return select_indices(settings.model_copy(update={"step": 1, "rate": None}), times)
 
 
 def select_used(video: VideoInput, whole: FramesHeader, settings: FrameSettings) -> FramesHeader:
-    """Describe the frames that the key `frames` selects, whoever is in them, without a crop.
+    """Select the frames to process according to the settings alone, without cropping them.
+
+    The selection does not depend on where or when a person is visible.
+
+    Args:
+        video: The video, used only to name it in messages.
+        whole: The frame numbers, timestamps and properties of the whole video, from `probe_video`.
+        settings: The config section `frames`, with the time interval (`start`, `end`), the offset
+            `first`, the `step` or target `rate`, and the maximum `count`.
+
+    Returns:
+        The numbers and timestamps of the selected frames, with the video's properties.
 
     Raises:
-        InputError: They are too few.
+        InputError: Fewer than three frames are selected.
     """
     indices = select_indices(settings, whole.time)
     check_frame_count(video, whole.video.n_frames, indices)
@@ -76,16 +109,23 @@ def select_frames(
     crop: Box | CropFinder | None,
     frame_range: range | None = None,
 ) -> FramesHeader:
-    """Select the frames of a sequence, and their crop.
+    """Select the frames of a video to process, and determine how they are cropped and scaled.
 
     Args:
-        whole: The header of all frames of the video.
-        crop: x, y, width and height in px of the video, or a function that finds the crop. None is
-            the whole image.
-        frame_range: Use only frames with these indices.
+        video: The video, used only to name it in messages.
+        whole: The frame numbers, timestamps and properties of the whole video, from `probe_video`.
+        settings: The config section `frames`, which selects the frames and sets their size.
+        crop: A fixed box (x, y, width, height) in pixels of the original video, or None for the
+            whole image. It may also be a function that gets the selected frame numbers and `whole`,
+            and returns a box or a crop that follows the person.
+        frame_range: If given, only the selected frames between its start and stop are retained.
+
+    Returns:
+        The numbers and timestamps of the selected frames, with their crop and scale.
 
     Raises:
-        InputError: The video is too short or too small, or the crop does not fit.
+        InputError: Fewer than three frames are selected, the crop extends beyond the image, or the
+            resulting frames are too small.
     """
     info = whole.video
     indices = select_indices(settings, whole.time, frame_range)
@@ -107,12 +147,17 @@ def select_frames(
 
 
 def warn_of_slow_motion(video: VideoInput, whole: FramesHeader) -> None:
-    """Warn if a phone's tag says that the video was recorded at another rate than it is played.
+    """Log a warning if a video's metadata suggests that it is a slow motion or a time lapse.
 
-    The times are not corrected, because the tag also survives an edit that slows only a part.
+    Android phones store the frame rate at which they recorded. If it differs from the playback rate
+    by a factor of 1.5 or more, all times and speeds are wrong. They are not corrected
+    automatically, because the metadata also survives an edit that slows down only a part of the
+    video.
 
     Args:
-        whole: The header of all frames of the video, which are at least two.
+        video: The video, used only to name it in messages.
+        whole: The timestamps and properties of the whole video, which must have at least two
+            frames.
     """
     recorded = whole.video.capture_fps
     # In dim light, a phone lowers its rate for a while. Its timestamps are then still true.
@@ -128,7 +173,12 @@ def warn_of_slow_motion(video: VideoInput, whole: FramesHeader) -> None:
 
 
 def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
-    """Check that enough of the `n_frames` of a video are selected.
+    """Check that at least three frames of a video are selected, as needed for an acceleration.
+
+    Args:
+        video: The video, used only to name it in messages.
+        n_frames: The total number of frames in the video, for the error message.
+        indices: The numbers of the selected frames.
 
     Raises:
         InputError: Fewer than three frames are selected.
@@ -140,13 +190,16 @@ def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
 
 
 def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
-    """Check that a crop lies inside the video and gives frames that RAFT can process.
+    """Check that a crop lies inside the video, and gives frames large enough for the flow network.
 
     Args:
-        size: Width and height of the video, px.
+        video: The video, used only to name it in messages.
+        size: The width and height of the original video in pixels.
+        transform: The crop box and the scale that turn an image of the video into a frame.
 
     Raises:
-        InputError: The crop leaves the image, or a side of the frames is below 16 px.
+        InputError: The crop extends beyond the right or bottom edge of the image, or a side of the
+            scaled frames is below 16 pixels, the minimum for RAFT.
     """
     x, y, width, height = transform.box
     right, bottom = x + width, y + height

@@ -1,4 +1,4 @@
-"""Images in memory that stand in for a video."""
+"""Read a sequence of images in memory as if it were a video, for callers of the Python API."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import takewhile
@@ -13,10 +13,16 @@ from flowpose.io.video.rotation import RotatedPath
 
 
 class ImageArray:
-    """RGB images of one size, with the interface of an open `Video`.
+    """Images in memory that are read like a video, with the same methods as an open video file.
 
     Args:
-        fps: Their rate, Hz.
+        images: The RGB frames, all of the same shape (H, W, 3).
+        fps: The frame rate in Hz.
+
+    Attributes:
+        size: The width and height of the images in pixels.
+        times: The time of each of the F frames in seconds, shape (F,).
+        info: The size, frame rate and frame count, as for a video file.
     """
 
     def __init__(self, images: Sequence[RgbImage], fps: float) -> None:
@@ -26,20 +32,31 @@ class ImageArray:
         self.info = VideoInfo(self.size, fps, len(images))
 
     def __str__(self) -> str:
-        """Name the images in messages."""
+        """Return "frames", which stands in for a file name in messages."""
         return "frames"
 
     def probe(self) -> FramesHeader:
-        """Return a header for all frames, without a crop."""
+        """Return the frame numbers, timestamps and video properties for all images, uncropped."""
         return FramesHeader.for_all_frames(self.info, self.times)
 
     def skip_to(self, index: int) -> None:
-        """Do nothing, as nothing has to be decoded."""
+        """Do nothing. A video file seeks here, but images in memory need no seeking."""
 
     def read_images(
         self, indices: Iterable[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
-        """Yield the index and the image of ascending frames, scaled to a size in px if given."""
+        """Yield the selected frames from the images in memory, optionally resized.
+
+        Args:
+            indices: The numbers of the wanted frames, ascending from 0. Reading stops at the first
+                number beyond the last image.
+            size: The width and height in pixels to scale the images to. None keeps the original
+                size.
+
+        Yields:
+            The frame number and the RGB image of shape (H, W, 3). An image that is not resized is
+            not copied.
+        """
         for index in takewhile(lambda n: n < len(self._images), indices):
             image = self._images[index]
             if size not in (None, self.size):

@@ -1,4 +1,4 @@
-"""A folder of images instead of a video."""
+"""Read a folder of numbered images as if it were a video."""
 
 import logging
 import os
@@ -23,21 +23,23 @@ _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
 
 
 class ImageFolder:
-    """A folder of images, with the interface of a `Video`.
+    """A folder of images that is read like a video, with the same methods as an open video file.
 
     The frames are ordered by the numbers in their file names. Hidden files are ignored.
 
     Args:
-        fps: The frame rate of the recording, Hz.
-        rotate: A further clockwise rotation after the one that EXIF specifies, degrees.
+        folder: The folder with the images, which must all have the same size.
+        fps: The frame rate of the recording in Hz.
+        rotate: A clockwise rotation in degrees, applied after the images' EXIF orientation.
 
     Attributes:
-        size: Width and height of the images, px.
-        times: The time of each frame, shape (F,), s.
-        info: Its `focal_length` is the 35 mm equivalent from EXIF, if that is known.
+        size: The width and height of the rotated images in pixels.
+        times: The time of each of the F frames in seconds, shape (F,).
+        info: The properties of the video, including the file names and, if the first image's EXIF
+            data has it, the 35 mm equivalent focal length.
 
     Raises:
-        InputError: The folder has no images, or the first one cannot be read.
+        InputError: The folder has no images, or the first image cannot be read.
     """
 
     def __init__(self, folder: File, fps: float, rotate: int = 0) -> None:
@@ -55,25 +57,28 @@ class ImageFolder:
         self.info = replace(info, fingerprint=fingerprint_video(self._files, rotate))
 
     def probe(self) -> FramesHeader:
-        """Return a header for all frames, without a crop."""
+        """Return the frame numbers, timestamps and video properties for all images, uncropped."""
         return FramesHeader.for_all_frames(self.info, self.times)
 
     def skip_to(self, index: int) -> None:
-        """Do nothing: `read_images` opens only the files that it needs."""
+        """Do nothing. A video file seeks here, but image files can be opened in any order."""
 
     def read_images(
         self, indices: Iterable[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
-        """Read the images with these ascending indices, as far as there are any.
+        """Load the selected frames from their image files, and yield them as upright RGB images.
 
         Args:
-            size: Width and height to scale them to, px. None keeps their size.
+            indices: The numbers of the wanted frames, ascending from 0. Reading stops at the first
+                number beyond the last image.
+            size: The width and height in pixels to scale the images to. None keeps the original
+                size.
 
         Yields:
-            The index and the upright RGB image of each frame, in order.
+            The frame number and the RGB image of shape (H, W, 3).
 
         Raises:
-            InputError: An image is damaged, or has another size than the first.
+            InputError: An image is damaged, or has another size than the first image.
         """
         first_name = self._files[0].name
         for index in takewhile(lambda n: n < len(self._files), indices):
@@ -88,7 +93,12 @@ class ImageFolder:
 
 @lru_cache(maxsize=4)
 def _list_images(folder: Path, names: frozenset[str]) -> list[Path]:
-    """Sort a folder only once while it has these names, although each shot opens it."""
+    """List a folder's images in frame order, and warn if they are not numbered evenly.
+
+    The result is cached, because the folder is opened again for each shot. `names` is the set of
+    the folder's entries, and serves only as a cache key that changes when files are added or
+    removed.
+    """
     images = list(filter(is_image_file, list_files(folder)))
     if problem := find_break(images):
         logging.getLogger(__name__).warning("%s: %s", folder, problem)
@@ -96,7 +106,7 @@ def _list_images(folder: Path, names: frozenset[str]) -> list[Path]:
 
 
 def _read_image(path: Path) -> RgbImage:
-    """Return an image as RGB, with its EXIF orientation applied."""
+    """Load an 8-bit image file as an RGB array (H, W, 3), with its EXIF orientation applied."""
     try:
         with Image.open(path) as image:
             problem = f"the image has grey levels of more than 8 bits (mode {image.mode})"

@@ -1,7 +1,7 @@
-"""The key `rotate`, which turns every image of a video while the video is decoded.
+"""Apply the setting `rotate`, which turns every image of a video while the video is decoded.
 
-The angle travels with the video's path. So each function that opens the path gets the same upright
-images, and no function after the decoder knows that the video was rotated.
+The angle is attached to the video's path. Every function that opens this path therefore gets the
+same upright images, and no code after the decoder needs to know about the rotation.
 """
 
 from dataclasses import dataclass
@@ -20,27 +20,53 @@ _OPENCV_CODES = {
 
 @dataclass(frozen=True)
 class RotatedPath:
-    """A video file or a folder of images, which `open_video` rotates clockwise by `degrees`."""
+    """The path of a video, together with a rotation that `open_video` applies to all its images.
+
+    Attributes:
+        path: A video file or a folder of images.
+        degrees: The clockwise rotation: 0, 90, 180 or 270.
+    """
 
     path: File
     degrees: int
 
     def __str__(self) -> str:
-        """Name the video in messages."""
+        """Return the plain path, which names the video in messages."""
         return str(self.path)
 
 
 def rotate_video(path: File, degrees: int) -> File | RotatedPath:
-    """Attach the key `rotate` to a video's path. With 0 degrees, the path is returned as it is."""
+    """Attach a rotation to a video's path, so that `open_video` yields rotated images.
+
+    The file itself is neither read nor changed.
+
+    Args:
+        path: A video file or a folder of images.
+        degrees: The clockwise rotation: 0, 90, 180 or 270.
+
+    Returns:
+        The absolute path together with the rotation, or `path` unchanged for 0 degrees.
+    """
     # A user's model may change the working directory before the video is opened.
     return RotatedPath(Path(path).absolute(), degrees) if degrees else path
 
 
 def rotate_image(image: RgbImage, degrees: int) -> RgbImage:
-    """Rotate an image of shape (H, W, 3) clockwise by 0, 90, 180 or 270 degrees."""
+    """Rotate an image clockwise by a multiple of 90 degrees.
+
+    Args:
+        image: An RGB image of shape (H, W, 3).
+        degrees: 0, 90, 180 or 270. With 0, the image is returned without a copy.
+    """
     return cv2.rotate(image, _OPENCV_CODES[degrees]) if degrees else image
 
 
 def rotate_size(size: Size, degrees: int) -> Size:
-    """Swap width and height if the rotation is a quarter turn, in either direction."""
+    """Compute the width and height that an image has after a rotation.
+
+    Args:
+        size: The width and height before the rotation.
+        degrees: The angle. A quarter turn in either direction swaps width and height, and any other
+            angle leaves them unchanged.
+    """
     return size[::-1] if degrees % 180 == 90 else size

@@ -1,4 +1,8 @@
-"""Finding the videos in a folder. Planning uses this, so it has no third-party imports."""
+"""Find the videos in a folder, and give each one a unique name for its results.
+
+A folder of consecutively numbered images counts as a video too. Snakemake imports this module while
+it plans the jobs, so it must not import third-party packages.
+"""
 
 import logging
 import os
@@ -21,35 +25,67 @@ from flowpose.io.video.file_names import (
     trim_name,
 )
 
-# Fewer images than this are only pictures.
+# A subfolder with fewer images than this is not taken for the frames of a video.
 _MIN_FRAMES = 3
 
 _log = logging.getLogger(__name__)
 
 
 def list_sequences(path: Path | str) -> dict[str, str]:
-    """List a video, or those in a folder, by names that Snakemake can use.
+    """List the videos directly in a folder, under names that Snakemake can use in paths.
+
+    Args:
+        path: A folder of videos, whose subfolders are not searched. A single video file, or a
+            folder of evenly numbered images, gives one entry.
+
+    Returns:
+        The path of each video, by its name: the file name without the suffix, and with special
+        characters replaced by underscores.
 
     Raises:
-        InputError: The folder has no video, or two videos have the same name.
+        InputError: The folder has no video, or two videos would get the same name.
     """
     videos = _find_videos(path, deep=False, sequences=[])
     return _collect_names((name_sequence(video), video) for video in videos)
 
 
 def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
-    """List videos by the names of their results, such as `golf/a` for `ucf101/golf/a.avi`.
+    """Find all videos in files and folders, and give each one a name for its results.
+
+    Folders are searched recursively. A folder that has no videos counts as a video itself if its
+    images are numbered evenly, such as `001.jpg`, `002.jpg`, `003.jpg`. Hidden files and flowpose's
+    own results are ignored, and other skipped files are reported in a warning. Pass the result, or
+    a subset of it, to `extract_videos`.
 
     Args:
-        *paths: Videos, or folders with videos at any depth. A folder without videos is one itself
-            if the names of its images form one even sequence. Hidden files and our own results
-            are skipped, and a warning names all else. If there are several paths, the names
-            begin with that of their folder.
-        fps: That of the settings, if any.
+        *paths: Video files, or folders that contain videos at any depth.
+        fps: The frame rate that you will pass in the settings, if any. It is used only for a check:
+            if it seems to be meant for images that were skipped, it would wrongly change the speed
+            of the video files instead.
+
+    Returns:
+        The path of each video, by its name. The name is the path below the searched folder without
+        the suffix, such as `golf/a` for `ucf101/golf/a.avi`. With several `paths`, each name begins
+        with the name of its searched folder.
 
     Raises:
-        InputError: A folder has no video, or two videos have the same name. Or a name is not
-            valid text. Or `fps` may be meant for images that are skipped.
+        InputError: A folder has no video, two videos would get the same name, or a file name is not
+            valid UTF-8. Also raised if `fps` is given, a folder of images was skipped, and only
+            video files remain.
+
+    Examples:
+        >>> import tempfile
+        >>> from pathlib import Path
+        >>> from flowpose import steps
+        >>> with tempfile.TemporaryDirectory() as folder:
+        ...     Path(folder, "golf").mkdir()
+        ...     Path(folder, "golf/a.avi").touch()
+        ...     Path(folder, "golf/b.mp4").touch()
+        ...     videos = steps.list_videos(folder)
+        >>> list(videos)
+        ['golf/a', 'golf/b']
+        >>> Path(videos["golf/a"]).name
+        'a.avi'
     """
     named, sequences = [], list[Path]()
     for path in paths:
@@ -66,6 +102,19 @@ def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
 
 
 def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list[str]:
+    """List the paths of the videos in a folder, or the path itself if it is a single video.
+
+    A folder without videos is itself taken as a video, which requires evenly numbered images.
+
+    Args:
+        path: A video file or a folder.
+        deep: Whether to search subfolders too, and to warn about skipped files.
+        sequences: An output list, to which the folders are appended whose images look like video
+            frames but are skipped.
+
+    Raises:
+        InputError: The folder has neither videos nor evenly numbered images.
+    """
     if not Path(path).is_dir():
         return [str(path)]
     skipped: list[Path] = []
@@ -90,11 +139,18 @@ def _search(
     sequences: list[Path],
     above: tuple[Path, ...] = (),
 ) -> list[Path]:
-    """List the videos in a folder, or a subfolder that is one.
+    """Collect the video files in a folder, and the subfolders of images that count as videos.
+
+    A subfolder counts as a video if it has at least three evenly numbered images and no videos.
+    Hidden files and flowpose's own results are ignored.
 
     Args:
-        skipped: Gets the other files.
-        sequences: Gets the folders whose images look like frames, but are skipped.
+        folder: The folder to search.
+        deep: Whether to search the subfolders recursively.
+        skipped: An output list, to which the files that are not videos are appended.
+        sequences: An output list, to which the folders are appended whose images look like video
+            frames, but are numbered unevenly or lie beside videos.
+        above: The resolved folders that the recursion has passed through, to detect circular links.
     """
     entries, above = ResultFolder(folder).entries.values(), (*above, folder.resolve())
     own = {file.partition("/")[0] for entry in entries for file in entry.files}
@@ -125,10 +181,11 @@ def _search(
 
 
 def _collect_names(videos: Iterable[tuple[str, str]]) -> dict[str, str]:
-    """Make a dictionary of pairs of a name and a video, unless two would share a folder of results.
+    """Turn (name, video path) pairs into a dictionary, and raise an InputError if two names clash.
 
-    That includes `A.mp4` and `a.mov`, even on Linux: the results may be on a disk that ignores the
-    case of names, or be copied to one.
+    Each name becomes a folder of results. Names that differ only in case, as for `A.mp4` and
+    `a.mov`, clash even on Linux, because the results may be stored on or copied to a
+    case-insensitive disk.
     """
     named: dict[str, tuple[str, str]] = {}
     for name, video in videos:

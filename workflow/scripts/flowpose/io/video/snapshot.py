@@ -1,4 +1,8 @@
-"""A video that is read long after the call that has named it."""
+"""Detect that a video was changed between being opened and being read.
+
+Results such as the dense optical flow are computed lazily, so a video may be decoded long after the
+call that named it. The frames must then still be the ones that the poses were estimated from.
+"""
 
 import hashlib
 from collections.abc import Iterable
@@ -17,12 +21,21 @@ from flowpose.io.video.rotation import rotate_video
 
 
 class Snapshot:
-    """Remembers the content of a video by its hash, to notice a later change.
+    """A reference to a video with hashes of its current content, to detect a later change.
+
+    The video is not copied. Call `check_unchanged` before reading it again.
+
+    Args:
+        source: A video file, a folder of images, or images in memory.
+        fps: The true frame rate in Hz, which overrides the video's own. None keeps the video's.
+        rotate: The clockwise rotation in degrees to apply when the video is decoded. Images in
+            memory must already be rotated.
 
     Attributes:
-        source: The video for `open_video`. A path is absolute, as the working directory may change.
-        fps: A frame rate, Hz, that replaces that of the video.
-        rotate: The clockwise rotation of `source`, degrees. Images in memory must already have it.
+        source: The video in the form that `open_video` takes, with the rotation attached. A path is
+            made absolute, because the working directory may change.
+        fps: The frame rate that was given.
+        rotate: The rotation that was given.
     """
 
     def __init__(self, source: File | ImageArray, fps: float | None, rotate: int = 0) -> None:
@@ -33,19 +46,27 @@ class Snapshot:
 
     @cached_property
     def listed(self) -> VideoInput:
-        """The source, for many short reads. A folder is then listed only once."""
+        """The video for `open_video`, in a form that is cheap to open many times.
+
+        A folder of images is listed only once and then reused. Any other video is the same as
+        `source`.
+        """
         if isinstance(self._given, Path) and self._given.is_dir() and self.fps:
             return ImageFolder(self._given, self.fps, self.rotate)
         return self.source
 
     @cached_property
     def header(self) -> FramesHeader:
-        """The result of `probe_video`."""
+        """The numbers and timestamps of all the video's frames, with its size and frame rate."""
         return probe_video(self.source, fps=self.fps, check_end=True)
 
     @cached_property
     def digest(self) -> str:
-        """The SHA-256 of a video file, or a hash of all images."""
+        """A SHA-256 hash of the video's whole content, which identifies it in cached results.
+
+        Raises:
+            InputError: The video has changed since this object was created.
+        """
         self.check_unchanged()
         if isinstance(self._given, ImageArray):
             images = self._given.read_images(range(self._given.info.n_frames))
@@ -54,10 +75,13 @@ class Snapshot:
         return hash_video(self._given)
 
     def check_unchanged(self, frames: Iterable[int] | None = None) -> None:
-        """Check that the video has the same content as before. Its permissions or tags may change.
+        """Check that the video still has the content that it had when this object was created.
+
+        Changes of permissions or timestamps do not count. Images in memory are not checked.
 
         Args:
-            frames: For a folder of images, it is enough to check the frames with these numbers.
+            frames: For a folder of images, the numbers of the frames to check, which saves time.
+                None checks all of them. A video file is always checked completely.
 
         Raises:
             InputError: The video has been edited, moved or deleted.
@@ -76,12 +100,19 @@ class Snapshot:
         self._state = state
 
     def check_output(self, path: Path) -> None:
-        """Raise an InputError if a result at this path would replace the video."""
+        """Check that writing a result to `path` would not overwrite the input video.
+
+        Raises:
+            InputError: The path refers to the video itself.
+        """
         is_video = isinstance(self._given, Path) and path.resolve() == self._given.resolve()
         check(not is_video, path, "this is the video itself", "give the result another path")
 
     def _hash_files(self) -> list[tuple[Path, str]]:
-        """List the video's file, or all its images, each with its SHA-256."""
+        """List the video's file, or all images of its folder, each with its SHA-256 hash.
+
+        For images in memory, the list is empty.
+        """
         files = [] if isinstance(self._given, ImageArray) else list_frames(self._given)
         # A folder without images is no video. It may be huge, and is refused when it is opened.
         return [(file, hash_file(file)) for file in files if not file.is_dir()]

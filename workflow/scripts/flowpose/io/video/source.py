@@ -1,4 +1,4 @@
-"""A video that is read again, for the frames of a sequence."""
+"""Decode frames of a video on demand, for drawing on them or for passing them to a model."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -14,11 +14,16 @@ from flowpose.io.video.image_array import VideoInput
 
 @dataclass(frozen=True)
 class VideoSource:
-    """A video to draw on, with the settings for decoding it.
+    """A video with its decoding options, to read its frames again after the poses were estimated.
+
+    The frames are used for drawing overlays, and for measuring the optical flow at the keypoints.
 
     Attributes:
-        file: The video, or a folder of images.
-        fps: The frame rate of the recording, Hz; see `open_video`.
+        file: A video file, a folder of images, or images in memory.
+        threads: The number of decoder threads.
+        fps: The true frame rate of the recording in Hz. A folder of images requires it. For a video
+            file, it rescales the timestamps, for example of slow motion; None keeps them.
+        progress: A function that wraps an iterable to show a progress bar. The default shows none.
     """
 
     file: VideoInput
@@ -27,17 +32,20 @@ class VideoSource:
     progress: Progress = iter
 
     def read_images(self, info: VideoInfo, frames: range, size: Size) -> Iterator[RgbImage]:
-        """Decode frames, and check that this is the expected video.
+        """Decode a range of frames, and check that the video is the one the poses came from.
 
         Args:
-            info: The properties of the video in which the pose was estimated.
-            size: Width and height to scale the frames to, px.
+            info: The properties of the video in which the poses were estimated. Only its image size
+                is compared.
+            frames: The numbers of the frames to decode.
+            size: The width and height in pixels to scale the images to.
 
         Yields:
-            The RGB images, contiguous and writable so that OpenCV can draw on them.
+            The RGB images of shape (H, W, 3), contiguous and writable so that OpenCV can draw on
+            them.
 
         Raises:
-            InputError: The video is damaged, too short, or has another size than `info`.
+            InputError: The video is damaged, is too short, or has another image size than `info`.
         """
         remedy = "was the pose estimated from a different video?"
         with open_video(self.file, self.threads, self.fps) as source:
@@ -54,7 +62,19 @@ class VideoSource:
 
 @dataclass(frozen=True)
 class VideoFrames:
-    """Some RGB frames of a video. Each loop decodes them anew, so they take little memory."""
+    """An iterable over selected frames of a video, as full-size RGB images of shape (H, W, 3).
+
+    Each iteration decodes the frames again, so a long video needs little memory. Every image is a
+    fresh copy that the caller may modify. If the video's last frame cannot be decoded, the frame
+    before it is repeated.
+
+    Attributes:
+        video: A video file, a folder of images, or images in memory.
+        numbers: The numbers of the frames to decode, in ascending order.
+        fps: The true frame rate of the recording in Hz. A folder of images requires it. For a video
+            file, it rescales the timestamps, for example of slow motion; None keeps them.
+        progress: A function that wraps an iterable to show a progress bar. The default shows none.
+    """
 
     video: VideoInput
     numbers: Sequence[int]
