@@ -8,6 +8,8 @@ A job runs again if the value of one of its keys changes. An edit of this packag
 nothing. So keep all computations out of it.
 """
 
+# Every name that is imported here is offered to other packages.
+# ruff: noqa: F401
 from flowpose._utils.validation import Model
 from flowpose.settings.downloads import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.settings.estimates import (
@@ -29,37 +31,3 @@ from flowpose.settings.pose import (
     TermSettings,
 )
 from flowpose.settings.video import ALTERNATIVES, FrameSettings, VideoSettings
-
-__all__ = [
-    "ALTERNATIVES",
-    "DEFAULT_DOWNLOADS",
-    "DETECTOR",
-    "DOWNLOADS",
-    "ESTIMATE_KINDS",
-    "LANDMARKS",
-    "Count",
-    "EnergySettings",
-    "EstimateSettings",
-    "Export",
-    "ExtractionSettings",
-    "FilePath",
-    "FilterSettings",
-    "FinetuningSettings",
-    "FlowSettings",
-    "FolderPath",
-    "FrameSettings",
-    "Model",
-    "PaperSettings",
-    "PaperWeights",
-    "PoseModelSettings",
-    "PoseSettings",
-    "Positive",
-    "SourceOf",
-    "TermSettings",
-    "Text",
-    "VideoSettings",
-    "fill_in_step",
-    "is_checkpoint_name",
-    "key",
-    "merge",
-]

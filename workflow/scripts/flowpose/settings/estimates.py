@@ -5,31 +5,28 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Annotated, Any, Literal, Self, get_args
 
-from pydantic import (
-    AfterValidator,
-    Field,
-    GetCoreSchemaHandler,
-    create_model,
-    model_validator,
-)
+from pydantic import AfterValidator, Field, GetCoreSchemaHandler, create_model, model_validator
 from pydantic.json_schema import SkipJsonSchema, WithJsonSchema
 from pydantic_core import CoreSchema
 
 from flowpose._utils.validation import Model, expects, make_error
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, PoseAxes, SkeletonName
-from flowpose.settings.fields import (
-    Count,
-    FilePath,
-    FilePattern,
-    FolderPath,
-    FolderPattern,
-    Index,
-    PoseError,
-    Text,
-    key,
-)
+from flowpose.settings.fields import Count, FilePath, FolderPath, Index, Text, key
 
 ESTIMATE_KINDS = ("pose", "keypoints")
+
+# The workflow fills in their placeholders, such as {sequence}.
+FilePattern = Annotated[
+    str,
+    Field(pattern=r"^([^{}]|\{\w+\})+$"),
+    expects("a path with braces only around placeholders, such as {sequence}"),
+]
+FolderPattern = Annotated[
+    str,
+    Field(pattern=r"^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$"),
+    expects("a folder without a trailing slash, and with braces only around placeholders"),
+]
+PoseError = Annotated[float, Field(ge=1, le=500), expects("an error in mm, from 1 to 500")]
 
 
 class FileFrames(Model):
@@ -174,12 +171,8 @@ class EstimateSettings(Model):
     @model_validator(mode="after")
     def _check_boxes(self) -> Self:
         # The boxes are of the tracker's people, and other keypoints number the people anew.
-        if (
-            self.pose
-            and self.pose.get("boxes")
-            and self.keypoints
-            and not self.keypoints.get("boxes")
-        ):
+        pose_has_boxes = self.pose and self.pose.get("boxes")
+        if pose_has_boxes and self.keypoints and not self.keypoints.get("boxes"):
             problem = "a pose with boxes needs keypoints with boxes, or else MediaPipe's"
             raise make_error([(("keypoints",), f"{problem} (set boxes: true, or leave them out)")])
         return self

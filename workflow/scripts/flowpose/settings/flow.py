@@ -8,21 +8,14 @@ from flowpose._utils.validation import Model, expects
 from flowpose.errors import check
 from flowpose.settings.downloads import DOWNLOADS
 from flowpose.settings.fields import Count, FilePath, Index, Positive, Width, key
-from flowpose.settings.flow_kinds import (
-    CUSTOM,
-    FLOW_FORMS,
-    FLOW_KINDS,
-    FOLDER,
-    FlowKind,
-    parse_model,
-)
+from flowpose.settings.flow_kinds import CUSTOM, FLOW_KINDS, FOLDER, FlowKind, parse_model
 
 _AUTHORS = {"epochs": 8, "max_steps": None, "learning_rate": 1e-5, "batch_norm": "train"}
 
 FlowModel = Annotated[
     str,
     Field(pattern=f"^({'|'.join(kind.pattern for kind in FLOW_KINDS)})$"),
-    expects(FLOW_FORMS),
+    expects("raft_large, raft_small, dis, ptlflow:MODEL, FILE.py:FUNCTION or folder:PATH"),
 ]
 # A network runs, and is finetuned, either as by the paper's authors ("exact") or with shortcuts.
 Mode = Literal["fast", "exact"]

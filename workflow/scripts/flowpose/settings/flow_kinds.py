@@ -59,7 +59,6 @@ PTLFLOW_RAFT = replace(
 
 # The first one that matches counts.
 FLOW_KINDS = (RAFT, RAFT_SMALL, DIS, FOLDER, PTLFLOW_RAFT, PTLFLOW, CUSTOM)
-FLOW_FORMS = "raft_large, raft_small, dis, ptlflow:MODEL, FILE.py:FUNCTION or folder:PATH"
 
 
 def parse_model(model: str) -> tuple[FlowKind, str]:

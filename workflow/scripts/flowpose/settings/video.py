@@ -1,30 +1,48 @@
 """The keys of a video and of the person in it, with the section `frames`."""
 
-from typing import Annotated, Self
+from collections.abc import Callable
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import (
-    Field,
-    model_validator,
-)
+from pydantic import Field, Strict, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from flowpose._utils.validation import Model, expects, make_error
 from flowpose.settings.fields import (
+    ABOVE_0,
     Count,
-    CropField,
-    Cuts,
-    DetectorField,
     FilePath,
-    FocalLength,
     Height,
     Index,
-    Intrinsics,
     NonNegative,
-    PersonField,
     Positive,
-    Rotation,
     Side,
     key,
 )
+
+PersonField = Annotated[Count | Literal["largest"], expects("largest, or a number of at least 1")]
+FocalLength = Annotated[
+    str,
+    Field(pattern=rf"^{ABOVE_0} ?(px|mm)$"),
+    expects("a length with its unit, such as 1500 px or 26 mm"),
+]
+Intrinsics = Annotated[
+    tuple[Positive, Positive, Positive, Positive], Strict(False), expects("[fx, fy, cx, cy] in px")
+]
+CropField = Annotated[
+    Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
+    expects("[x, y, width, height] in whole px, or person"),
+]
+Rotation = Annotated[
+    int, Field(ge=0, le=270, multiple_of=90), expects("0, 90, 180 or 270 degrees, clockwise")
+]
+Cuts = Annotated[
+    list[Index] | Literal["auto"], expects("auto, or a list of frame numbers, which may be empty")
+]
+DetectorField = Annotated[
+    Annotated[str, Field(pattern=r"^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$")]
+    | SkipJsonSchema[Callable[..., Any]],
+    expects("mediapipe, FILE.py:FUNCTION, or a name such as facebook/detr-resnet-50"),
+]
 
 # Keys of `frames` of which only one can be set.
 ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
