@@ -223,16 +223,12 @@ def environment_of_pose_model(w):
     return str(Path(file).resolve()) if file else TORCH_ENVIRONMENT
 
 
-def gpus_of_pose_model(w):
-    return int(pose_model(w).gpu and has_gpu(CONFIG.device, uses_conda=USES_CONDA))
+def gpus_if(can_use_gpu):
+    return int(can_use_gpu and has_gpu(CONFIG.device, uses_conda=USES_CONDA))
 
 
 def has_own_detector(w):
     return dataset[w.sequence].settings.detector != "mediapipe"
-
-
-def environment_of_detector(w):
-    return "../../envs/detectors.yaml" if has_own_detector(w) else ENVIRONMENT
 
 
 def minutes(limit):
@@ -247,7 +243,7 @@ def environment_of_readers(sources):
 
 def gpus_of_flow(flow):
     """With `device: auto`, the machine that plans the run decides."""
-    return int(CONFIG.flows[flow].is_network and has_gpu(CONFIG.device, uses_conda=USES_CONDA))
+    return gpus_if(CONFIG.flows[flow].is_network)
 
 
 def shape_of_images(w, input):
@@ -308,9 +304,8 @@ def threads_of_video(w=None):
 
 def threads_of_flow(flow):
     """A GPU needs threads that load its frames. An exact job has too much memory to run beside others."""
-    return (
-        4 if gpus_of_flow(flow) or CONFIG.flows[flow].inference == "exact" else threads_of_video()
-    )
+    is_exact = CONFIG.flows[flow].inference == "exact"
+    return 4 if gpus_of_flow(flow) or is_exact else threads_of_video()
 
 
 # --- The results of methods ---
@@ -323,11 +318,11 @@ def list_targets():
     targets = dataset.list_exports()
     if "table.csv" not in CONFIG.exports:
         return targets
-    has_flow = any(method.has("flow") for method in study.list_main())
-    figures = [f"{DATASET}/figure.png"] * has_flow + [f"{DATASET}/cycles.png"] * bool(
-        list_finetuned()
-    )
-    return [f"{CONFIG.results}/table.csv", *targets, *figures]
+    if any(method.has("flow") for method in study.list_main()):
+        targets.append(f"{DATASET}/figure.png")
+    if list_finetuned():
+        targets.append(f"{DATASET}/cycles.png")
+    return [f"{CONFIG.results}/table.csv", *targets]
 
 
 def scored_results(w):
@@ -377,7 +372,7 @@ def all_scores(w):
 def logs_of_inputs(w):
     """The logs of the jobs that compare a user's estimates, flows and labels with their video."""
     jobs = ["extract_frames", "assemble_truth"]
-    jobs += [f"assemble_estimates.{name}" for name in study.list_names("estimator")]
+    jobs += [f"assemble_estimates.{name}" for name in dataset.estimators]
     jobs += [f"import_flow.{name}" for name, flow in dataset.flows.items() if flow.folder]
     return [
         f"{item.folder}/logs/{job}.log"
@@ -478,7 +473,7 @@ def checked_tables(w):
     """Only the initial estimates of Human3.6M are scored."""
     with exit_on_input_error():
         dataset.check_human36m()
-    estimators = study.list_names("estimator") if CONFIG.human36m else []
+    estimators = dataset.estimators if CONFIG.human36m else []
     return expand(f"{DATASET}/check.{{estimator}}.csv", estimator=estimators)
 
 

@@ -23,7 +23,7 @@ rule run_pose_model:
         environment_of_pose_model
     threads: threads_of_video
     resources:
-        gpu=gpus_of_pose_model,
+        gpu=lambda w: gpus_if(pose_model(w).gpu),
         mem_mb=lambda w, attempt: attempt * USER_MODEL_MB,
         runtime=minutes(120),
     script:

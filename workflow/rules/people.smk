@@ -17,10 +17,10 @@ rule find_people:
         f"{LOGS}/find_people.log",
     priority: INPUT_PRIORITY
     conda:
-        environment_of_detector
+        lambda w: "../../envs/detectors.yaml" if has_own_detector(w) else ENVIRONMENT
     threads: threads_of_video
     resources:
-        gpu=lambda w: int(has_own_detector(w) and has_gpu(CONFIG.device, uses_conda=USES_CONDA)),
+        gpu=lambda w: gpus_if(has_own_detector(w)),
         mem_mb=lambda w, attempt: attempt * (USER_MODEL_MB if has_own_detector(w) else SMALL_JOB_MB),
         runtime=minutes(30),
     script:

@@ -13,6 +13,7 @@ import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from functools import partial
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -22,8 +23,9 @@ from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.user_files import delete_bytecode
+from flowpose.run.inputs import digest_value
 from flowpose.settings import VideoSettings
-from planning.code_digest import digest_training, digest_value, list_edited
+from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
 
 # Snakemake has written the job's inputs and parameters into this file. Python may start much later.
@@ -166,21 +168,17 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
     # The logger plugin `progress` reads these bars, and shows them in its own.
     is_watched = in_terminal or "FLOWPOSE_PROGRESS" in os.environ
     interval = _TERMINAL_INTERVAL_S if is_watched else _LOG_INTERVAL_S
-
-    def bar(iterable: Iterable) -> Iterable:
-        return tqdm(
-            iterable,
-            desc=_describe_job(snakemake),
-            unit=unit,
-            file=screen,
-            total=n_items if not hasattr(iterable, "__len__") else None,
-            delay=interval,
-            mininterval=interval,
-            # A file cannot erase a line.
-            leave=not in_terminal,
-        )
-
-    return bar
+    return partial(
+        tqdm,
+        desc=_describe_job(snakemake),
+        unit=unit,
+        file=screen,
+        total=n_items,
+        delay=interval,
+        mininterval=interval,
+        # A file cannot erase a line.
+        leave=not in_terminal,
+    )
 
 
 @contextmanager

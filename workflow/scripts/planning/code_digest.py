@@ -96,11 +96,6 @@ def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
     }
 
 
-def digest_value(value: object) -> str:
-    """Hash anything that JSON can write, as 12 hexadecimal digits."""
-    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
-
-
 def list_edited(digests: Mapping[str, str]) -> list[str]:
     """List the files of an earlier result of `digest_files` that have other code now."""
     _parse.cache_clear()

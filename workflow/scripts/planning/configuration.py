@@ -39,11 +39,7 @@ from flowpose.settings.parts import (
     OWN_VIDEO_METHOD,
 )
 from planning.human36m import locate_paper_estimates, locate_raw_positions
-from planning.named_videos import (
-    add_keys,
-    sequences_from_table,
-    sequences_from_videos,
-)
+from planning.named_videos import sequences_from_table, sequences_from_videos
 
 # The keys that name videos. A config has one of them.
 SOURCES = ("videos", "sequences", "human36m", "threedpw")
@@ -409,13 +405,12 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
         defaults["estimators"] = ESTIMATORS | {"metro": metro}
     spelled_out = fill_in_step(merge(defaults, values))
 
-    readers = {"videos": sequences_from_videos, "sequences": sequences_from_table}
-    for name in sources:
-        # The model checks values that are not text.
-        if name in readers and isinstance(values[name], str):
-            spelled_out["sequences"] = readers[name](str(Path(values[name]).expanduser()))
-    if adds_keys and isinstance(values["videos"], str):
-        spelled_out["sequences"] = add_keys(spelled_out["sequences"], values["sequences"])
+    # The model checks values that are not text.
+    if "videos" in sources and isinstance(values["videos"], str):
+        keys = values["sequences"] if adds_keys else {}
+        spelled_out["sequences"] = sequences_from_videos(values["videos"], keys)
+    elif "sequences" in sources and isinstance(values["sequences"], str):
+        spelled_out["sequences"] = sequences_from_table(str(Path(values["sequences"]).expanduser()))
     return spelled_out
 
 

@@ -46,10 +46,10 @@ class Dataset:
         self.config, self.study, self.is_module = config, study, is_module
         self.folder = config.folder
         self.left_out: dict[str, str] = {}
-        picked = study.list_names("estimator")
+        self.estimators = study.list_names("estimator")
         self._all = {
             name: VideoSequence(
-                name, f"{self.folder}/{name}", entry, config.settings_for(entry), picked
+                name, f"{self.folder}/{name}", entry, config.settings_for(entry), self.estimators
             )
             for name, entry in self._list_entries().items()
         }
@@ -110,23 +110,18 @@ class Dataset:
 
     def list_missing(self) -> list[str]:
         """List the user's files that the methods need, but that do not exist."""
-        weights = filter(None, map(locate_weights, self.flows.values()))
-        files = (path for item in self.sequences.values() for path in self._list_files(item))
-        paths = dict.fromkeys([*weights, *files])
-        return list(filter(self._is_missing, paths))
+        return list(filter(self._is_missing, self._list_all_files()))
 
     def list_downloads(self) -> list[str]:
         """List the downloaded files that the config uses."""
-        paths = list(filter(None, map(locate_weights, self.flows.values())))
-        for sequence in self.sequences.values():
-            paths += self._list_files(sequence)
+        paths = self._list_all_files()
         if any(Path(path).name == "people.h5" for path in paths):
             paths += [DETECTOR, LANDMARKS]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
     def list_packages(self) -> list[str]:
         """List the downloads that have the estimates of all sequences."""
-        used = {"estimators": set(self.study.list_names("estimator"))}
+        used = {"estimators": set(self.estimators)}
         paths = [text for _, text in _iter_texts(self.config.model_dump(include=used))]
         return [
             name
@@ -145,7 +140,8 @@ class Dataset:
             name: [item.entry.get("subject") or "", item.entry.get("action") or ""]
             for name, item in self._all.items()
         }
-        protocol = ABOUT_JOINTS if self.config.threedpw else self._describe_protocol()
+        protocol = self._describe_protocol() if self.config.human36m else ""
+        joints = ABOUT_JOINTS if self.config.threedpw else ""
         return {
             "dataset": self.config.dataset,
             "methods": rows,
@@ -153,7 +149,7 @@ class Dataset:
             "missing": self.missing,
             "left_out": self.left_out,
             "recordings": {name: pair for name, pair in labels.items() if any(pair)},
-            "note": " ".join(filter(None, [self.config.note, protocol])),
+            "note": " ".join(filter(None, [self.config.note, protocol, joints])),
             "metrics": self.config.metrics,
         }
 
@@ -168,8 +164,8 @@ class Dataset:
         It is the one that the frames follow, or else the first in the alphabet. So the order of the
         methods changes no score.
         """
-        estimators, followed = self.study.list_names("estimator"), self[name].followed
-        return followed if followed in estimators else min(estimators)
+        followed = self[name].followed
+        return followed if followed in self.estimators else min(self.estimators)
 
     def check_human36m(self) -> None:
         """With Human3.6M, check that all files exist which the workflow cannot download.
@@ -210,11 +206,7 @@ class Dataset:
             "the fast mode": "fast" in modes,
         }
         found = ", ".join(text for text, applies in differences.items() if applies)
-        return (
-            f"This is not the authors' protocol. It has {found}."
-            if config.human36m and found
-            else ""
-        )
+        return f"This is not the authors' protocol. It has {found}." if found else ""
 
     def _list_entries(self) -> dict[str, dict[str, Any]]:
         """List the keys of each sequence: those of the config, or those of a benchmark."""
@@ -248,10 +240,8 @@ class Dataset:
 
     def _check_estimators(self) -> None:
         """Refuse missing models, unknown placeholders, and one file for different recordings."""
-        estimators = self.study.list_names("estimator")
         for sequence in self.sequences.values():
-            names = filter(None, [*estimators, sequence.followed])
-            used = {name: sequence.get_estimator(name) for name in names}
+            used = sequence.used_estimators
             for name, estimator in used.items():
                 check_models(name, estimator)
                 # This refuses a model with two skeletons.
@@ -261,7 +251,7 @@ class Dataset:
             has_choice = any(estimator.may_have_several_people for estimator in used.values())
             problem = f"no effect in {sequence.name}, whose estimates are of one person"
             check(has_choice or sequence.settings.person == "largest", "person", problem)
-        for estimator, kind in product(estimators, ("pose", "keypoints")):
+        for estimator, kind in product(self.estimators, ("pose", "keypoints")):
             owners: dict[str, VideoSequence] = {}
             for sequence in self.sequences.values():
                 source = sequence.locate_estimates(estimator)[kind]
@@ -272,7 +262,7 @@ class Dataset:
     def _check_single_poses(self) -> None:
         """Refuse to give one pose of a model to two people of a video."""
         owners: dict[tuple, VideoSequence] = {}
-        for item, name in product(self.sequences.values(), self.study.list_names("estimator")):
+        for item, name in product(self.sequences.values(), self.estimators):
             if (estimator := item.get_estimator(name)).has_single_pose:
                 owner = owners.setdefault((item.video, estimator.models["pose"].call), item)
                 people = {owner.settings.person, item.settings.person}
@@ -308,14 +298,19 @@ class Dataset:
                 remedy = "put {sequence} into its path"
                 check(len(folders) == len(self.sequences), f"flows.{name}.model", problem, remedy)
 
+    def _list_all_files(self) -> list[str]:
+        """List the weights of the flow networks, and the files of all sequences."""
+        weights = filter(None, map(locate_weights, self.flows.values()))
+        files = (path for item in self.sequences.values() for path in self._list_files(item))
+        return list(dict.fromkeys([*weights, *files]))
+
     def _list_files(self, sequence: VideoSequence) -> list[str]:
         """List the files and folders that the methods need of a sequence."""
-        estimators = self.study.list_names("estimator")
-        estimates = map(sequence.locate_estimates, estimators)
+        estimates = map(sequence.locate_estimates, self.estimators)
         sources = [*estimates, sequence.followed_sources, sequence.truth, sequence.true_flow]
         folders = [sequence.locate_flows(n, flow) for n, flow in self.flows.items() if flow.folder]
         files = [path for item in sources for path in item.files.values()]
-        files += [path for name in estimators for path in sequence.list_model_inputs(name)]
+        files += [path for name in self.estimators for path in sequence.list_model_inputs(name)]
         return [sequence.video, *files, *folders, *filter(None, [sequence.settings.landmarks])]
 
     def _is_missing(self, path: str) -> bool:

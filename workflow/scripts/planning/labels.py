@@ -34,8 +34,6 @@ def match_truth_files(
             continue
         source = {
             key: fill_placeholders(value, name, entry, f"{kind}.{key}")
-            if isinstance(value, str)
-            else value
             for key, value in pattern.items()
         }
         is_own = videos.setdefault(str(source), entry["video"]) == entry["video"]

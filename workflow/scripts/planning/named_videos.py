@@ -26,23 +26,19 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
         raise InputError(f"{video}: {problem}: both videos have the same name ({remedy})")
 
 
-def sequences_from_videos(path: str) -> dict[str, dict[str, Any]]:
-    """Make a sequence for each video in a folder, or for one video."""
-    return {name: {"video": video} for name, video in list_sequences(path).items()}
-
-
-def add_keys(videos: Mapping[str, dict[str, Any]], keys: Mapping[str, Any]) -> dict[str, Any]:
-    """Add the keys in the config's `sequences` to the videos of a folder, by their names.
+def sequences_from_videos(path: str, keys: Mapping[str, Any]) -> dict[str, Any]:
+    """Make a sequence for each video, and add the keys in the config's `sequences` to them.
 
     Raises:
         InputError: The folder has no video with one of these names.
     """
-    sequences: dict[str, Any] = dict(videos)
+    videos = list_sequences(str(Path(path).expanduser()))
+    sequences: dict[str, Any] = {name: {"video": video} for name, video in videos.items()}
     for name, own in keys.items():
         remedy = f"the first names are {', '.join(list(videos)[:5])}; write digits in quotes"
         check(name in videos, f"sequences.{name}", "the folder videos has no such video", remedy)
         # The model refuses a value that is no section.
-        sequences[name] = videos[name] | dict(own) if isinstance(own, Mapping) else own
+        sequences[name] = sequences[name] | dict(own) if isinstance(own, Mapping) else own
     return sequences
 
 

@@ -10,7 +10,7 @@ from flowpose.errors import check
 _PLACEHOLDER = re.compile(r"\{([^{}]*)\}")
 
 
-def fill_placeholders(path: str, name: str, entry: Mapping[str, Any], key: str) -> str:
+def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) -> Any:
     """Fill in the placeholders of a path for the sequence `name`.
 
     Args:
@@ -21,6 +21,8 @@ def fill_placeholders(path: str, name: str, entry: Mapping[str, Any], key: str) 
     Raises:
         InputError: The sequence has no value for a placeholder.
     """
+    if not isinstance(path, str):
+        return path
     labels = {label: entry[label] for label in ("subject", "action") if entry.get(label)}
     values = {"sequence": name} | labels | entry.get("placeholders", {})
     remedy = "use " + ", ".join(f"{{{known}}}" for known in values)

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from flowpose.errors import check
 from flowpose.io.storage.user_files import check_user_code
+from flowpose.run.inputs import digest_value
 from flowpose.settings import EstimateSettings, PoseModelSettings
-from planning.code_digest import digest_value
 
 
 @dataclass

@@ -6,7 +6,8 @@ import tokenize
 from pathlib import Path
 
 from flowpose.errors import check
-from planning.code_digest import SCRIPTS, digest_code, digest_value
+from flowpose.run.inputs import digest_value
+from planning.code_digest import SCRIPTS, digest_code
 
 RULES = SCRIPTS.parent / "rules"
 _RULE_DOCSTRING = re.compile(r'^(rule \w+:\n) +""".*?"""\n', re.MULTILINE | re.DOTALL)

@@ -118,11 +118,16 @@ class VideoSequence:
                 sources[kind] = self._tracks
         return sources
 
+    @property
+    def used_estimators(self) -> dict[str, EstimateSettings]:
+        """The estimators that the methods pick or that the frames follow, by their names."""
+        names = filter(None, [*self.picked, self.followed])
+        return {name: self.get_estimator(name) for name in names}
+
     @cached_property
     def models(self) -> dict[str, ModelRun]:
         """The pose models that are used, by the names of their results."""
-        names = filter(None, [*self.picked, self.followed])
-        return list_runs({name: self.get_estimator(name) for name in names})
+        return list_runs(self.used_estimators)
 
     def locate_boxes(self, model: str) -> SourceFiles:
         """Locate the tracks from which one of the `models` gets its boxes, if it asks for any."""
@@ -161,5 +166,4 @@ class VideoSequence:
         return SourceFiles(keypoints=self.locate_estimates(self.followed)["keypoints"])
 
     def _fill(self, value: Any, where: str) -> Any:
-        is_text = isinstance(value, str)
-        return fill_placeholders(value, self.name, self.entry, where) if is_text else value
+        return fill_placeholders(value, self.name, self.entry, where)

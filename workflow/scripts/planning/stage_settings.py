@@ -8,9 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError
+from flowpose.run.inputs import digest_value
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings
 from flowpose.settings.fields import is_function
-from planning.code_digest import digest_modules, digest_value
+from planning.code_digest import digest_modules
 from planning.dataset import Dataset
 from planning.given_files import digest_file, digest_user_code
 from planning.methods import Method, Study

@@ -33,7 +33,7 @@ def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> N
 def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
     """Name the parts that no method picks, although the user's keys define them or follow them."""
     study, sequences = dataset.study, dataset.sequences.values()
-    estimators = study.list_names("estimator")
+    estimators = dataset.estimators
     followed = {item.followed for item in sequences if item.followed_sources}
     warnings = [
         f"follow: the frames follow the person of {name}, which no method uses "
