@@ -143,7 +143,7 @@ def run_if_settings_differ(w):
         differs = not is_current(dataset, w.key, settings_text(w.key))
         trigger = run_if(differs)
         is_stuck = differs and path.stat().st_mtime >= TRIGGER.stat().st_mtime
-        problem = "it is out of date, but its modification time is in the future"
+        problem = "the file is out of date, but its modification time is in the future"
         check(not is_stuck, path, problem, "check the clock of this machine")
     return trigger
 

@@ -300,7 +300,7 @@ def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
         if _STARTED < Path(path).stat().st_mtime < time.time():
             changed.append(path)
         changed += _list_changed_files(snakemake, content)
-    problem = "changed after this run was planned"
+    problem = "changed after Snakemake had planned this run, so the result would be inconsistent"
     check(not changed, ", ".join(dict.fromkeys(changed)), problem, "run the same command again")
 
 

@@ -20,5 +20,7 @@ with logged(snakemake):
         errors |= json.loads(Path(file).read_bytes())
     table = gather(ClipCollection.from_section(keys), errors)
     if failed := list(filter(None, table["error"])):
-        problem = f"{len(failed)} of {len(table)} videos have failed, such as {failed[0]}"
+        problem = (
+            f"{len(failed)} of {len(table)} videos have failed; the first error is: {failed[0]}"
+        )
         check(False, Path(keys.out, "videos.csv"), problem)

@@ -126,20 +126,20 @@ class Download(Model):
 class Human36m(Model):
     """Where the files of Human3.6M are, and which part is used."""
 
-    folder: FilePath = key("data/h36m", "the videos of [Human3.6M](../docs/reproduce.md)")
+    folder: FilePath = key("data/h36m", "folder of [Human3.6M](../docs/reproduce.md)'s videos")
     labels_3d: FilePath = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
-    labels_2d: FilePath = key("data/h36m/data_2d_h36m_gt.npz", "its 2D labels")
+    labels_2d: FilePath = key("data/h36m/data_2d_h36m_gt.npz", "VideoPose3D's 2D labels")
     raw: dict[str, FilePath] = key(
         {},
-        "the folder or `.tgz` of each subject's `D3_Positions`, from which both label files "
-        "are made",
+        "for each subject, the folder or `.tgz` of the original `D3_Positions`. If set, the 3D and "
+        "2D label files are generated from these",
     )
-    joints_2d: Literal[17, 32] = key(17, "17 or 32 joints in labels made from `raw`")
+    joints_2d: Literal[17, 32] = key(17, "joints in the 2D labels made from `raw`: 17 or 32")
     subjects: Annotated[list[Subject], Field(min_length=1)] = key(["S9", "S11"], "subjects to use")
     actions: Annotated[list[Action], Field(min_length=1)] | None = key(
-        None, "actions to use, if not all. `Walking` selects each take, `Walking 1` only that one"
+        None, "actions to use; all by default. `Walking` selects every take, `Walking 1` one"
     )
-    cameras: Annotated[list[Camera], Field(min_length=1)] = key(["60457274"], "cameras to use")
+    cameras: Annotated[list[Camera], Field(min_length=1)] = key(["60457274"], "IDs of the cameras")
     without_shifted: bool = key(
         False, "`true` leaves out three recordings of S9 whose labels are shifted"
     )
@@ -166,13 +166,13 @@ class SequenceSettings(VideoSettings):
     """The keys that both the config and each of its sequences may have."""
 
     estimators: dict[PartName, EstimateSettings] = key(
-        {}, "[pose estimators](#estimators) by their names"
+        {}, "named presets of [pose estimators](#estimators), for methods to select"
     )
     follow: PartName | None = key(
         None,
-        "the estimator whose person the frames follow, in all methods. `crop: person` is around "
-        "its keypoints, and takes `mediapipe` if this is not set. If the estimator is flowpose's "
-        "own tracker, the frames also begin and end with its person",
+        "the estimator whose keypoints place the moving crop of `crop: person`, for all methods; "
+        "`mediapipe` by default. If this estimator is flowpose's own tracker, the sequence is also "
+        "trimmed to begin and end with the tracked person",
     )
 
 
@@ -185,10 +185,10 @@ class SequenceEntry(SequenceSettings):
         "ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)",
     )
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files")] | None = key(
-        None, "ground-truth flow"
+        None, "ground-truth optical flow, given like `truth`"
     )
-    subject: Text | None = key(None, "label for the table")
-    action: Text | None = key(None, "label for the table")
+    subject: Text | None = key(None, "the subject's name, for tables and for `{subject}` in paths")
+    action: Text | None = key(None, "the action's name, for tables and for `{action}` in paths")
 
     def list_replaced_keys(self) -> set[str]:
         """List the keys of the config that this sequence replaces, such as `frames.step`."""
@@ -204,33 +204,34 @@ class MethodEntry(Model):
     """An algorithm, and the parts that it picks. Lists give a method for each combination."""
 
     algorithm: Names = key(
-        ...,
-        "`guided`, `paper`, the controls `filter` and `drawn`, or the `initial` estimate alone",
+        ..., "`guided`, `paper`, the controls `filter` and `drawn`, or `initial` (no refinement)"
     )
-    estimator: Names | None = key(None, "the initial estimate of the pose, and the keypoints")
-    flow: Names | None = key(None, "the estimator of the initial flow, which `paper` finetunes")
+    estimator: Names | None = key(None, "the preset that provides the initial pose and keypoints")
+    flow: Names | None = key(
+        None, "the preset that estimates the initial flow; `paper` finetunes it"
+    )
     crop_flow: Names | None = key(
         None,
-        "the flow that `guided` runs on zoomed crops of the person, if it is not `flow`. `none` "
-        "keeps the initial flow, which is the default for a folder of flows",
+        "the flow preset that `guided` runs on zoomed crops of the person; by default the same as "
+        "`flow`. `none` leaves the initial flow unchanged, and is the default for a folder of "
+        "flows",
     )
-    finetuning: Names | None = key(None, "how `paper` trains; `none` keeps the initial flow")
-    refinement: Names | None = key(None, "how the pose is refined")
+    finetuning: Names | None = key(None, "the preset for `paper`'s training; `none` skips it")
+    refinement: Names | None = key(None, "the preset with the settings of the pose refinement")
     cycles: Counts | None = key(
         None,
-        "the number of cycles. Of several cycles of `paper`, the last changes only the flow. "
-        "A method that "
-        "keeps the initial flow always has one cycle",
+        "how often the pose and the flow improve each other in turn. The last of several cycles of "
+        "`paper` changes only the flow. A method that leaves the flow unchanged has one cycle",
     )
     name: Text | None = key(
         None,
-        "the name of its row, in place of the algorithm. If several rows have the same name, the "
-        "parts that differ are added",
+        "the method's name in the table; by default, that of the algorithm. If several rows have "
+        "the same name, the presets in which they differ are appended",
     )
     compared_with: Text | None = key(
         None,
-        "the row from which its differences are taken, in place of its initial estimate. "
-        "The name of a grid means its row with the same estimator, if there is exactly one",
+        "the name of the baseline row for the paired differences; by default, the method's initial "
+        "estimate. A name that several rows share selects the one row with this method's estimator",
     )
 
 
@@ -242,8 +243,9 @@ class Config(SequenceSettings):
     # By now, a table has been replaced by its sequences.
     sequences: dict[SequenceName, SequenceEntry] = key(
         {},
-        "the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table. Beside "
-        "`videos`, it adds keys to some videos of the folder",
+        "the name and [keys](#keys-of-a-sequence) of each sequence (one person in one video), or "
+        "the path of a table of them. With `videos`, this adds keys to single videos of that "
+        "folder",
     )
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview", is_for_all=True)] | None = key(
         None,
@@ -251,24 +253,26 @@ class Config(SequenceSettings):
         "`{sequence}` in the path",
     )
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files", is_for_all=True)] | None = (
-        key(None, "the same for the ground-truth flow")
+        key(None, "the ground-truth flow of many sequences, with `{sequence}` in the path")
     )
-    exclude: list[Text] = key([], "sequences to leave out. The tables name them")
-    flows: dict[PartName, FlowSettings] = key({}, "[flow estimators](#flows) by their names")
+    exclude: list[Text] = key(
+        [], "names of sequences to leave out; the tables list them as missing"
+    )
+    flows: dict[PartName, FlowSettings] = key({}, "named presets of [flow estimators](#flows)")
     finetunings: dict[PartName, FinetuningSettings] = key(
-        {}, "[ways to train a network](#finetunings) by their names"
+        {}, "named presets for [finetuning a flow network](#finetunings)"
     )
     # Their keys depend on the algorithm, so `Study` validates them.
     refinements: dict[PartName, dict[str, Any]] = key(
-        {}, "[ways to refine a pose](#refinements) by their names"
+        {}, "named presets for [refining a pose](#refinements)"
     )
     methods: Annotated[list[MethodEntry], Field(min_length=1, validate_default=True)] = key(
-        [{"algorithm": "guided"}], "[the rows of the table](#methods)"
+        [{"algorithm": "guided"}], "the [methods](#methods) to run, as rows of the results table"
     )
     show: Text | None = key(
         None,
-        "the row whose page and exports are directly in the folder of a sequence. By "
-        "default, it is the last one without `compared_with`",
+        "the name of the method whose page and exports go directly into each sequence's folder. "
+        "The default is the last method without `compared_with`",
     )
     device: Literal["auto", "cpu", "cuda"] = key(
         "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
@@ -278,8 +282,7 @@ class Config(SequenceSettings):
         "results", "folder for all results"
     )
     exports: list[ExportedFile] = key(
-        ["table.csv"],
-        "the [files](../docs/exports.md) that a run without a target makes",
+        ["table.csv"], "the [files](../docs/exports.md) to make if Snakemake is given no target"
     )
     allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
     metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
@@ -290,7 +293,9 @@ class Config(SequenceSettings):
     note: Text | None = key(None, "a sentence that the tables add to their captions")
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
     extract: dict[str, Any] | None = key(
-        None, "the keys of the rule `extract`, for [a data set](../docs/data-set.md#on-a-cluster)"
+        None,
+        "settings of the rule `extract`, which processes [a whole data "
+        "set](../docs/data-set.md#on-a-cluster)",
     )
     custom: dict[str, Any] = key(
         {}, "any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)"
@@ -320,7 +325,7 @@ class Config(SequenceSettings):
         config = cls.parse(_spell_out(values))
         problem = f"one of {', '.join(SOURCES)} must be set"
         has_videos = config.sequences or config.human36m or config.threedpw or config.extract
-        check(has_videos, "config", problem, "such as --config videos=my.mp4")
+        check(has_videos, "config", problem, "for example, add --config videos=my.mp4")
         for name, flow in config.flows.items():
             flow.check_keys(f"flows.{name}")
         unused = config._find_unused_in_benchmark() | config._find_replaced_by_sequences()
@@ -355,7 +360,7 @@ class Config(SequenceSettings):
         """List the keys that every sequence replaces by its own."""
         own = [entry.list_replaced_keys() for entry in self.sequences.values()]
         names = set.intersection(*own) if own else ()
-        return dict.fromkeys(names, "no effect, as every sequence sets its own")
+        return dict.fromkeys(names, "no effect, as every sequence sets its own value")
 
     def list_estimators(self) -> list[str]:
         """List the names of the estimators, also of those that only sequences define."""
@@ -396,7 +401,7 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
     adds_keys = "videos" in sources and isinstance(values.get("sequences"), Mapping)
     sources = [name for name in sources if not (adds_keys and name == "sequences")]
     problem = f"only one of {', '.join(SOURCES)} may be set"
-    check(len(sources) < 2, " and ".join(sources), problem)
+    check(len(sources) < 2, " and ".join(sources), problem, "remove the others")
     defaults = {"estimators": ESTIMATORS, "flows": FLOWS, "finetunings": FINETUNINGS}
     if "videos" in sources or "dataset" not in values:
         defaults |= OWN_VIDEO_CONFIG

@@ -88,18 +88,18 @@ def describe_disk(
             unknown.append(name)
     lines = [
         f"{n_pairs:,} pairs of frames and their flows take about {format_size(n_bytes)}.",
-        f"The finetuned weights take more, and RAFT's cache up to {format_size(MAX_CACHE_BYTES)}.",
+        f"Finetuned weights come on top, and a cache of up to {format_size(MAX_CACHE_BYTES)}.",
         f"The disk has {format_size(measure_free(folder))} free.",
     ]
     if scratch:
         lines += [
             f"Each finetuning needs up to {format_size(scratch_bytes)} in the temporary folder.",
-            f"Here, that is {scratch}, with {format_size(measure_free(scratch))} free.",
+            f"That folder is {scratch}, and has {format_size(measure_free(scratch))} free.",
         ]
         if _is_in_memory(scratch):
-            lines.append("It is in memory, so set TMPDIR to a folder on a disk.")
+            lines.append("That folder is in memory (tmpfs), so set TMPDIR to a folder on a disk.")
     if unknown:
-        lines.append(f"Left out, as their videos cannot be measured: {', '.join(unknown)}.")
+        lines.append(f"Not counted, as their videos cannot be read: {', '.join(unknown)}.")
     return "\n".join(lines)
 
 
@@ -115,7 +115,7 @@ def check_scratch(extent: Extent, folder: str, memory_mb: float) -> None:
     problem = f"{need}, but only {format_size(free)} are free"
     check(extent.scratch_bytes <= free, folder, problem, remedy)
     if _is_in_memory(folder):
-        problem = f"{need}, which is in memory, and the whole job has only {memory_mb:,.0f} MB"
+        problem = f"{need}, which is in memory, and the job has reserved only {memory_mb:,.0f} MB"
         check(PROCESS_MB + extent.scratch_bytes / 1e6 <= memory_mb, folder, problem, remedy)
 
 

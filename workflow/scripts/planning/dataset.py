@@ -105,7 +105,7 @@ class Dataset:
             n_all = len(self.sequences)
             line = f"{kind}: {n_all - len(without)} of {n_all} sequences have labels"
             names = ", ".join(without[:_MAX_NAMES]) + ", ..." * (len(without) > _MAX_NAMES)
-            lines.append(f"{line} (none for {names})" if without else line)
+            lines.append(f"{line} (no labels for {names})" if without else line)
         return lines
 
     def list_missing(self) -> list[str]:
@@ -192,7 +192,7 @@ class Dataset:
         found = [sequence.entry["action"] for sequence in self._all.values()]
         unknown = ", ".join(find_unknown_actions(human36m, found))
         problem = f"no video of {' or '.join(human36m['subjects'])} with labels shows {unknown}"
-        check(not unknown, "human36m.actions", problem, "remove it, or omit its number")
+        check(not unknown, "human36m.actions", problem, "remove the action, or its take number")
 
     def _describe_protocol(self) -> str:
         """With Human3.6M, say how the experiment differs from that of the paper's authors."""
@@ -206,7 +206,7 @@ class Dataset:
             "the fast mode": "fast" in modes,
         }
         found = ", ".join(text for text, applies in differences.items() if applies)
-        return f"This is not the authors' protocol. It has {found}." if found else ""
+        return f"This run differs from the paper's protocol: it uses {found}." if found else ""
 
     def _list_entries(self) -> dict[str, dict[str, Any]]:
         """List the keys of each sequence: those of the config, or those of a benchmark."""
@@ -229,7 +229,7 @@ class Dataset:
     def _find_excluded(self) -> dict[str, str]:
         """Say why each sequence is left out that `exclude` or `allow_missing` concerns."""
         for name in self.config.exclude:
-            remedy = f"the first names are {', '.join(list(self._all)[:_MAX_NAMES])}"
+            remedy = f"the sequences include {', '.join(list(self._all)[:_MAX_NAMES])}"
             check(name in self._all, "exclude", f"there is no sequence {name!r}", remedy)
         reasons = dict.fromkeys(self.config.exclude, "excluded in the config")
         for name, sequence in self._all.items():
@@ -249,7 +249,7 @@ class Dataset:
             if is_function(sequence.settings.detector):
                 check_function("detector", sequence.settings.detector)
             has_choice = any(estimator.may_have_several_people for estimator in used.values())
-            problem = f"no effect in {sequence.name}, whose estimates are of one person"
+            problem = f"no effect in {sequence.name}, whose estimates contain only one person"
             check(has_choice or sequence.settings.person == "largest", "person", problem)
         for estimator, kind in product(self.estimators, ("pose", "keypoints")):
             owners: dict[str, VideoSequence] = {}
@@ -267,7 +267,7 @@ class Dataset:
                 owner = owners.setdefault((item.video, estimator.models["pose"].call), item)
                 people = {owner.settings.person, item.settings.person}
                 problem = f"the model would give the same pose to {owner.name} and {item.name}"
-                remedy = "set boxes: true, or let it yield everybody's pose and keypoints"
+                remedy = "set boxes: true, or let the model yield all people's poses and keypoints"
                 is_one = len(people) == 1 or people == {"largest", 1}
                 check(is_one, f"estimators.{name}.pose", problem, remedy)
 
@@ -279,8 +279,8 @@ class Dataset:
         is_own = all(estimator in item.entry.get("estimators", {}) for item in (one, other))
         # The people of 3DPW have no key `person`, which could choose among those of one file.
         has_choice = one.video == other.video and not self.config.threedpw
-        problem = f"{one.name} and {other.name} would have the same file"
-        remedy = "put {sequence} into its path"
+        problem = f"{one.name} and {other.name} would read the same file"
+        remedy = "put {sequence} into the path, to give each sequence its own file"
         check(is_own or has_choice, f"estimators.{estimator}.{kind}", problem, remedy)
 
     def _check_flows(self) -> None:
@@ -289,13 +289,13 @@ class Dataset:
             if weights := flow.weights_file:
                 inside = os.path.relpath(Path(weights).resolve(), Path(self.folder).resolve())
                 problem = f"{weights} is among the results of this dataset, in {self.folder}"
-                remedy = "copy it to another folder, or set another dataset"
+                remedy = "copy the file to another folder, or give the key dataset another name"
                 is_result = inside.partition("/")[0] in self._all
                 check(not is_result, f"flows.{name}.weights", problem, remedy)
             if flow.folder:
                 folders = {item.locate_flows(name, flow) for item in self.sequences.values()}
-                problem = "several sequences would have the same folder"
-                remedy = "put {sequence} into its path"
+                problem = "several sequences would read the same folder of flows"
+                remedy = "put {sequence} into the path, to give each sequence its own folder"
                 check(len(folders) == len(self.sequences), f"flows.{name}.model", problem, remedy)
 
     def _list_all_files(self) -> list[str]:

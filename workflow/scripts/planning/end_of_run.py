@@ -25,14 +25,14 @@ def describe_results(dataset: Dataset, since: float) -> str:
     exports = list(map(Path, dataset.list_exports()))
     if len(dataset.study.list_main()) > 2 and any(map(is_new, exports)):
         name = dataset.study.shown.name
-        lines.append(f"The pages and exports are of the row {name!r}. For another, set show=NAME.")
+        lines.append(f"Pages and exports show the method {name!r}. For another, set show=NAME.")
     if is_new(table := Path(dataset.folder, "main_table.md")):
-        whole = f"The table with the controls and the differences: {dataset.folder}/table.md"
+        whole = f"The full table, with controls and paired differences: {dataset.folder}/table.md"
         lines = [table.read_text("utf-8"), whole, *lines]
     if is_new(actions := Path(dataset.folder, "by_action.md")):
         lines.append(f"The errors of each action: {actions}")
     if is_new(cycles := Path(dataset.folder, "cycles.png")):
-        lines.append(f"The flow in the paper's cycles: {cycles}")
+        lines.append(f"Figure of the flow in each cycle of the paper's method: {cycles}")
     if is_new(figure := Path(dataset.folder, "figure.png")):
         lines.append(f"Figure: {figure}")
     pages = [path for path in exports if path.name == "page.html" and path.exists()]

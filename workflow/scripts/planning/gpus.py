@@ -45,4 +45,4 @@ def _ask_driver() -> str:
         gpus = []
     if gpus and all(driver >= _MIN_DRIVER and chip >= _MIN_CAPABILITY for driver, chip in gpus):
         return ""
-    return f"PyTorch needs driver {_MIN_DRIVER} and compute capability {_MIN_CAPABILITY}"
+    return f"PyTorch needs at least driver {_MIN_DRIVER} and compute capability {_MIN_CAPABILITY}"

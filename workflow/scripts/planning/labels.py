@@ -38,7 +38,7 @@ def match_truth_files(
         }
         is_own = videos.setdefault(str(source), entry["video"]) == entry["video"]
         problem = f"{videos[str(source)]} and {entry['video']} would have the same ground truth"
-        check(is_own, kind, problem, "put {sequence} into its path")
+        check(is_own, kind, problem, "put {sequence} into the path")
         # A file that all sequences share, such as a calibration, does not make one labelled.
         paths = [
             source[key] for key in (*FILE_KEYS, *FOLDER_KEYS) if source.get(key) != pattern.get(key)

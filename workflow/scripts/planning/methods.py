@@ -44,7 +44,7 @@ class Algorithm:
     def __post_init__(self) -> None:
         for part in ("flow", "refinement"):
             is_given = part not in self.parts or getattr(self, part)
-            check(is_given, "Algorithm", f"the part {part} needs the argument {part}, too")
+            check(is_given, "Algorithm", f"parts has {part}, so the argument {part} is required")
 
 
 @dataclass(frozen=True)
@@ -169,7 +169,7 @@ class Study:
     def _expand(self, entry: MethodEntry, where: str) -> Iterator[Method]:
         """Yield a method for each combination of the lists in an entry of the config."""
         for part in entry.model_fields_set & {"finetuning", "crop_flow"}:
-            remedy = "write none to leave out this step"
+            remedy = "write none to skip this processing step"
             check(getattr(entry, part), f"{where}.{part}", "expected a name, found null", remedy)
         given = entry.model_dump(exclude_none=True, exclude={"name", "compared_with"})
         choices = [value if isinstance(value, list) else [value] for value in given.values()]
@@ -179,8 +179,8 @@ class Study:
             _check_name(algorithm, self._algorithms, f"{where}.algorithm")
             defaults = self._algorithms[algorithm].parts
             for part in picked:
-                remedy = f"it has {', '.join(defaults)}"
-                check(part in defaults, f"{where}.{part}", f"{algorithm} has no such part", remedy)
+                remedy = f"its keys are {', '.join(defaults)}"
+                check(part in defaults, f"{where}.{part}", f"{algorithm} has no such key", remedy)
             label = entry.name or ("initial estimate" if algorithm == INITIAL else algorithm)
             parts = self._complete({**defaults, **picked})
             method = Method(algorithm, parts, label, compared_with=entry.compared_with)
@@ -211,11 +211,11 @@ class Study:
         for part in filter(known.__contains__, parts):
             _check_name(parts[part], known[part], f"{where}.{part}")
         if method.has("finetuning"):
-            problem = f"{parts['flow']} is no network, so it cannot be finetuned"
+            problem = f"{parts['flow']} is not a neural network, so it cannot be finetuned"
             is_network = config.flows[parts["flow"]].is_network
             check(is_network, f"{where}.flow", problem, "add finetuning: none")
         if method.has("crop_flow"):
-            problem = "cannot be a folder, as flowpose chooses the crops"
+            problem = "cannot be a folder of flows, as it must run on crops that flowpose chooses"
             check(not config.flows[parts["crop_flow"]].folder, f"{where}.crop_flow", problem)
 
     def _add_refinement(self, method: Method, where: str) -> None:
@@ -232,7 +232,7 @@ class Study:
             check_function(f"refinements.{name}.terms.{key}.function", term.function)
             list_user_files(f"refinements.{name}.terms.{key}.files", "", term.files)
         is_same = self.refinements.setdefault(name, settings) == settings
-        check(is_same, where, f"another algorithm uses {name}, too", "give each its own refinement")
+        check(is_same, where, f"another algorithm uses the preset {name}", "define one for each")
 
     def _find_baseline(self, method: Method) -> Method | None:
         """Find the row with which a method is compared. An initial estimate has none by default.
@@ -294,7 +294,7 @@ def _drop_repeats(methods: list[Method]) -> list[Method]:
     for method in methods:
         is_same = rows.setdefault((method.label, method.id), method) == method
         problem = f"two entries give the row {method.label!r} ({method.id}) different baselines"
-        check(is_same, "methods", problem, "for both comparisons, give one entry another name")
+        check(is_same, "methods", problem, "to get both comparisons, give one entry another name")
     return list(rows.values())
 
 
@@ -316,8 +316,10 @@ def _name_methods(methods: list[Method]) -> list[Method]:
         ]
         named = replace(method, name=", ".join([method.label, *words]))
         is_free = named.folder and named.folder not in by_folder and named.name != TRUE_FLOW_ROW
-        problem = f"the name {named.name!r} has no letters, or is too similar to another one"
-        check(is_free, "methods", problem, "set another name")
+        problem = (
+            f"the name {named.name!r} has no letters, or is too similar to that of another row"
+        )
+        check(is_free, "methods", problem, "set the key name to another text")
         by_folder[named.folder] = named
     return list(by_folder.values())
 

@@ -35,8 +35,8 @@ def sequences_from_videos(path: str, keys: Mapping[str, Any]) -> dict[str, Any]:
     videos = list_sequences(str(Path(path).expanduser()))
     sequences: dict[str, Any] = {name: {"video": video} for name, video in videos.items()}
     for name, own in keys.items():
-        remedy = f"the first names are {', '.join(list(videos)[:5])}; write digits in quotes"
-        check(name in videos, f"sequences.{name}", "the folder videos has no such video", remedy)
+        remedy = f"the videos include {', '.join(list(videos)[:5])}; put numeric names in quotes"
+        check(name in videos, f"sequences.{name}", f"{path} has no video of this name", remedy)
         # The model refuses a value that is no section.
         sequences[name] = sequences[name] | dict(own) if isinstance(own, Mapping) else own
     return sequences
@@ -56,8 +56,8 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     # Spreadsheets begin files with a byte order mark.
     with Path(table).open(encoding="utf-8-sig", errors="replace", newline="") as file:
         rows = csv.DictReader(file, dialect="excel-tab")
-        remedy = "save it as text in UTF-8, with tabs between the columns"
-        check("video" in (rows.fieldnames or ()), table, "no column video", remedy)
+        remedy = "save the table as text in UTF-8, with tabs between the columns"
+        check("video" in (rows.fieldnames or ()), table, "the column video is missing", remedy)
         for row in rows:
             where = f"{table}, line {rows.line_num}"
             check(None not in row, where, "more cells than the header has columns")

@@ -31,7 +31,7 @@ def check_networks(flows: Mapping[str, FlowSettings], uses_conda: bool) -> None:
         where = f"flows.{name}.model: {network.model}"
         if package := network.kind.package:
             is_there = uses_conda or find_spec(package)
-            check(is_there, where, f"needs {package}", f"run make {package}")
+            check(is_there, where, f"needs the package {package}", f"run make {package}")
         remedy = "run make .venv/workflow; the guided method also runs with flow: dis"
         check(uses_conda or find_spec("torch"), where, "needs PyTorch", remedy)
         if network.file:

@@ -25,9 +25,9 @@ def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) 
         return path
     labels = {label: entry[label] for label in ("subject", "action") if entry.get(label)}
     values = {"sequence": name} | labels | entry.get("placeholders", {})
-    remedy = "use " + ", ".join(f"{{{known}}}" for known in values)
+    remedy = "the placeholders are " + ", ".join(f"{{{known}}}" for known in values)
     for found in _PLACEHOLDER.findall(path):
-        check(found in values, key, f"the sequence {name!r} has no {{{found}}}", remedy)
+        check(found in values, key, f"the sequence {name!r} has no value for {{{found}}}", remedy)
     return _PLACEHOLDER.sub(lambda match: values[match[1]], path)
 
 

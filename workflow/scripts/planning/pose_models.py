@@ -49,13 +49,13 @@ def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]
             run.gpu |= keys.gpu
             run.conda = run.conda or keys.conda
             problem = f"another estimator runs {keys.model} in {run.conda}"
-            remedy = "to compare environments, give each its own function"
+            remedy = "to compare environments, give each estimator its own function"
             check(
                 keys.conda in (None, run.conda), f"estimators.{name}.{kind}.conda", problem, remedy
             )
             run.files.update(filter(None, [*keys.files, keys.conda]))
             skeleton = run.skeletons.setdefault(kind, keys.skeleton)
-            problem = f"another estimator says that {keys.model} has {skeleton}"
+            problem = f"another estimator gives {keys.model} the skeleton {skeleton}"
             check(skeleton == keys.skeleton, f"estimators.{name}.{kind}.skeleton", problem)
     return runs
 

@@ -22,7 +22,7 @@ def name_script(rule_file: Path, script: str) -> str:
     where, name = f'{rule_file.name}: code("{script}")', f"{rule_file.stem}/{script}"
     check(rule_file.parent.samefile(RULES), where, f"the rule must be in a file in {RULES}")
     path = SCRIPTS / f"{name}.py"
-    check(path.is_file(), where, f"the script must be {path}", "move it there")
+    check(path.is_file(), where, f"the script was not found at {path}", "move it there")
     return name
 
 

@@ -94,7 +94,7 @@ class VideoSequence:
         """Get an estimator with its placeholders, or raise an InputError if there is none."""
         remedy = "define it in this sequence, or in estimators for all sequences"
         where, estimators = f"sequences.{self.name}.estimators", self.settings.estimators
-        check(name in estimators, where, f"there is no {name}", remedy)
+        check(name in estimators, where, f"there is no estimator {name}", remedy)
         return estimators[name]
 
     def locate_estimates(self, estimator: str) -> SourceFiles:

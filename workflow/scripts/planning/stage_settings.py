@@ -109,7 +109,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             )
         case ["custom"]:
             return Content(config.custom)
-    raise InputError(f"{key}: no such settings (does an entry of methods pick this part?)")
+    raise InputError(f"{key}: no such settings (does any entry of methods select this preset?)")
 
 
 def _describe_refinement(refinement: Model) -> Content:

@@ -36,8 +36,8 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
     estimators = dataset.estimators
     followed = {item.followed for item in sequences if item.followed_sources}
     warnings = [
-        f"follow: the frames follow the person of {name}, which no method uses "
-        f"(to use your own estimates for that, set follow: {estimators[0]})"
+        f"follow: the frames follow the keypoints of the estimator {name}, which no method uses "
+        f"(to follow your own estimates, set follow: {estimators[0]})"
         for name in sorted(followed - set(estimators))
         # An estimator without keypoints takes MediaPipe's.
         if name != "mediapipe"
@@ -58,5 +58,5 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
         if name not in names
     }
     if unused:
-        warnings.append(f"{', '.join(sorted(unused))}: no effect, as no entry of methods picks it")
+        warnings.append(f"{', '.join(sorted(unused))}: no effect, as no method selects this preset")
     return warnings

@@ -8,8 +8,8 @@ from flowpose.errors import InputError, check
 
 # For the tables.
 ABOUT_JOINTS = (
-    "The true joints are 14 of SMPL's own. Published tables of 3DPW regress other joints from "
-    "SMPL's mesh, so they cannot be compared with these errors."
+    "The ground truth is 14 joints of the SMPL skeleton. Published results on 3DPW regress other "
+    "joints from SMPL's mesh, so they cannot be compared with these errors."
 )
 
 
@@ -28,7 +28,7 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
     # The labels list the videos: `imageFiles` has one more folder.
     folder = Path(threedpw["folder"], "sequenceFiles", threedpw["split"])
     files = {path.stem: path for path in sorted(folder.glob("[!.]*.pkl"))}
-    remedy = "docs/benchmarks.md says how to get them"
+    remedy = "docs/benchmarks.md says how to get 3DPW's labels"
     check(files, f"threedpw: {folder}", f"no .pkl files in {Path.cwd()}", remedy)
     unknown = [name for name in threedpw["videos"] or () if name not in files]
     problem = f"{folder} has no {', '.join(unknown)}; available: {', '.join(files)}"

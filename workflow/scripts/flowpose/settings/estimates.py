@@ -55,19 +55,23 @@ class PoseModelSettings(Model):
     skeleton: Annotated[
         SkeletonName | Annotated[list[Text], Field(min_length=1)],
         expects(f"one of {', '.join(get_args(SkeletonName))}, or a list of names of joints"),
-    ] = key(..., "the name of a skeleton, or [of each joint](own-estimates.md#from-any-other-tool)")
-    axes: PoseAxes | None = key(None, "the [axes](own-estimates.md#axes) of a pose")
+    ] = key(
+        ...,
+        "the model's joints: a skeleton's name, or [a list of joint "
+        "names](own-estimates.md#from-any-other-tool)",
+    )
+    axes: PoseAxes | None = key(None, "the [coordinate axes](own-estimates.md#axes) of the pose")
     boxes: bool = key(False, "`true` also gives the model [the person's box](#boxes) in each frame")
     only_used_frames: bool = key(
-        False, "`true` gives it only the frames that the config's key `frames` selects"
+        False, "`true` gives the model only the frames that the config key `frames` selects"
     )
-    gpu: bool = key(True, "`false` runs it on the CPU, and leaves the GPU to other jobs")
+    gpu: bool = key(True, "`false` runs the model on the CPU, and leaves the GPU to other jobs")
     weights: FilePath | None = key(
-        None, "a file or a folder. It is passed as `build(device, weights)`"
+        None, "a file or a folder, whose path is passed as in `build(device, weights)`"
     )
     files: list[FilePath] = key([], "further files or folders that the model reads")
     conda: FilePath | None = key(
-        None, "the file of [its own environment](#an-environment-of-its-own)"
+        None, "the file of a [conda environment](#an-environment-of-its-own) for the model"
     )
 
     @property
@@ -140,14 +144,13 @@ class EstimateSettings(Model):
         "[placeholders](#estimates-of-many-sequences), such as `{sequence}`",
     )
     keypoints: Annotated[dict[str, Any], SourceOf("keypoints")] | None = key(
-        None,
-        "the 2D keypoints. MediaPipe provides whichever of the two is `null`",
+        None, "the 2D keypoints, given like `pose`. MediaPipe provides whichever is `null`"
     )
     error_mm: PoseError | None = key(
         None,
-        "the [usual MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose. The "
-        "smaller it is, the less the guided method changes another tool's pose. By default, it is "
-        "60, and 110 for MediaPipe's pose and for one from keypoints alone",
+        "the [typical MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose in mm. "
+        "The smaller the error, the less the guided method changes another tool's pose. The "
+        "default is 60, or 110 for MediaPipe's pose and for a pose lifted from keypoints alone",
     )
 
     @model_validator(mode="before")
@@ -173,8 +176,8 @@ class EstimateSettings(Model):
         # The boxes are of the tracker's people, and other keypoints number the people anew.
         pose_has_boxes = self.pose and self.pose.get("boxes")
         if pose_has_boxes and self.keypoints and not self.keypoints.get("boxes"):
-            problem = "a pose with boxes needs keypoints with boxes, or else MediaPipe's"
-            raise make_error([(("keypoints",), f"{problem} (set boxes: true, or leave them out)")])
+            problem = "the pose model has boxes: true, so the keypoints need the same boxes"
+            raise make_error([(("keypoints",), f"{problem} (set boxes: true, or omit keypoints)")])
         return self
 
     @property

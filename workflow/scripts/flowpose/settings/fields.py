@@ -9,7 +9,7 @@ from flowpose._utils.validation import expects
 Count = Annotated[int, Field(ge=1), expects("an integer of at least 1")]
 Index = Annotated[int, Field(ge=0), expects("an integer of at least 0")]
 Positive = Annotated[float, Field(gt=0), expects("a number above 0")]
-NonNegative = Annotated[float, Field(ge=0), expects("a number from 0")]
+NonNegative = Annotated[float, Field(ge=0), expects("a number of at least 0")]
 Text = Annotated[str, Field(min_length=1), expects("a text")]
 # Snakemake would read braces as wildcards.
 FilePath = Annotated[str, Field(pattern=r"^[^{}]+$"), expects("a path without braces")]

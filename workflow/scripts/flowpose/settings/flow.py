@@ -26,9 +26,9 @@ class FlowSettings(Model):
 
     model: FlowModel = key(
         "raft_large",
-        "`raft_large`, `raft_small`, or `dis` (dense inverse search), which is much faster and "
-        "nearly as good for the pose. Or [any other](../docs/own-network.md): `ptlflow:MODEL`, "
-        "`FILE.py:FUNCTION`, or `folder:PATH`",
+        "the flow estimator: `raft_large`, `raft_small`, or `dis` (dense inverse search, much "
+        "faster and nearly as good for the pose). For [other sources](../docs/own-network.md), "
+        "write `ptlflow:MODEL`, `FILE.py:FUNCTION` or `folder:PATH`",
     )
     weights: FilePath | None = key(
         f"{DOWNLOADS}/raft-sintel/raft-sintel.pth",
@@ -37,43 +37,43 @@ class FlowSettings(Model):
     )
     files: list[FilePath] = key(
         [],
-        "further files or folders that your own network reads, such as its config. Its flows and "
-        "finetunings are repeated if one of them changes",
+        "further files or folders that your own network reads, such as its config. If one changes, "
+        "the network's flows and finetunings are computed again",
     )
     iterations: Count | None = key(
         20,
-        "RAFT's iterations for each pair of frames. Other networks use their own default unless "
-        "this is set",
+        "number of RAFT's update iterations for each pair of frames. Other networks use their own "
+        "default unless this key is set",
     )
     inference: Mode = key(
         "fast",
-        "the [mode](../docs/paper.md#the-fast-finetuning) in which the network runs. `exact` runs "
-        "it as the paper's authors do, and does not round the flow near the person. With `fast`, "
-        "RAFT stops early once the flow has settled",
+        "the [mode](../docs/paper.md#the-fast-finetuning) of inference. `exact` runs the network "
+        "as the paper's authors do, and saves the flow near the person without rounding. With "
+        "`fast`, RAFT stops iterating once the flow has converged",
     )
     precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = key(
         "auto",
-        "`float32`, `tf32`, `bfloat16` or `int8`; only RAFT offers the last two. `tf32` is "
-        "[faster on a GPU](../docs/cluster.md#gpus), and float32 on a CPU. `auto` is bfloat16 in "
-        "the fast mode if the hardware supports it, and otherwise float32. `int8` runs the "
-        "pretrained network, and the frozen encoders of a fast finetuning, in [int8]"
-        "(../docs/method.md#raft-in-int8) on a CPU. Everything else then runs as with `auto`",
+        "the network's number format: `float32`, `tf32`, or for RAFT also `bfloat16` or `int8`. "
+        "`tf32` is [faster on a GPU](../docs/cluster.md#gpus), and means float32 on a CPU. `auto` "
+        "is bfloat16 in the fast mode if the hardware supports it, and otherwise float32. On a "
+        "CPU, [`int8`](../docs/method.md#raft-in-int8) applies to the pretrained network and to "
+        "the frozen encoders of a fast finetuning; everything else runs as with `auto`",
     )
     crop_area_px: Count | None = key(
         None,
-        "if this is the `crop_flow` of `guided`: the area to which [the crop of the person]"
-        "(../docs/method.md#adapting-the-flow) is zoomed. The time grows with it. `null` is the "
+        "only for the guided method's `crop_flow`: the number of pixels to which [the person's "
+        "crop](../docs/method.md#adapting-the-flow) is zoomed; more take longer. `null` is the "
         "area of a cropped frame, or 36 % of a whole one, but at most 110,000",
     )
     use_pose_motion: bool = key(
         True,
-        "if this is the `crop_flow`: `false` gives a control. The pose then only says where the "
-        "person is, and not how they move",
+        "only for the guided method's `crop_flow`: `false` is a control experiment, in which the "
+        "pose only locates the person, and the motion of its joints is not used",
     )
     fusion: Literal["full", "preview"] = key(
         "full",
-        "if this is the `crop_flow`: `preview` is faster, because it leaves out the rounds of "
-        "[the fusion](../docs/fusion.md) whose gain can hardly be seen in a picture",
+        "only for the guided method's `crop_flow`: `preview` is faster than `full`, as it skips "
+        "the rounds of [merging candidate flows](../docs/fusion.md) whose gain is hardly visible",
     )
 
     @model_validator(mode="before")
@@ -96,7 +96,7 @@ class FlowSettings(Model):
                 check(getattr(self, name) == default, f"{where}.{name}", f"no effect with {model}")
             return
         names = ", or the name of a checkpoint" if kind.has_named_checkpoints else ""
-        problem = f"must be set for {model}: a file{names}"
+        problem = f"must be set for {model}: give the path of a file{names}"
         check(self.file or self.weights, f"{where}.weights", problem)
         if kind.is_optimised:
             check(self.iterations, f"{where}.iterations", f"must be set for {model}")
@@ -158,31 +158,32 @@ class FinetuningSettings(Model):
     mode: Mode = key(
         "fast",
         "`exact` trains as the paper's authors do. [`fast`](../docs/paper.md#the-fast-finetuning) "
-        "freezes BatchNorm and RAFT's encoders, and takes fewer steps",
+        "freezes BatchNorm and RAFT's encoders, and takes fewer optimiser steps",
     )
-    epochs: Count = key(3, "number of epochs, with one step per frame pair; 8 in exact mode")
+    epochs: Count = key(3, "passes over all frame pairs, with a step per pair; 8 in exact mode")
     max_steps: Index | None = key(
         160,
-        "the training stops after this many steps, however long the video is. `null` is no limit, "
-        "which is the default in exact mode. 0 gives a control without training",
+        "maximum number of optimiser steps, however long the video is. `null` means no limit, and "
+        "is the default in exact mode. 0 is a control experiment without training",
     )
     learning_rate: Positive | None = key(
         None,
-        "Adam's highest learning rate. `null` takes the network's own: `2.5e-4` for RAFT, of which "
-        "only a part is trained, and `6e-5` for others. In exact mode, it is constant, and `1e-5`",
+        "Adam's peak learning rate. `null` means `2.5e-4` for RAFT, of which only some layers are "
+        "trained, and `6e-5` for other networks. In exact mode, the rate is a constant `1e-5`",
     )
     batch_norm: Literal["frozen", "train"] = key(
         "frozen",
-        "with `train`, BatchNorm uses the statistics of each single image, which [can raise the "
-        "error](../docs/paper.md#against-the-exact-mode). That is the default in exact mode.",
+        "`frozen` keeps BatchNorm's pretrained statistics. `train`, the default in exact mode, "
+        "uses those of each single image, which [can raise the "
+        "error](../docs/paper.md#against-the-exact-mode)",
     )
     loss: Literal["smooth_l1", "l1", "l2"] = key(
-        "smooth_l1", "`smooth_l1`, `l1`, or `l2` for the squared distance"
+        "smooth_l1", "loss on the flow: `smooth_l1`, `l1`, or `l2` (the squared distance)"
     )
     limb_width: Width = key(
         "3 %",
-        "width of the limbs that are drawn into the target flow, in % of the frame's "
-        "longer side, or in px of the video. The authors use `30 px` in videos of 1000 px",
+        "width of the limbs that are drawn into the target flow, in % of the frame's longer side "
+        "or in px of the original video. The paper's authors use `30 px` in videos of 1000 px",
     )
 
     @model_validator(mode="before")

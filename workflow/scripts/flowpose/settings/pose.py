@@ -18,38 +18,37 @@ class EnergySettings(Model):
 
     sigma_prior_m: Positive = key(
         0.05,
-        "expected distance of a joint from the initial estimate, at the default `error_mm`. "
-        "A smaller sigma makes its term of "
-        "[the energy](../docs/method.md#refining-the-pose) stronger. Speeds are in m per 0.1 s",
+        "expected distance in m of a joint from the initial estimate, at the default `error_mm`. "
+        "Each sigma divides one term of [the energy](../docs/method.md#refining-the-pose), so a "
+        "smaller sigma makes that term stronger. Speeds are in m per 0.1 s",
     )
-    sigma_keypoint_m: Positive = key(0.03, "distance of a projected joint from its keypoint")
-    sigma_flow_m: Positive = key(0.03, "difference between a projected joint's motion and the flow")
+    sigma_keypoint_m: Positive = key(
+        0.03, "expected distance of a projected joint from its keypoint"
+    )
+    sigma_flow_m: Positive = key(0.03, "expected gap between a joint's 2D motion and the flow")
     sigma_flow_per_speed: Positive = key(
-        0.2,
-        "fraction of the joint's speed that is added to that sigma, as the flow's error grows "
-        "with it",
+        0.2, "fraction of a joint's speed added to `sigma_flow_m`, as fast flow is less accurate"
     )
-    sigma_bone_m: Positive = key(0.01, "rate of change of a bone's length")
+    sigma_bone_m: Positive = key(0.01, "expected rate of change of a bone's length")
     sigma_trunk_m: Positive = key(
-        0.05, "the same for the distance from hip to shoulder, where the back bends"
+        0.05, "expected rate of change of the hip-shoulder distance, as the back can bend"
     )
-    sigma_contact_m: Positive = key(0.02, "speed of an ankle whose foot is on the ground")
-    sigma_stance_m: Positive = key(0.004, "the same if the contact lasts for half a second")
+    sigma_contact_m: Positive = key(0.02, "expected speed of an ankle during ground contact")
+    sigma_stance_m: Positive = key(0.004, "expected ankle speed in a ground contact of 0.5 s")
     sigma_acceleration_m: Positive = key(
-        0.05, "acceleration of a joint relative to the root; more where the estimate moves fast"
+        0.05, "expected acceleration of a slow joint relative to the root, in m per (0.1 s)²"
     )
     sigma_acceleration_per_speed: Positive = key(
-        0.3,
-        "fraction of the joint's speed that is added to that sigma, as fast limbs accelerate more",
+        0.3, "fraction of a joint's speed that is added to `sigma_acceleration_m`"
     )
-    sigma_root_xy_m: Positive = key(0.1, "acceleration of the root parallel to the image")
+    sigma_root_xy_m: Positive = key(0.1, "expected root acceleration parallel to the image plane")
     sigma_root_z_m: Positive = key(
         0.004,
-        "acceleration of the root in depth. It is small, because errors in the person's scale "
-        "look like motion. In a jump, it rises up to `sigma_root_xy_m`",
+        "expected root acceleration in depth. The default is small, because errors in the person's "
+        "scale look like motion in depth. In a jump, it rises up to `sigma_root_xy_m`",
     )
     sigma_rotation_deg: Positive = key(
-        24.0, "global rotation of the estimate relative to the true pose, at an `error_mm` of 60"
+        24.0, "expected error of the initial pose's global orientation, at an `error_mm` of 60"
     )
 
 
@@ -58,23 +57,23 @@ class PoseSettings(EnergySettings):
 
     flow: Literal["dense", "sparse"] = key(
         "dense",
-        "the flow against which the first cycle refines the pose. `sparse` is the flow at the "
-        "joints alone: then the pose needs no dense flow",
+        "the flow against which the first cycle refines the pose: `dense` is the method's initial "
+        "flow; `sparse` is computed only at the keypoints, so that the pose needs no dense flow",
     )
     network: Annotated[bool | FilePath, expects("true, false, or the path of weights")] = key(
         True,
-        "whether [our network](../docs/lifter.md) corrects the pose's depth, or a file with other "
-        "weights",
+        "whether flowpose's [2D-to-3D lifting network](../docs/lifter.md) corrects the depth of "
+        "the joints. The path of a file runs that network with other weights",
     )
     repair: bool = key(True, "whether left/right swaps, lost limbs and outliers are repaired")
-    follow_flow: bool = key(True, "`false` uses the flow only for the repair and for foot contacts")
+    follow_flow: bool = key(True, "`false` uses the flow only for `repair` and foot contacts")
 
 
 class FilterSettings(Model):
     """How the algorithm `filter` smooths the pose."""
 
     filter: Literal["gaussian", "savitzky_golay"] = key(
-        "gaussian", "`gaussian` or `savitzky_golay`. Both ignore a camera's motion"
+        "gaussian", "the temporal filter: `gaussian` or `savitzky_golay`. Both ignore camera motion"
     )
 
 
@@ -82,13 +81,15 @@ class PaperWeights(Model):
     """The weights of the terms of the paper's energy. The defaults are the authors'."""
 
     prior: NonNegative = key(
-        400.0, "weight of the estimate in [their energy](../docs/paper.md#5-pose-optimisation)"
+        400.0,
+        "weight of staying near the initial pose in [the paper's "
+        "energy](../docs/paper.md#5-pose-optimisation)",
     )
-    temporal: NonNegative = key(300.0, "weight of the joints' motion")
-    bones: NonNegative = key(10000.0, "weight of changes in bone length")
-    camera: NonNegative = key(0.1, "weight of the camera's motion")
-    keypoints: NonNegative = key(0.01, "weight of the keypoints")
-    flow: NonNegative = key(0.01, "weight of the flow")
+    temporal: NonNegative = key(300.0, "weight of the penalty on joint motion between frames")
+    bones: NonNegative = key(10000.0, "weight of the penalty on changes in bone length")
+    camera: NonNegative = key(0.1, "weight of the penalty on camera motion between frames")
+    keypoints: NonNegative = key(0.01, "weight of the reprojection error to the 2D keypoints")
+    flow: NonNegative = key(0.01, "weight of the gap between the joints' 2D motion and the flow")
 
 
 class TermSettings(Model):
@@ -97,10 +98,9 @@ class TermSettings(Model):
     function: Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$"), expects("FILE.py:FUNCTION")] = key(
         ..., "the function that computes the residual, such as `my_terms.py:acceleration`"
     )
-    weight: NonNegative = key(..., "the weight of the term. With 0, the term changes nothing")
+    weight: NonNegative = key(..., "weight of the term in the energy; 0 switches it off")
     files: list[FilePath] = key(
-        [],
-        "further files or folders that it reads. If one changes, the pose is refined again",
+        [], "files or folders that the function reads; if one changes, the pose is refined again"
     )
 
 
@@ -112,16 +112,16 @@ TermName = Annotated[
 class PaperSettings(Model):
     """How the paper's method refines the pose. The defaults are the authors'."""
 
-    steps: Count = key(1500, "maximum number of Adam steps for the pose")
-    learning_rate: Positive = key(1e-3, "learning rate of those steps")
+    steps: Count = key(1500, "maximum number of optimiser (Adam) steps for the pose")
+    learning_rate: Positive = key(1e-3, "Adam's learning rate for the pose")
     weights: PaperWeights = Field(default_factory=PaperWeights)
     terms: dict[TermName, TermSettings] = key(
-        {}, "[your own terms](../docs/extend.md#a-new-term) by their names"
+        {}, "[additional energy terms](../docs/extend.md#a-new-term) of your own, by name"
     )
 
     @model_validator(mode="after")
     def _check_names_of_terms(self) -> Self:
-        problem = "the paper's energy has a term of this name (choose another name)"
+        problem = "the paper's energy already has a term of this name (choose another name)"
         if taken := [name for name in self.terms if name in PaperWeights.model_fields]:
             raise make_error([(("terms", name), problem) for name in taken])
         return self

@@ -51,23 +51,22 @@ ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
 class FrameSettings(Model):
     """Which frames of a video are used, and their size."""
 
-    first: Index = key(1, "the first frame used, counted from 0 at `start`")
-    step: Count | None = key(None, "use every n-th frame; 5 unless `rate` is set")
-    rate: Positive | None = key(None, "instead of `step`, use about this many frames per second")
+    first: Index = key(1, "index of the first frame to process, counted from 0 at `start`")
+    step: Count | None = key(None, "process every n-th frame; 5 unless `rate` is set")
+    rate: Positive | None = key(None, "frames to process per second, roughly; replaces `step`")
     count: Annotated[int, Field(ge=3), expects("an integer of at least 3")] | None = key(
         None,
-        "use at most this many frames. MediaPipe then takes the largest person at the start of "
-        "the video, if anybody is there",
+        "maximum number of frames to process. With this limit, `person: largest` selects the "
+        "largest person at the start of the video, if MediaPipe finds a person there",
     )
-    start: NonNegative | None = key(None, "start of the part to use, in seconds")
-    end: NonNegative | None = key(None, "its end")
-    width: Side | None = key(None, "scale the crop to this width in px")
+    start: NonNegative | None = key(None, "time in the video at which to start, in seconds")
+    end: NonNegative | None = key(None, "time in the video at which to stop, in seconds")
+    width: Side | None = key(None, "width in px to which the cropped frames are scaled")
     max_side: Side | None = key(
-        None, "instead of `width`, scale the crop down so that no side exceeds this length"
+        None, "scale the cropped frames down to this longer side in px; replaces `width`"
     )
     jpeg: bool = key(
-        False,
-        "`true` compresses the frames of a video file after scaling, as the paper's authors do",
+        False, "`true` compresses a video file's scaled frames as JPEG, as the paper's authors do"
     )
 
     @model_validator(mode="after")
@@ -85,8 +84,8 @@ class VideoSettings(Model):
 
     fps: Positive | None = key(
         None,
-        "frame rate of the recording, for images and slow motion; `frames` then refers to the "
-        "corrected times",
+        "true frame rate of the recording in Hz, for a folder of images or a slow-motion video. "
+        "The times and the rate in `frames` then refer to real time",
     )
     rotate: Rotation = key(
         0,
@@ -95,32 +94,32 @@ class VideoSettings(Model):
     )
     focal_length: FocalLength | None = key(
         None,
-        "`1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the file, "
-        "or is 0.85 of the image's longer side",
+        "focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm "
+        "equivalent). By default, the file's metadata is used, or 0.85 times the longer side",
     )
     intrinsics: Intrinsics | None = key(
         None,
-        "`[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set, "
-        "`focal_length` is not used. Human3.6M and 3DPW have their own",
+        "`[fx, fy, cx, cy]` of a calibrated camera in px of the original video, as in OpenCV. This "
+        "overrides `focal_length`. Human3.6M and 3DPW come with their own intrinsics",
     )
     height: Height | None = key(
-        None,
-        "the person's height in m, to which the guided method scales the joints and the trajectory",
+        None, "the person's height in m; the guided method scales the joints and trajectory to it"
     )
     crop: CropField | None = key(
         None,
-        "`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the "
-        "whole image",
+        "the region to process: `[x, y, width, height]` in px of the original video, `person` for "
+        "a crop that follows the person, or `null` for the whole image",
     )
     person: PersonField = key(
         "largest",
-        "`largest` is the person who is largest, most central and moves most. Or a number in "
-        "`people.png`. Another tool's keypoints number their people by the same rule",
+        "the person to process: a number from `people.png`, or `largest` for the one who is "
+        "largest, most central and moves most. People in another tool's keypoints are numbered by "
+        "the same ranking",
     )
     detector: DetectorField = key(
         "mediapipe",
-        "[what finds the people](../docs/detectors.md) for flowpose's tracker: `mediapipe`, "
-        "`my.py:build`, or the name of a detector on Hugging Face",
+        "the [person detector](../docs/detectors.md) of flowpose's tracker: `mediapipe`, your own "
+        "function such as `my.py:build`, or the name of a model on Hugging Face",
     )
     landmarks: FilePath | None = key(
         None,
@@ -129,7 +128,7 @@ class VideoSettings(Model):
     )
     cuts: Cuts = key(
         "auto",
-        "the first frame of each [shot](../docs/own-video.md#shots), counted from 0. `auto` finds "
-        "them, and `[]` takes the video as one shot",
+        "the first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted "
+        "from 0. `auto` detects the cuts, and `[]` treats the video as one continuous shot",
     )
     frames: FrameSettings = Field(default_factory=FrameSettings)
