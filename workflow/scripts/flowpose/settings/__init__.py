@@ -1,11 +1,22 @@
-"""The settings of the method: the keys of a config, and the arguments of the Python API.
+"""All settings of flowpose: the keys of a config file, and the arguments of the Python API.
 
-Each key is defined once, in the module of its subject, with its type, its default and its meaning.
-`make docs` generates the JSON schema and config/README.md from them. planning/configuration.py adds
-the keys that only the workflow has.
+Each key is defined once, as a field of a pydantic model with its type, default and description.
+`make docs` generates the JSON schema and the tables in config/README.md from these models. The keys
+that only the Snakemake workflow has are in planning/configuration.py.
 
-A job runs again if the value of one of its keys changes. An edit of this package itself repeats
-nothing. So keep all computations out of it.
+The modules, in the order in which a video is processed:
+
+- `video`: which frames and which person are processed, and the camera.
+- `estimates`: where the initial 3D pose and the 2D keypoints come from.
+- `flow` and `flow_kinds`: the optical flow estimator, and how it is finetuned.
+- `pose`: how each algorithm refines the pose.
+- `extraction`: the options of the command `flowpose` and of `video_poses`.
+
+These build on `fields` (types of values), `merging` (combining nested settings), `parts` (the
+built-in presets, which are named groups of settings such as `flows.raft`) and `downloads`.
+
+The workflow reruns a job when the value of one of its settings changes, but not when the code of
+this package is edited. So this package must not contain any computation that affects results.
 """
 
 # Every name that is imported here is offered to other packages.

@@ -1,4 +1,9 @@
-"""The parts in `estimators`: the models of other tools, or their files."""
+"""Settings that say where the initial 3D pose and the 2D keypoints come from.
+
+An estimator is a preset, that is, a named group of settings, under the config key `estimators`. The
+pose and the keypoints each come from another tool's file, from a user's model that flowpose runs,
+or by default from flowpose's own tracker, which uses MediaPipe.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -15,7 +20,7 @@ from flowpose.settings.fields import Count, FilePath, FolderPath, Index, Text, k
 
 ESTIMATE_KINDS = ("pose", "keypoints")
 
-# The workflow fills in their placeholders, such as {sequence}.
+# Paths that may contain placeholders such as {sequence}, which the workflow fills in.
 FilePattern = Annotated[
     str,
     Field(pattern=r"^([^{}]|\{\w+\})+$"),
@@ -30,13 +35,21 @@ PoseError = Annotated[float, Field(ge=1, le=500), expects("an error in mm, from 
 
 
 class FileFrames(Model):
-    """Which frames of the video a file has: its number n is the frame `first + n * step`."""
+    """The mapping from the frame numbers in an estimate's file to the frames of the video.
+
+    Entry n of the file belongs to frame `first + n * step` of the video. For example, the files of
+    the paper's authors have `first: 1, step: 5`.
+
+    Attributes:
+        first: The frame of the video, counted from 0, to which entry 0 belongs.
+        step: The number of video frames between two entries.
+    """
 
     first: Annotated[int, expects("an integer")] = 0
     step: Count = 1
 
 
-# The keys of formats that are neither paths nor any text.
+# The types of those keys of file formats whose values are neither paths nor free text.
 _OTHER_TYPES = {
     "person_id": Index,
     "axes": PoseAxes,
@@ -46,7 +59,11 @@ _OTHER_TYPES = {
 
 
 class PoseModelSettings(Model):
-    """A function that estimates a pose, keypoints or both (docs/own-model.md)."""
+    """Settings of a user's own model that estimates 3D poses, 2D keypoints or both.
+
+    The user writes a Python function that builds the model, and flowpose runs the model on the
+    frames of the video. docs/own-model.md describes the function and these keys.
+    """
 
     model: Annotated[
         Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$")] | SkipJsonSchema[Callable[..., Any]],
@@ -76,21 +93,28 @@ class PoseModelSettings(Model):
 
     @property
     def call(self) -> tuple[object, ...]:
-        """What decides the model's output. Sources that agree in this share one run."""
+        """The settings that determine the model's output: function, weights, boxes and frames.
+
+        If a pose and keypoints are configured with equal values here, the model runs only once for
+        both.
+        """
         return self.model, self.weights, self.boxes, self.only_used_frames
 
 
 @dataclass(frozen=True)
 class SourceOf:
-    """Annotates the source of an input: a `format`, with the keys that its reader takes.
+    """A pydantic annotation that validates the config's description of an input file.
 
-    An estimate may have the keys of `PoseModelSettings` instead.
+    Such a description, called a source, has a `format` and the keys that the reader of this format
+    takes, for example `{format: npz, file: walk.npz}`. The source of a pose or of keypoints may
+    instead describe a user's model, with the keys of `PoseModelSettings`.
 
     Attributes:
-        kind: The kind of input, such as "pose".
-        default: The format that is assumed if none is given.
-        is_for_all: Whether it serves all sequences, so that its paths may have placeholders.
-            Those of estimates always may.
+        kind: The kind of input: "pose", "keypoints", "truth" or "true_flow".
+        default: The format that is assumed if the source names none.
+        is_for_all: Whether one source serves all sequences, so that its paths may contain
+            placeholders such as `{sequence}`. The paths of poses and keypoints may always contain
+            placeholders.
     """
 
     kind: str
@@ -107,6 +131,7 @@ class SourceOf:
         return {"anyOf": [form.model_json_schema() for form in forms]}
 
     def _validate(self, source: dict[str, Any]) -> dict[str, Any]:
+        """Check a source against the keys of its format or of a model, and fill in the defaults."""
         if "model" in source and self.kind in ESTIMATE_KINDS:
             # Unlike `model_dump`, this passes on a callable as it is.
             return dict(PoseModelSettings.model_validate(source))
@@ -118,7 +143,10 @@ class SourceOf:
 
 @cache
 def _build_source(source: SourceOf, name: str) -> type[Model]:
-    """Make the model of a format from the parameters of its reader."""
+    """Create the pydantic model that validates the config keys of one file format.
+
+    The model's fields are the required and optional parameters of the reader of the format `name`.
+    """
     reader = FORMATS[source.kind][name]
     has_placeholders = source.is_for_all or source.kind in ESTIMATE_KINDS
     types: dict[str, Any] = {
@@ -135,7 +163,12 @@ def _build_source(source: SourceOf, name: str) -> type[Model]:
 
 
 class EstimateSettings(Model):
-    """Other tools' models or files. What is left out comes from MediaPipe."""
+    """Settings that take the initial 3D pose and 2D keypoints from other tools' files or models.
+
+    Whichever of `pose` and `keypoints` is not set comes from flowpose's own tracker, which uses
+    MediaPipe. If one file or one model provides both, its keys may be written directly, as in
+    `{format: npz, file: walk.npz}`.
+    """
 
     pose: Annotated[dict[str, Any], SourceOf("pose")] | None = key(
         None,
@@ -156,7 +189,11 @@ class EstimateSettings(Model):
     @model_validator(mode="before")
     @classmethod
     def _spell_out(cls, values: Any) -> Any:
-        """Expand the short forms for one tool: a model, a file, or METRO with DCPose."""
+        """Expand the short form, which names one file or model, into `pose` and `keypoints`.
+
+        A file without a `format` is taken to be MediaPipe's. With `format: metro`, the key
+        `keypoints` is the path of DCPose's file.
+        """
         if not isinstance(values, dict) or not {"file", "model"} & values.keys():
             return values
         source = dict(values) if "model" in values else {"format": "mediapipe"} | values
@@ -173,7 +210,8 @@ class EstimateSettings(Model):
 
     @model_validator(mode="after")
     def _check_boxes(self) -> Self:
-        # The boxes are of the tracker's people, and other keypoints number the people anew.
+        """Reject a pose model that gets the tracker's boxes if the given keypoints do not."""
+        # The boxes use the tracker's person numbers, but other keypoints would renumber the people.
         pose_has_boxes = self.pose and self.pose.get("boxes")
         if pose_has_boxes and self.keypoints and not self.keypoints.get("boxes"):
             problem = "the pose model has boxes: true, so the keypoints need the same boxes"
@@ -182,7 +220,10 @@ class EstimateSettings(Model):
 
     @property
     def models(self) -> dict[str, PoseModelSettings]:
-        """The model of "pose" and that of "keypoints", where these are not files."""
+        """The settings of the user's models, under the keys "pose" and "keypoints".
+
+        A key is absent if that estimate comes from a file or from flowpose's own tracker.
+        """
         sources = {kind: getattr(self, kind) or {} for kind in ESTIMATE_KINDS}
         return {
             kind: PoseModelSettings(**keys) for kind, keys in sources.items() if "model" in keys
@@ -190,31 +231,38 @@ class EstimateSettings(Model):
 
     @property
     def may_have_several_people(self) -> bool:
-        """Whether its keypoints may have people to choose from."""
+        """Whether the 2D keypoints can contain more than one person, so that one must be chosen.
+
+        This is false only for file formats that hold a single person.
+        """
         name = (self.keypoints or {}).get("format")
         return not (name and FORMATS["keypoints"][name].is_single)
 
     @property
     def has_boxes(self) -> bool:
-        """Whether one of its models gets the boxes of flowpose's tracker."""
+        """Whether any of the user's models is given bounding boxes from flowpose's tracker."""
         return any(model.boxes for model in self.models.values())
 
     @property
     def needs_tracks(self) -> bool:
-        """Whether the tracker gives the boxes, the pose or the keypoints."""
+        """Whether flowpose's tracker must run, to provide bounding boxes, the pose or keypoints."""
         return self.has_boxes or not (self.pose and self.keypoints)
 
     @property
     def has_single_pose(self) -> bool:
-        """Whether its pose comes from a model that gets no boxes, and gives no keypoints.
+        """Whether the 3D pose comes from a user's model that cannot tell people apart.
 
-        Nothing can then tell that model whose pose is wanted.
+        This is the case if the model neither gets a person's bounding box nor outputs the
+        keypoints, too. Such a model returns the same pose whichever person is asked for.
         """
         pose, keypoints = map(self.models.get, ESTIMATE_KINDS)
         return bool(pose and not pose.boxes and not (keypoints and keypoints.call == pose.call))
 
     @property
     def are_tracked(self) -> bool:
-        """Whether all estimates come from flowpose's own tracker, in this run or an earlier one."""
+        """Whether all estimates come from flowpose's own tracker, rather than from another tool.
+
+        A file that the tracker wrote in an earlier run also counts.
+        """
         sources = filter(None, (self.pose, self.keypoints))
         return all(source.get("format") in ("people", "people_3dpw", "none") for source in sources)

@@ -1,4 +1,8 @@
-"""The keys of `video_poses`, of the command `flowpose`, and of the rule `extract`."""
+"""Settings for extracting the poses and the flow of whole videos, without any evaluation.
+
+Three entry points share these settings: the function `video_poses`, the command `flowpose`, and the
+workflow's rule `extract`, which processes a data set on a cluster.
+"""
 
 from typing import Any, Literal
 
@@ -14,13 +18,28 @@ Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay",
 
 
 def only_guides(flow: Any) -> bool:
-    """Tell whether the keys of a flow only say how the poses guide it. A video then keeps DIS."""
+    """Tell whether flow settings only adjust how the poses guide the flow, and name no model.
+
+    Such settings, for example `{"fusion": "preview"}`, must not switch a video from its default
+    estimator, dense inverse search (DIS), to RAFT, which is the default of `FlowSettings`.
+
+    Args:
+        flow: The value of the setting `flow` as the user wrote it, before validation.
+
+    Returns:
+        True for a non-empty dictionary with no keys but `crop_area_px`, `use_pose_motion` and
+        `fusion`.
+    """
     names = flow.keys() if isinstance(flow, dict) else set()
     return bool(names) and names <= {"crop_area_px", "use_pose_motion", "fusion"}
 
 
 class PeopleSettings(Model):
-    """The keywords of `video_poses`. Those without a type are validated like a study's keys."""
+    """The keyword arguments of `video_poses`, which tracks people and estimates their poses.
+
+    `video_poses` describes each argument. The fields of type `Any` are validated later, by the
+    classes that validate the same keys in the workflow's config, such as `VideoSettings`.
+    """
 
     people: Count | None = None
     person: Count | None = None
@@ -40,7 +59,18 @@ class PeopleSettings(Model):
 
 
 class ExtractionSettings(PeopleSettings):
-    """Those keywords, three of `video_flow`, and the files to write (docs/own-video.md)."""
+    """The options of the command `flowpose`: the pose settings, the flow, and the files to write.
+
+    Attributes:
+        flow: The optical flow estimator, as the name of a preset such as "dis", or as its settings.
+        max_side: The flow of a larger video is computed at this longer side, in px.
+        jobs: How many videos, or how many flows of a single video, are computed at a time.
+        exports: The additional file formats to write, such as "bvh" or "flo".
+        bound: The flow in the JPEG images of the export "denseflow" is clipped to ± this value, in
+            px.
+        page: Whether to write the web page that shows the results.
+        labels: The path of a CSV file with the class and the split of each clip of a data set.
+    """
 
     flow: Any = "dis"
     max_side: Side | None = WORKING_SIDE_PX
@@ -52,7 +82,11 @@ class ExtractionSettings(PeopleSettings):
 
     @property
     def has_other_network(self) -> bool:
-        """Whether the keys name a flow network, a pose model or a detector, which may be large."""
+        """Whether these settings use a flow network, a pose model or a non-default detector.
+
+        Such networks need PyTorch, more memory and possibly a GPU, unlike the defaults, MediaPipe
+        and dense inverse search.
+        """
         names = [
             get_value(self.estimator, key) for key in ("model", "pose.model", "keypoints.model")
         ]
@@ -60,14 +94,27 @@ class ExtractionSettings(PeopleSettings):
         return any(names) or not is_dis or self.detector != "mediapipe"
 
     def for_clips(self) -> "ExtractionSettings":
-        """Make the settings of each clip of a data set. With exports, pages must be asked for."""
+        """Derive the settings for a single clip from the settings of a whole data set.
+
+        Returns:
+            A copy without `jobs` and without the keys of subclasses. If any `exports` are
+            requested, `page` defaults to false.
+        """
         names = self.model_fields_set & ExtractionSettings.model_fields.keys() - {"jobs"}
         given = {name: getattr(self, name) for name in names}
         return ExtractionSettings.parse({"page": not self.exports} | given)
 
 
 class ShardSettings(ExtractionSettings):
-    """The section `extract` of the workflow's config (docs/data-set.md)."""
+    """The config section `extract`, which processes a data set of videos in parallel jobs.
+
+    The section takes the options of the command `flowpose`, and the keys below (docs/data-set.md).
+
+    Attributes:
+        videos: The folder with the videos.
+        out: The folder for the results.
+        shards: The number of jobs among which the videos are divided.
+    """
 
     videos: Text
     out: Text

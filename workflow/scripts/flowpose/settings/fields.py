@@ -1,4 +1,8 @@
-"""The types of values that keys may have, and `key`, which defines a key."""
+"""Value types that several settings share, and the function `key`, which declares a setting.
+
+Each type combines pydantic's constraints with a phrase for error messages, such as "a number above
+0".
+"""
 
 from typing import Annotated, Any
 
@@ -18,6 +22,7 @@ FolderPath = Annotated[
 ]
 Side = Annotated[int, Field(ge=16), expects("an integer of at least 16")]
 Height = Annotated[float, Field(ge=0.4, le=2.6), expects("a height in m, from 0.4 to 2.6")]
+# A regular expression for a positive decimal number, for values that are written with a unit.
 ABOVE_0 = r"(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*)"
 Width = Annotated[
     str,
@@ -27,10 +32,19 @@ Width = Annotated[
 
 
 def is_function(name: str) -> bool:
-    """Tell whether a value names a user's function, such as `my.py:build`."""
+    """Tell whether a setting's value names a function in a user's file, such as `my.py:build`."""
     return ".py:" in name
 
 
 def key(default: Any, meaning: str) -> Any:
-    """Define a key. The default `...` makes it required, and `meaning` goes to config/README.md."""
+    """Declare a config key as a pydantic field with a default and a description.
+
+    Args:
+        default: The value that is used if the key is not set. `...` makes the key required.
+        meaning: The description for users, in Markdown. `make docs` copies it into the tables of
+            the documentation and into the JSON schema.
+
+    Returns:
+        The field, to be assigned to an annotated attribute of a settings class.
+    """
     return Field(default, description=meaning)

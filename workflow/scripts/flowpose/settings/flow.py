@@ -1,4 +1,7 @@
-"""The keys of the parts in `flows` and `finetunings`."""
+"""Settings of the optical flow estimators, and of the finetuning of a flow network.
+
+A config lists presets, that is, named groups of these settings, under `flows` and `finetunings`.
+"""
 
 from typing import Annotated, Any, Literal
 
@@ -10,6 +13,7 @@ from flowpose.settings.downloads import DOWNLOADS
 from flowpose.settings.fields import Count, FilePath, Index, Positive, Width, key
 from flowpose.settings.flow_kinds import CUSTOM, FLOW_KINDS, FOLDER, FlowKind, parse_model
 
+# The finetuning recipe of the paper's authors, which gives the defaults of `mode: exact`.
 _AUTHORS = {"epochs": 8, "max_steps": None, "learning_rate": 1e-5, "batch_norm": "train"}
 
 FlowModel = Annotated[
@@ -22,7 +26,12 @@ Mode = Literal["fast", "exact"]
 
 
 class FlowSettings(Model):
-    """An estimator of the dense optical flow."""
+    """Settings that choose a dense optical flow estimator, and say how it is run.
+
+    The estimator is RAFT, dense inverse search (DIS), a model from ptlflow, a user's own network,
+    or a folder of precomputed flows. The defaults of the fields are those of `raft_large`; other
+    models override some of them.
+    """
 
     model: FlowModel = key(
         "raft_large",
@@ -79,15 +88,20 @@ class FlowSettings(Model):
     @model_validator(mode="before")
     @classmethod
     def _add_defaults_of_model(cls, values: Any) -> Any:
+        """Fill in the defaults that depend on `model`; for example, DIS has no `weights`."""
         if not isinstance(values, dict) or "model" not in values:
             return values
         return {**parse_model(str(values["model"]))[0].defaults, **values}
 
     def check_keys(self, where: str = "flow") -> None:
-        """Check that the keys fit the model. `where` names this part in the message.
+        """Check that the other settings are compatible with the chosen flow model.
+
+        Args:
+            where: The config key of these settings, such as "flows.raft", for the error message.
 
         Raises:
-            InputError: The model needs a key that is not set, or does not offer a value.
+            InputError: The model requires a key that is not set, does not support the `precision`,
+                or would ignore a key that is set.
         """
         kind, model = self.kind, self.model
         check(self.file or not self.files, f"{where}.files", f"no effect with {model}")
@@ -108,39 +122,45 @@ class FlowSettings(Model):
 
     @property
     def kind(self) -> FlowKind:
-        """What `model` names."""
+        """The kind of flow estimator that `model` names, such as RAFT, DIS or a ptlflow model."""
         return parse_model(self.model)[0]
 
     @property
     def name(self) -> str:
-        """The name or the path in `model`, such as `gma` for `ptlflow:gma`."""
+        """The model's name or path without its prefix or function: `gma` for `ptlflow:gma`."""
         return parse_model(self.model)[1]
 
     @property
     def folder(self) -> str:
-        """The path of the flows, if `model` is a folder. Otherwise it is empty."""
+        """The folder of precomputed flows if `model` is `folder:PATH`, or else an empty string."""
         return self.name if self.kind is FOLDER else ""
 
     @property
     def file(self) -> str:
-        """The Python file of a custom network. For any other `model`, it is empty."""
+        """The user's Python file if `model` is `FILE.py:FUNCTION`, or else an empty string."""
         return self.name if self.kind is CUSTOM else ""
 
     @property
     def is_network(self) -> bool:
-        """Whether `model` is a network in PyTorch."""
+        """Whether the estimator is a neural network, unlike DIS or a folder of flows."""
         return self.kind.network_class is not None
 
     @property
     def network_class(self) -> str:
-        """Its subclass of `Network`, as `module:class` in `flowpose.flow.networks`; or empty."""
+        """The name of the `Network` subclass that runs this model; empty if it is no network.
+
+        The name has the form `module:class`, relative to the package `flowpose.flow.networks`.
+        """
         if self.kind.is_optimised and self.precision == "int8":
             return "int8.network:Int8Network"
         return self.kind.network_class or ""
 
     @property
     def weights_file(self) -> str | None:
-        """The file of the network's weights, unless it finds them by itself."""
+        """The path of the network's weights file, or None if `weights` does not name a file.
+
+        The result is also None for a checkpoint name of ptlflow, such as `things`.
+        """
         if not (self.is_network and self.weights):
             return None
         is_name = self.kind.has_named_checkpoints and is_checkpoint_name(self.weights)
@@ -148,12 +168,20 @@ class FlowSettings(Model):
 
 
 def is_checkpoint_name(weights: object) -> bool:
-    """Tell one of ptlflow's names for checkpoints, such as `things`, from the path of a file."""
+    """Tell whether a value of `weights` is a ptlflow checkpoint name rather than a file path.
+
+    A name, such as `things`, contains neither a dot nor a slash.
+    """
     return not {".", "/"} & set(str(weights))
 
 
 class FinetuningSettings(Model):
-    """How the network is finetuned. The defaults of the fields are those of the fast mode."""
+    """Settings for finetuning a flow network on one video, toward the motion of the pose.
+
+    The defaults of the fields are those of the fast mode. With `mode: exact`, the defaults become
+    the recipe of the paper's authors: 8 epochs without a step limit, a learning rate of 1e-5, and
+    BatchNorm in training mode.
+    """
 
     mode: Mode = key(
         "fast",
@@ -189,5 +217,6 @@ class FinetuningSettings(Model):
     @model_validator(mode="before")
     @classmethod
     def _add_defaults_of_exact_mode(cls, values: Any) -> Any:
+        """With `mode: exact`, use the values of the paper's authors for keys that are not set."""
         is_exact = isinstance(values, dict) and values.get("mode") == "exact"
         return _AUTHORS | values if is_exact else values

@@ -1,4 +1,8 @@
-"""The kinds of `flow.model`: how each is written, what runs it, and what it offers."""
+"""The table of the kinds of optical flow estimators that the setting `model` can name.
+
+Each entry says how the value is written, which class runs the estimator, and what the estimator
+needs and supports. A new source of flow networks needs an entry in `FLOW_KINDS`.
+"""
 
 import re
 from collections.abc import Mapping
@@ -8,17 +12,21 @@ from typing import Any
 
 @dataclass(frozen=True, eq=False)
 class FlowKind:
-    """A kind of `flow.model`. Its modules are named relative to `flowpose.flow.networks`.
+    """One kind of optical flow estimator, such as RAFT, a ptlflow model or a folder of flows.
 
     Attributes:
-        pattern: A regular expression for the value. Its group is the name or the path in it.
-        network_class: Its subclass of `Network`, as `module:class`. None if it has no network.
-        environment: The conda environment of its jobs.
-        package: The package that it needs beside PyTorch. Another version reruns its jobs.
-        defaults: The keys of `flow` whose defaults differ from those of `raft_large`.
-        is_optimised: Whether it has our own implementation of RAFT: bfloat16, int8, a fast training
-            step, and recomputed activations.
-        has_named_checkpoints: Whether `flow.weights` may be a name, such as `things`.
+        pattern: A regular expression for the values of the setting `model` that are of this kind.
+            The first group captures the model's name or path.
+        network_class: The `Network` subclass that runs the estimator, as `module:class` relative to
+            `flowpose.flow.networks`. None if the estimator is not a neural network.
+        environment: The name of the conda environment in envs/ in which its jobs run.
+        package: The Python package that is required in addition to PyTorch, if any. A new version
+            of the package reruns the estimator's jobs.
+        defaults: The flow settings whose defaults differ from those of `raft_large`.
+        is_optimised: Whether this is flowpose's own implementation of RAFT, which supports
+            bfloat16, int8, a fast training step, and recomputing activations to save memory.
+        has_named_checkpoints: Whether the setting `weights` may be the name of a published
+            checkpoint, such as `things`, instead of a path.
     """
 
     pattern: str
@@ -52,19 +60,24 @@ PTLFLOW = replace(
     package="ptlflow",
     has_named_checkpoints=True,
 )
-# It takes as many iterations as our RAFT, and an initial flow.
+# ptlflow's RAFT has the same default `iterations` as flowpose's, and accepts an initial flow.
 PTLFLOW_RAFT = replace(
     PTLFLOW, pattern="ptlflow:(raft|raft_small)", defaults={"weights": None, "precision": "float32"}
 )
 
-# The first one that matches counts.
+# A value has the first kind whose pattern matches, so the order matters.
 FLOW_KINDS = (RAFT, RAFT_SMALL, DIS, FOLDER, PTLFLOW_RAFT, PTLFLOW, CUSTOM)
 
 
 def parse_model(model: str) -> tuple[FlowKind, str]:
-    """Split a value of `flow.model` into its kind, and the name or the path in it.
+    """Determine which kind of flow estimator a value of the setting `model` names.
 
-    A value that is not valid counts as a custom network. The validation refuses it.
+    Args:
+        model: A value such as "raft_large", "ptlflow:gma" or "my.py:build".
+
+    Returns:
+        The kind, and the name or path within the value, such as "gma" or "my.py". An invalid value
+        is returned unchanged as a user's own network; `FlowSettings` rejects it afterwards.
     """
     for kind in FLOW_KINDS:
         if match := re.fullmatch(kind.pattern, model):

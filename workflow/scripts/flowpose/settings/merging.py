@@ -1,4 +1,4 @@
-"""Reading and merging keys as a user writes them, before they are validated."""
+"""Helpers that read and merge nested dictionaries of settings before they are validated."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -7,9 +7,18 @@ from flowpose.settings.video import ALTERNATIVES
 
 
 def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
-    """Copy settings with some keys changed, also within their sections.
+    """Recursively merge two nested dictionaries of settings, without modifying either.
 
-    Setting `frames.rate` also removes `frames.step`, and likewise for the other alternatives.
+    Some keys exclude each other: `step` and `rate`, and `width` and `max_side`. If `changes` sets
+    one key of such a pair, the other is removed from the same section of `base`.
+
+    Args:
+        base: The settings to start from, such as the defaults.
+        changes: The settings that take precedence. Dictionaries are merged key by key; all other
+            values, including lists, are replaced as a whole.
+
+    Returns:
+        The merged settings.
     """
     merged = dict(base)
     for pair in ALTERNATIVES:
@@ -22,22 +31,47 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
 
 
 def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Copy settings. Without a step or a rate, they get every fifth frame, as in the paper."""
+    """Add the default `frames.step` of 5 to settings that have neither a step nor a frame rate.
+
+    The paper evaluates every fifth frame.
+
+    Args:
+        values: Nested settings as the user wrote them, before validation.
+
+    Returns:
+        A copy of the settings, with the step if one was needed.
+    """
     is_chosen = any(get_value(values, f"frames.{name}") is not None for name in ("step", "rate"))
-    # A `frames` that is no section stays, to be refused.
+    # If `frames` is not a dictionary, leave it as it is, so that the validation rejects it.
     is_section = isinstance(values.get("frames", {}), Mapping)
     return merge(values, {"frames": {"step": 5}} if is_section and not is_chosen else {})
 
 
 def get_value(values: Any, name: str) -> Any:
-    """Get the value of a key such as `flow.model`; None if it is not set, or is empty."""
+    """Look up a dotted key, such as `flow.model`, in nested dictionaries of settings.
+
+    Args:
+        values: The settings before validation. Any other type is treated as having no keys.
+        name: The keys of the nested sections, joined by dots.
+
+    Returns:
+        The value, or None if the key is absent, an empty dictionary, or the string "null".
+    """
     for part in name.split("."):
         values = values.get(part) if isinstance(values, Mapping) else None
     return None if isinstance(values, Mapping | str) and values in ({}, "null") else values
 
 
 def flatten(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield the name and the value of each key in a section, such as `flow.model`."""
+    """Iterate over nested dictionaries of settings as pairs of a dotted key and its value.
+
+    Args:
+        section: Nested settings, such as `{"flow": {"model": "dis"}}`.
+        prefix: A string to put before every key.
+
+    Yields:
+        The key and the value of each setting that is not a dictionary: `("flow.model", "dis")`.
+    """
     for name, value in section.items():
         if isinstance(value, dict):
             yield from flatten(value, f"{prefix}{name}.")

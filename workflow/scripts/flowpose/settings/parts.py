@@ -1,8 +1,13 @@
-"""The built-in parts of methods, by their names. Each lists how it differs from the defaults."""
+"""The built-in presets, and the defaults for processing a user's own video.
+
+A preset is a named group of settings, such as `flows.raft-int8` or `refinements.guided`. A method
+consists of an algorithm and one preset of each kind that the algorithm needs; the code calls these
+its `parts`. Each preset below lists only the settings that differ from the defaults.
+"""
 
 from typing import Any
 
-# A method leaves out a step if it picks this name for the step's part.
+# Selecting this name instead of a preset skips a processing step, as in `finetuning: none`.
 NONE = "none"
 
 ESTIMATORS: dict[str, dict[str, Any]] = {"mediapipe": {}}
@@ -15,11 +20,11 @@ FLOWS: dict[str, dict[str, Any]] = {
 FINETUNINGS: dict[str, dict[str, Any]] = {
     "fast": {},
     "exact": {"mode": "exact"},
-    # The controls, which run the same cycles without a step of training.
+    # Control experiments, which run the same cycles without any optimiser step.
     "no-steps": {"max_steps": 0},
     "exact-no-steps": {"mode": "exact", "max_steps": 0},
 }
-# A refinement belongs to one algorithm, because each algorithm has other keys.
+# The refinement presets are grouped by algorithm, because each algorithm has different keys.
 REFINEMENTS: dict[str, dict[str, dict[str, Any]]] = {
     "filter": {"gaussian": {}, "savitzky-golay": {"filter": "savitzky_golay"}},
     "paper": {"paper": {}, "paper-without-flow": {"weights": {"flow": 0}}},
@@ -30,19 +35,19 @@ REFINEMENTS: dict[str, dict[str, dict[str, Any]]] = {
     },
 }
 
-# The defaults for a user's own video. Fast motion needs a high rate.
+# The defaults for a user's own video. Fast motion needs a high frame rate.
 OWN_VIDEO = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
-# The poses of this many people are refined, unless the user says otherwise.
+# The default limit on the number of people at a time whose poses are refined.
 MAX_PEOPLE = 5
 # The flow of a larger video is computed at this longer side.
 WORKING_SIDE_PX = 1024
-# The JPEGs of denseflow clip the flow to this. It is the bound of MMAction2's data sets.
+# The export `denseflow` clips the flow to ± this value, as MMAction2's data sets do.
 DENSEFLOW_BOUND_PX = 20.0
-# The memory that a worker of a data set gets with the default parts.
+# The memory reserved for each process that works on a data set with the default presets.
 WORKER_MB = 1000
-# This method is fast, and needs no PyTorch.
+# The default method for a user's own video: it is fast, and needs no PyTorch.
 OWN_VIDEO_METHOD = {"algorithm": "guided", "flow": "dis", "refinement": "guided-sparse"}
-# The default parts of the paper's method, in the workflow and in Python.
+# The default presets of the paper's method, in both the workflow and the Python API.
 PAPER_METHOD: dict[str, Any] = {
     "estimator": "mediapipe",
     "flow": "raft",

@@ -1,4 +1,9 @@
-"""The keys of the parts in `refinements`. Each algorithm has its own."""
+"""Settings of the algorithms that refine a 3D pose.
+
+A config lists presets, that is, named groups of these settings, under `refinements`. The keys
+depend on the algorithm: `PoseSettings` for the guided method, `PaperSettings` for the paper's
+method, and `FilterSettings` for the smoothing baseline.
+"""
 
 from typing import Annotated, Literal, Self
 
@@ -9,11 +14,12 @@ from flowpose.settings.fields import Count, FilePath, NonNegative, Positive, key
 
 
 class EnergySettings(Model):
-    """The weights of the energy of the pose (docs/method.md).
+    """The weights of the terms in the energy that the guided method minimises to refine a pose.
 
-    Each residual is divided by its sigma, which is the size that it is expected to have. So a
-    smaller sigma makes a term stronger. Lengths are in m at the person, also those in the image.
-    Time is in units of 0.1 s: a speed of 1 m/s is 0.1 m.
+    Each residual is divided by its sigma, the magnitude that the residual is expected to have, so a
+    smaller sigma makes a term stronger. All lengths are in metres; distances in the image are
+    converted to metres at the person's depth. The unit of time is 0.1 s, so a speed of 1 m/s is
+    written as 0.1. docs/method.md describes the terms.
     """
 
     sigma_prior_m: Positive = key(
@@ -53,7 +59,11 @@ class EnergySettings(Model):
 
 
 class PoseSettings(EnergySettings):
-    """How the guided method refines the pose."""
+    """Settings of the guided method's pose refinement, which fits a pose to keypoints and flow.
+
+    In addition to the inherited weights of the energy, these settings choose the flow that is used,
+    and switch single processing steps on or off.
+    """
 
     flow: Literal["dense", "sparse"] = key(
         "dense",
@@ -70,7 +80,7 @@ class PoseSettings(EnergySettings):
 
 
 class FilterSettings(Model):
-    """How the algorithm `filter` smooths the pose."""
+    """Settings of the baseline algorithm `filter`, which only smooths the pose over time."""
 
     filter: Literal["gaussian", "savitzky_golay"] = key(
         "gaussian", "the temporal filter: `gaussian` or `savitzky_golay`. Both ignore camera motion"
@@ -78,7 +88,10 @@ class FilterSettings(Model):
 
 
 class PaperWeights(Model):
-    """The weights of the terms of the paper's energy. The defaults are the authors'."""
+    """The weights of the terms in the energy that the paper's method minimises to refine a pose.
+
+    The defaults are the values of the paper's authors.
+    """
 
     prior: NonNegative = key(
         400.0,
@@ -93,7 +106,10 @@ class PaperWeights(Model):
 
 
 class TermSettings(Model):
-    """A term that a user adds to the paper's energy (docs/extend.md)."""
+    """Settings of an additional, user-defined term in the energy of the paper's pose refinement.
+
+    The user writes a Python function that computes the term's residual; see docs/extend.md.
+    """
 
     function: Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$"), expects("FILE.py:FUNCTION")] = key(
         ..., "the function that computes the residual, such as `my_terms.py:acceleration`"
@@ -110,7 +126,10 @@ TermName = Annotated[
 
 
 class PaperSettings(Model):
-    """How the paper's method refines the pose. The defaults are the authors'."""
+    """Settings of the paper's pose refinement, which minimises an energy with Adam.
+
+    The defaults are the values of the paper's authors.
+    """
 
     steps: Count = key(1500, "maximum number of optimiser (Adam) steps for the pose")
     learning_rate: Positive = key(1e-3, "Adam's learning rate for the pose")
@@ -121,6 +140,7 @@ class PaperSettings(Model):
 
     @model_validator(mode="after")
     def _check_names_of_terms(self) -> Self:
+        """Reject a user-defined energy term that has the name of a built-in term."""
         problem = "the paper's energy already has a term of this name (choose another name)"
         if taken := [name for name in self.terms if name in PaperWeights.model_fields]:
             raise make_error([(("terms", name), problem) for name in taken])

@@ -1,4 +1,7 @@
-"""The keys of a video and of the person in it, with the section `frames`."""
+"""Settings that describe a video and its camera, and select the frames and person to process.
+
+These settings apply before any pose or flow is estimated, so all methods share them.
+"""
 
 from collections.abc import Callable
 from typing import Annotated, Any, Literal, Self
@@ -44,12 +47,16 @@ DetectorField = Annotated[
     expects("mediapipe, FILE.py:FUNCTION, or a name such as facebook/detr-resnet-50"),
 ]
 
-# Keys of `frames` of which only one can be set.
+# Pairs of keys in the section `frames` that exclude each other.
 ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
 
 
 class FrameSettings(Model):
-    """Which frames of a video are used, and their size."""
+    """Settings that select the frames of a video to process, and the size they are scaled to.
+
+    This is the config section `frames`. Only one of `step` and `rate` may be set, and only one of
+    `width` and `max_side`.
+    """
 
     first: Index = key(1, "index of the first frame to process, counted from 0 at `start`")
     step: Count | None = key(None, "process every n-th frame; 5 unless `rate` is set")
@@ -71,6 +78,7 @@ class FrameSettings(Model):
 
     @model_validator(mode="after")
     def _check_alternatives(self) -> Self:
+        """Reject settings that have both `step` and `rate`, or both `width` and `max_side`."""
         for one, other in ALTERNATIVES:
             if getattr(self, one) is not None and getattr(self, other) is not None:
                 both = f"{{{one}: {getattr(self, one)}, {other}: null}}"
@@ -80,7 +88,11 @@ class FrameSettings(Model):
 
 
 class VideoSettings(Model):
-    """The settings of a video and of the person in it. Each sequence may have its own."""
+    """Settings that describe a video and its camera, and select the frames and person to process.
+
+    In the workflow's config, these keys can be set for all sequences at once, and be overridden for
+    each single sequence.
+    """
 
     fps: Positive | None = key(
         None,
