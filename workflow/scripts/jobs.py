@@ -1,4 +1,11 @@
-"""The log, settings, progress bar and error messages of a rule's script."""
+"""Helpers for the scripts of the Snakemake rules: logging, settings, progress bars and errors.
+
+A script wraps its work in `with job(snakemake) as provenance:`, reads its settings with
+`read_settings`, calls a function of the library, and writes the result. `snakemake` is the object
+that Snakemake defines in every script, with the job's inputs, outputs, resources and config.
+
+An edit of this module does not rerun any job, so it must not contain code that affects results.
+"""
 
 import ctypes
 import faulthandler
@@ -28,13 +35,14 @@ from flowpose.settings import VideoSettings
 from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
 
-# Snakemake has written the job's inputs and parameters into this file. Python may start much later.
+# Snakemake writes this copy of the script when it launches the job, so the file's modification time
+# is the start of the job. Python itself may start much later.
 _SCRIPT = Path(sys.argv[0])
 _STARTED = _SCRIPT.stat().st_mtime if _SCRIPT.is_file() else time.time()
 
 # The time until a progress bar appears, and between its updates.
 _TERMINAL_INTERVAL_S = 0.5
-# The same if the output is a file, which would grow quickly.
+# A longer interval if the output goes to a file, which would otherwise grow quickly.
 _LOG_INTERVAL_S = 15
 # On the screen, a longer warning is cut off. The log has all of it.
 _MAX_WARNING_CHARACTERS = 600
@@ -49,12 +57,20 @@ _TRIM_THRESHOLD_BYTES = 2**30
 
 @contextmanager
 def job(snakemake) -> Iterator[Provenance]:
-    """Run the body of a rule's script with a log, and yield the provenance for its HDF5 outputs.
+    """Wrap the body of a rule's script with logging, locking and checks of its inputs.
 
-    An error ends the script, and is the last line of the log. The job also fails if its code or
-    its inputs change after the planning.
+    An exception in the body ends the process with a one-line message, which is also the last line
+    of the log. The job fails, too, if its code or its input files change between Snakemake's
+    planning and the end of the body, because the outputs would wrongly count as up to date.
+
+    Args:
+        snakemake: The object that Snakemake defines in a rule's script.
+
+    Yields:
+        The provenance to store in the job's HDF5 outputs: the rule, the settings, the hashes of the
+        code and the inputs, and the software versions.
     """
-    # The modules are not searched for garbage again, not even at the exit. That saves up to 0.5 s.
+    # Exclude the imported modules from garbage collection, even at the exit. This saves 0.5 s.
     gc.freeze()
     log = Path(snakemake.log[0])
     # If Snakemake was killed, an earlier run's process may still work on the same job.
@@ -71,44 +87,71 @@ def job(snakemake) -> Iterator[Provenance]:
         try:
             _check_unchanged(snakemake, provenance.inputs)
         except Exception:
-            # Snakemake would delete them, unless it was killed.
+            # Snakemake deletes the outputs of a failed job, but not if Snakemake was killed.
             for output in filter(Path.is_file, map(Path, snakemake.output)):
                 output.unlink()
             raise
 
 
 def read_settings(path: str) -> dict[str, Any]:
-    """Read the values in a settings file; see rules/settings.smk."""
+    """Read a job's settings from one of the JSON files that the rule `write_settings` writes.
+
+    Args:
+        path: The settings file, which is one of the job's inputs.
+
+    Returns:
+        The values of the settings by their keys, without the hashes that the file also holds.
+    """
     return _read_json(path)["values"]
 
 
 def get_sources(inputs, formats) -> dict[str, dict[str, Any]]:
-    """Join the format of each input with the paths of its files.
+    """Combine the format of each input of a job with the paths of the input's files.
+
+    A settings file has only the formats, and Snakemake passes the paths separately. The library's
+    readers need both together, as in `{"pose": {"format": "npz", "file": "walk.npz"}}`.
 
     Args:
-        inputs: The job's `snakemake.input`, with names such as `pose_file`.
-        formats: The format of some of "pose", "keypoints", "truth" and "true_flow", with its other
-            keys.
+        inputs: The job's `snakemake.input`. An input named `pose_file` gives the key `file` of the
+            source "pose".
+        formats: For some of "pose", "keypoints", "truth" and "true_flow", the format and the other
+            keys that are not paths.
+
+    Returns:
+        The complete keys for each entry of `formats`.
     """
     sources = {kind: dict(keys) for kind, keys in formats.items()}
     for (kind, source), (name, path) in product(sources.items(), inputs.items()):
         if name.startswith(f"{kind}_"):
-            # A manifest stands for its folder.
+            # For a downloaded folder, Snakemake's input is the manifest file in the folder.
             source[name.removeprefix(f"{kind}_")] = path.removesuffix(f"/{FOLDER_MANIFEST}")
     return sources
 
 
 def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:
-    """Collect the keys of a video, such as `frames` and `crop`, among a job's settings."""
+    """Build `VideoSettings` from those of a job's settings that concern the video.
+
+    Keys such as `frames` and `crop` are taken, and keys that `VideoSettings` lacks are ignored.
+    """
     names = VideoSettings.model_fields.keys() & values.keys()
     return VideoSettings(**{name: values[name] for name in names})
 
 
 def digest_training_code(snakemake, provenance: Provenance) -> str:
-    """Hash the code that a finetuning runs: the training, and the network with a user's files.
+    """Hash the code that a finetuning job runs: the training loop and the flow network.
+
+    The hash names the folder of the training's checkpoints, so that a checkpoint is never resumed
+    or reused by different code. The files of a user's own network are included.
+
+    Args:
+        snakemake: The object that Snakemake defines in a rule's script.
+        provenance: The value that `job` has yielded, with the hashes of the inputs at the start.
+
+    Returns:
+        The hash, as 16 hexadecimal digits.
 
     Raises:
-        InputError: The job's code or its inputs have changed after the planning.
+        InputError: The job's code or inputs have changed since Snakemake planned the run.
     """
     _check_unchanged(snakemake, provenance.inputs)
     network = _read_json(snakemake.input.network)
@@ -116,32 +159,41 @@ def digest_training_code(snakemake, provenance: Provenance) -> str:
 
 
 def get_cache(snakemake, frames=None):
-    """Get the `Cache` of a job's network. Anybody may delete its folder at any time.
+    """Locate the disk cache in which a job's flow network keeps compiled models and features.
+
+    The cache is the folder `.cache` in the results, and is safe to delete at any time. Entries are
+    tied to a hash of the network's code.
 
     Args:
-        frames: The sequence whose encoded frames are kept. None keeps none.
+        snakemake: The object that Snakemake defines in a rule's script.
+        frames: The video frames whose encoder features should be cached. None caches no features.
+
+    Returns:
+        The `Cache` to pass on when the network is opened.
     """
     # Only the jobs with a flow network need this import.
     from flowpose.flow.networks.disk_cache import Cache
 
-    # The network's code and its listed files count, but not their paths.
+    # Hash the content of the user's files, but not their paths, so that they can be moved.
     content = _read_json(snakemake.input.network)
     code = digest_value([content["code"], list(content["user_digests"].values())])
     return Cache(Path(snakemake.config["results"], ".cache"), code, frames)
 
 
 def get_device(snakemake) -> str:
-    """Get "cuda" if a job has reserved a GPU, and otherwise "cpu".
+    """Choose a job's PyTorch device: "cuda" if the job has reserved a GPU, and otherwise "cpu".
 
-    A node may show GPUs that are reserved for other jobs.
+    Checking for a visible GPU is not enough, as a cluster node may show GPUs that are reserved for
+    other jobs. The config's `device: cpu` always gives "cpu".
     """
     return "cuda" if snakemake.resources.gpu and snakemake.config["device"] != "cpu" else "cpu"
 
 
 def keep_freed_memory() -> None:
-    """Let glibc keep the memory of freed tensors, for a process that runs a network.
+    """Make glibc's allocator keep freed memory for reuse, which speeds up neural networks.
 
-    Otherwise, the system clears every page for the next tensor, which takes a tenth of RAFT's time.
+    By default, the memory of a large tensor is returned to the system, which has to zero every page
+    again for the next tensor. That takes a tenth of RAFT's time. Without glibc, nothing happens.
     """
     if sys.platform == "linux" and (mallopt := getattr(ctypes.CDLL(None), "mallopt", None)):
         mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
@@ -149,16 +201,20 @@ def keep_freed_memory() -> None:
 
 
 def _describe_job(snakemake) -> str:
-    """The rule of a job and its wildcards."""
+    """Name a job by its rule and wildcard values, such as "estimate_flow cam01 raft"."""
     return " ".join([snakemake.rule, *filter(None, map(str, snakemake.wildcards))])
 
 
 def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iterable], Iterable]:
-    """Make a progress bar for a job. The result wraps an iterable, like `tqdm`.
+    """Create a progress bar that is labelled with the job's name and writes to stderr.
 
     Args:
-        unit: What is counted, such as "frame".
-        n_items: The number of items, for an iterable without a length.
+        snakemake: The object that Snakemake defines in a rule's script.
+        unit: What the bar counts, such as "frame".
+        n_items: The total number of items. None takes the length of the iterable, if it has one.
+
+    Returns:
+        A function that wraps an iterable and shows the bar during the iteration, like `tqdm`.
     """
     # Most jobs have no bar, and need not wait for this import.
     from tqdm import tqdm
@@ -183,7 +239,11 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
 
 @contextmanager
 def print_to_log(snakemake) -> Iterator[None]:
-    """Send what a user's code prints to the job's log. Call `progress` before this."""
+    """Redirect stdout and stderr to the job's log file while a user's model runs.
+
+    Create progress bars with `progress` before entering this context, so that the bars stay on the
+    screen.
+    """
     with (
         Path(snakemake.log[0]).open("a", buffering=1, encoding="utf-8") as log,
         redirect_stdout(log),
@@ -194,9 +254,10 @@ def print_to_log(snakemake) -> Iterator[None]:
 
 @contextmanager
 def timed() -> Iterator[None]:
-    """Log the processor time of the work on the frames, in all threads.
+    """Log the processor time that the enclosed code takes, summed over all threads.
 
-    Snakemake's `benchmark` files also count the start of Python and the loading of a network.
+    This measures the work on the frames alone, whereas Snakemake's `benchmark` files include
+    starting Python and loading a network.
     """
     start = time.process_time()
     yield
@@ -204,7 +265,11 @@ def timed() -> Iterator[None]:
 
 
 def log_terms(pose) -> None:
-    """Log the value of each term of the energy, at the first and the last step of a refinement."""
+    """Log a table of the energy terms at the first and last optimiser step of a pose refinement.
+
+    Args:
+        pose: The refined `Pose`, whose attribute `terms` has both weighted values of each term.
+    """
     lines = [f"{'term':<16}{'first step':>14}{'last step':>14}"]
     for name, (first, last) in (pose.terms or {}).items():
         lines.append(f"{name:<16}{first:14.5g}{last:14.5g}")
@@ -212,13 +277,20 @@ def log_terms(pose) -> None:
 
 
 def _raise_on_sigterm(*_: object) -> None:
-    """End a job that was told to stop. If it is killed instead, its log has no end."""
+    """Turn the signal SIGTERM into an error, so that the job's log says why the job ended.
+
+    A log without a final line then means that the job was killed.
+    """
     raise FlowposeError("terminated by a user or by the cluster's time limit")
 
 
 @contextmanager
 def logged(snakemake) -> Iterator[None]:
-    """Start the log, and end it with a line that says how the job has ended."""
+    """Log to the job's log file, and end it with "finished", "interrupted" or "failed: ...".
+
+    An exception in the enclosed code exits the process with a short message. The traceback of an
+    unexpected exception goes to the log only. Most scripts use `job`, which includes this context.
+    """
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     _start_log(snakemake, log := Path(snakemake.log[0]))
     try:
@@ -237,7 +309,11 @@ def logged(snakemake) -> Iterator[None]:
 
 
 def _start_log(snakemake, log: Path) -> None:
-    """Begin the log with the job's rule, files and GPUs."""
+    """Direct logging to the job's log file, and write the rule, threads, outputs and GPUs to it.
+
+    Warnings are also shown on the screen, and a crash of the interpreter is logged with a
+    traceback.
+    """
     log.write_text("")
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s", filename=log)
     faulthandler.enable(log.open("a"))
@@ -249,9 +325,9 @@ def _start_log(snakemake, log: Path) -> None:
         logging.Formatter(f"\nWarning: {name}: %(message).{_MAX_WARNING_CHARACTERS}s\n")
     )
     logging.getLogger().addHandler(screen)
-    # It logs every font that it embeds in a PDF.
+    # fontTools would log every font that is embedded in a PDF.
     logging.getLogger("fontTools").setLevel(logging.WARNING)
-    # A full disk is reported once, for the output.
+    # A full disk should be reported once, for the output file, and not for each line of the log.
     logging.raiseExceptions = False
     logging.info("%s, %d threads: %s", snakemake.rule, snakemake.threads, snakemake.output)
     if gpus := os.environ.get("SLURM_STEP_GPUS", os.environ.get("CUDA_VISIBLE_DEVICES")):
@@ -263,13 +339,13 @@ def _read_json(path: str) -> dict[str, Any]:
 
 
 def _read_all_settings(snakemake) -> dict[str, dict[str, Any]]:
-    """Read the settings files among a job's inputs, by their paths."""
+    """Read every settings file among a job's inputs, and return the contents by file path."""
     paths = (path for path in snakemake.input if "/.settings/" in path)
     return {str(path): _read_json(path) for path in paths}
 
 
 def _collect_provenance(snakemake) -> Provenance:
-    """The provenance of a job's outputs."""
+    """Record what a job's outputs are made from: settings, code and input hashes, and versions."""
     settings = _read_all_settings(snakemake)
     values = {
         path.partition("/.settings/")[2].removesuffix(".json"): content["values"]
@@ -289,14 +365,20 @@ def _collect_provenance(snakemake) -> Provenance:
 
 
 def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
-    """Raise an InputError unless the code and the inputs of a job are those of its plan.
+    """Check that a job's code, settings and input files have not changed during this run.
 
-    Otherwise its results would count as current, although they are not. `checksums` has the SHA-256
-    of the inputs when the job started.
+    Otherwise, the job's results would count as up to date although they are not.
+
+    Args:
+        snakemake: The object that Snakemake defines in a rule's script.
+        checksums: The SHA-256 of each input file when the job started, by path.
+
+    Raises:
+        InputError: A file has changed. The message lists all such files.
     """
     changed = [path for path, old in checksums.items() if (digest_file(path) or "") != old]
     for path, content in _read_all_settings(snakemake).items():
-        # The job of a killed run goes on, even if a later run has other settings.
+        # A job can outlive a killed Snakemake, and a later run may have rewritten its settings.
         if _STARTED < Path(path).stat().st_mtime < time.time():
             changed.append(path)
         changed += _list_changed_files(snakemake, content)
@@ -305,13 +387,16 @@ def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
 
 
 def _list_changed_files(snakemake, content: Mapping[str, Any]) -> list[str]:
-    """List the code and the user's files that differ from their digests in a settings file."""
+    """List the source files and user files whose hashes differ from those in a settings file.
+
+    `content` is the parsed settings file, whose hashes date from the planning of the run.
+    """
     changed = list_edited(content["code"])
     user_digests = digest_user_code(content["user_code"])
     changed += dict(user_digests.items() ^ content["user_digests"].items())
     for name, file in content["files"].items():
         path = snakemake.input.get(name)
-        # Finetuned weights take the place of the user's own.
+        # In later cycles, the input `weights` is a finetuned result instead of the user's file.
         is_given = path and not path.startswith(f"{snakemake.config['folder']}/")
         if is_given and "sha256" in file and digest_file(path) != file["sha256"]:
             changed.append(path)

@@ -1,4 +1,8 @@
-"""Draw the motion of the refined pose over the initial flow."""
+"""Overwrite the initial optical flow on the limbs with the 2D motion of the refined pose.
+
+This is the control algorithm `drawn`. It never looks at the images, and shows how low the flow's
+error at the joints can get from the pose alone.
+"""
 
 from flowpose.evaluation.baselines.draw_pose_flow import draw_pose_flow
 from flowpose.io.storage.flow_file import open_flows, write_flows

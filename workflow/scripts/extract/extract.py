@@ -1,4 +1,8 @@
-"""Write the files that describe all videos of a data set. Then fail if a video has."""
+"""Write the files that summarise a whole data set, once all shards of videos are processed.
+
+These files are videos.csv and the lists for MMAction2. If any video has failed, the job fails after
+writing them.
+"""
 
 import json
 import logging

@@ -1,4 +1,8 @@
-"""Extract every n-th video of a data set, and write their errors."""
+"""Estimate the poses and the flow for one shard of a data set, that is, for every n-th video.
+
+The results go into the output folder of the config section `extract`. The job's own output is a
+JSON file with the error message of each video that failed.
+"""
 
 import json
 import os
@@ -10,7 +14,7 @@ from flowpose.run.videos import extract_clips
 from flowpose.settings.extraction import ShardSettings
 from jobs import logged
 
-# The workers import this script, too.
+# The worker processes import this script, too, and must not run it again.
 if __name__ == "__main__":
     with logged(snakemake):
         os.environ["FLOWPOSE_COMMAND"] = "extract"
@@ -21,7 +25,8 @@ if __name__ == "__main__":
         data.check_folder()
         names = data.select_shard(int(snakemake.wildcards.shard), keys.shards)
         outcomes = extract_clips(data, names, snakemake.threads)
-        # If a second attempt on a cluster does not help, videos.csv gets the error.
+        # A worker that died probably ran out of memory. On a cluster, fail once, so that the job is
+        # retried with more memory. After that, the error goes into videos.csv like any other.
         deaths = [outcome.error for outcome in outcomes.values() if outcome.has_died]
         if deaths and snakemake.resources.can_get_more_memory:
             raise FlowposeError(deaths[0])

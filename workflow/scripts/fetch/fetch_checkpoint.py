@@ -1,4 +1,4 @@
-"""Download a checkpoint of ptlflow by its name."""
+"""Download the pretrained weights of a ptlflow model, given by a name such as `things`."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Download the files of a package."""
+"""Fetch one download of the config, such as weights or estimates, and write its manifest."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Unpack a file or folder of a download."""
+"""Unpack a single file or folder from a download that has already been fetched."""
 
 from pathlib import Path
 

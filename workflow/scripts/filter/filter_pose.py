@@ -1,4 +1,4 @@
-"""Smooth the initial estimate over time."""
+"""Smooth the initial 3D pose over time, as a baseline that uses no optical flow."""
 
 from flowpose.evaluation.baselines.filter_pose import filter_pose
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose

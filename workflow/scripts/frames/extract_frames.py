@@ -1,4 +1,8 @@
-"""Decode, crop and scale the frames that are used."""
+"""Decode, crop and scale the selected frames of a video, and save them as frames.h5.
+
+The frame size is also written to a small text file, from which Snakemake estimates the memory of
+later jobs without opening the HDF5 file.
+"""
 
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.video.decoding import probe_video

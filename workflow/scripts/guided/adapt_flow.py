@@ -1,4 +1,7 @@
-"""Estimate the flow again on the crops, with the pose as a guide."""
+"""Re-estimate the optical flow on zoomed crops around the person, guided by the refined pose.
+
+This is the second step in each cycle of the guided method, after the refinement of the pose.
+"""
 
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.guided.adapt_flow import GuidedFlow

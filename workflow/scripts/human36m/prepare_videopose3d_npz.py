@@ -1,4 +1,4 @@
-"""Make the labels of Human3.6M from its original files."""
+"""Convert Human3.6M's original 3D joint positions to VideoPose3D's 3D and 2D label files."""
 
 from flowpose.io.datasets.h36m_raw import write_label_files
 from jobs import job, read_settings

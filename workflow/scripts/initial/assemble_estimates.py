@@ -1,4 +1,9 @@
-"""Make the initial estimate of the pose, with its keypoints and the flow at these."""
+"""Combine one person's 3D poses and 2D keypoints into the initial estimate of a sequence.
+
+The job reads the estimator's files, selects the person and the frames, checks that the estimates
+fit the video, and computes the sparse optical flow at the keypoints. All algorithms start from the
+two outputs, pose_0.h5 and keypoints.h5.
+"""
 
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import write_initial_estimate
@@ -12,7 +17,7 @@ with job(snakemake) as provenance:
     header, size = read_header(inputs.frames), values["calibrated_size"]
     sources = get_sources(inputs, values["formats"])
     video = rotate_video(inputs.video, values["rotate"])
-    # A study takes a sequence as one shot.
+    # The workflow treats each sequence as one continuous shot, without cuts.
     found = read_files(sources, header.with_cuts([]), video)
     estimate = assemble_estimates(
         found["keypoints"],

@@ -1,4 +1,7 @@
-"""Estimate the first dense flow, which knows nothing of the pose."""
+"""Estimate the initial dense optical flow between consecutive frames, without using the pose.
+
+The estimator is a pretrained network or dense inverse search.
+"""
 
 from contextlib import ExitStack
 

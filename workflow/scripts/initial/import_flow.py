@@ -1,4 +1,4 @@
-"""Take the initial flow from a folder of files."""
+"""Import precomputed optical flow from a folder of files, as the initial flow of a sequence."""
 
 from flowpose.flow.import_flow import import_flow
 from flowpose.io.storage.flow_file import write_flows

@@ -1,4 +1,4 @@
-"""Run a user's pose model on the video."""
+"""Run a user's own pose model on a video, and save the 3D poses or 2D keypoints it outputs."""
 
 from flowpose.io.storage.people_file import write_people
 from flowpose.io.video.decoding import probe_video

@@ -1,4 +1,8 @@
-"""Find everybody in the video."""
+"""Detect and track all people in a video, and estimate their poses with MediaPipe.
+
+The outputs are the tracks in people.h5, and the image people.png, which shows the number of each
+person.
+"""
 
 from flowpose.io.storage.people_file import write_people
 from flowpose.io.video.rotation import rotate_video

@@ -1,4 +1,9 @@
-"""Digests of the code of a job: its script, and all modules that the script imports."""
+"""Hashes of the source code that a job runs, so that a job reruns only if its code has changed.
+
+A job's code is its script and every module in workflow/scripts that the script imports, directly or
+indirectly. The hashes are computed from syntax trees, so comments, docstrings and formatting do not
+affect them.
+"""
 
 import ast
 import hashlib
@@ -14,8 +19,8 @@ from flowpose._utils import syntax
 from flowpose._utils.syntax import digest_tree, find_module
 
 SCRIPTS = Path(__file__).resolve().parents[1]
-# These files change no result. They only log, check and define types, or their values are in the
-# settings files. They are ignored, and so is what only they import.
+# These files cannot change a result: they only log, check or define types, or their values are
+# tracked in the settings files. They are not hashed, nor are modules that only they import.
 _IGNORED_FILES = (
     "jobs.py",
     "flowpose/errors.py",
@@ -27,7 +32,7 @@ _IGNORED_FILES = (
     "flowpose/io/storage/atomic.py",
     "flowpose/io/storage/locks.py",
     "planning/*.py",
-    # A new look of people.png is not worth repeating all that follows.
+    # Restyling people.png should not rerun the tracker and every job after it.
     "flowpose/viz/__init__.py",
     "flowpose/viz/overview.py",
 )
@@ -43,12 +48,18 @@ _NOT_PART_OF_TRAINING = {
     "flowpose/paper/training/checkpoints.py",
     "flowpose/paper/training/loss_log.py",
 }
-# The variables for the parts of an error message.
+# The names of the variables that by convention hold the pieces of an error message.
 _MESSAGE_NAMES = ("where", "problem", "remedy")
 
 
 class _Code(NamedTuple):
-    """The digest of a file's code, the same without its messages, and the names that it imports."""
+    """The result of parsing one source file: its hashes and its imports.
+
+    Attributes:
+        digest: The hash of the code, without comments, docstrings and formatting.
+        without_messages: A hash that also ignores the texts of log and error messages.
+        imports: The dotted names that the file imports.
+    """
 
     digest: str
     without_messages: str
@@ -57,35 +68,65 @@ class _Code(NamedTuple):
 
 @cache
 def digest_code(script: str) -> dict[str, str]:
-    """Hash a script and all that it imports. Comments, docstrings and formatting do not count."""
+    """Hash a rule's script and every module of the project that the script imports.
+
+    Comments, docstrings and formatting do not affect the hashes.
+
+    Args:
+        script: The script's path relative to workflow/scripts, such as "paper/finetune.py".
+
+    Returns:
+        The hash of each file, by its path relative to workflow/scripts.
+    """
     return digest_files(list_code(SCRIPTS / script))
 
 
 @cache
 def digest_modules(*modules: str) -> dict[str, str]:
-    """Do the same for modules that a job chooses while it runs: its readers, or its network."""
+    """Hash the named modules and every module of the project that they import.
+
+    This covers code that a job loads by name at run time, such as a file reader or a flow network,
+    and that is therefore not among the imports of the job's script.
+
+    Args:
+        *modules: Dotted module names, such as "flowpose.paper.finetune".
+
+    Returns:
+        The hash of each file, by its path relative to workflow/scripts.
+    """
     files = (file for module in modules for file in find_module(module, SCRIPTS))
     return digest_files(list_code(*files))
 
 
 def digest_files(files: Iterable[Path]) -> dict[str, str]:
-    """Hash files without their imports, by their paths. Those in workflow/scripts are relative."""
+    """Hash the code of each given source file, without following its imports.
+
+    Args:
+        files: The absolute paths of the files.
+
+    Returns:
+        The hash of each file, by its path. Paths within workflow/scripts are relative to that
+        folder.
+    """
     folder = f"{SCRIPTS.as_posix()}/"
     return {path.as_posix().removeprefix(folder): _digest_module(path) for path in files}
 
 
 def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
-    """Hash the files whose edit changes what a finetuning computes from the same inputs.
+    """Hash the source files that determine what finetuning a flow network computes.
 
-    These are the job's script, the training with its imports, and the network. The texts of logs
-    and errors do not count. Neither do the readers of files, because the fingerprint of a
-    finetuning has the arrays that they have read.
+    These files are the job's script, the training code with its imports, and the network. A saved
+    training is reused as long as the hashes stay the same, so they cover as little as possible:
+    they ignore the texts of messages, and modules that only deal with hardware, caches and logs.
+    File readers are left out, too, because a training is also identified by the arrays that it has
+    read.
 
     Args:
-        network_code: The digests of the network's modules, and the version of its package.
+        network_code: The hashes of the network's modules by their paths, and the version of the
+            network's package, as stored in the flow's settings file.
 
     Returns:
-        The digests, by the paths of the files.
+        The hash of each file by its path, and the package's version unchanged.
     """
     script = digest_files([SCRIPTS / "paper/finetune.py"])
     code = {**script, **digest_modules("flowpose.paper.finetune"), **network_code}
@@ -97,7 +138,14 @@ def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
 
 
 def list_edited(digests: Mapping[str, str]) -> list[str]:
-    """List the files of an earlier result of `digest_files` that have other code now."""
+    """List the Python files that have been edited or deleted since they were hashed.
+
+    Args:
+        digests: The earlier hash of each file, by its path relative to workflow/scripts.
+
+    Returns:
+        The paths of the files whose code now has a different hash.
+    """
     _parse.cache_clear()
     _digest_module.cache_clear()
     paths = {name: SCRIPTS / name for name in digests if name.endswith(".py")}
@@ -109,7 +157,17 @@ def list_edited(digests: Mapping[str, str]) -> list[str]:
 
 
 def list_code(*files: Path) -> list[Path]:
-    """List some files and all modules that they import from workflow/scripts, directly or not."""
+    """List the given source files and all project modules that they import, even indirectly.
+
+    Modules that cannot affect results, such as those for settings, logging and planning, are left
+    out, and their imports are not followed.
+
+    Args:
+        *files: The absolute paths of the files to start from.
+
+    Returns:
+        The sorted absolute paths.
+    """
     ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}
     visited, frontier = set[Path](), set(files) - ignored
     while frontier:
@@ -120,15 +178,20 @@ def list_code(*files: Path) -> list[Path]:
 
 @cache
 def _digest_module(path: Path) -> str:
-    """Hash the code of a module and its data files, as 12 hexadecimal digits."""
+    """Hash a module's code together with its data files, such as weights, as 12 hex digits."""
     return _add_data_files(path, _parse(path).digest)
 
 
 def _digest_without_messages(path: Path) -> str:
+    """Hash a module's code and data files, ignoring the texts of its log and error messages."""
     return _add_data_files(path, _parse(path).without_messages)
 
 
 def _add_data_files(path: Path, digest: str) -> str:
+    """Combine the hash of a module's code with the content of its data files into a new hash.
+
+    A data file has the module's path with another suffix, such as `.npz` or `.onnx`.
+    """
     data_files = filter(Path.is_file, map(path.with_suffix, _DATA_SUFFIXES))
     content = b"".join([digest.encode(), *map(Path.read_bytes, data_files)])
     return hashlib.sha256(content).hexdigest()[:12]
@@ -136,11 +199,15 @@ def _add_data_files(path: Path, digest: str) -> str:
 
 @cache
 def _parse(path: Path) -> _Code:
+    """Compute the hashes and the imports of a source file, or read them from a cache on disk.
+
+    A file that is not Python is hashed byte by byte, and has no imports.
+    """
     source = path.read_bytes()
     if path.suffix != ".py":
         digest = hashlib.sha256(source).hexdigest()
         return _Code(digest, digest, [])
-    # Parsing all files would delay every run by a second.
+    # Without a cache on disk, parsing all files would delay every run by a second.
     parser = Path(syntax.__file__).read_bytes() + Path(__file__).read_bytes()
     cached = SCRIPTS / "__pycache__" / f"{hashlib.sha256(source + parser).hexdigest()}.json"
     with suppress(OSError, ValueError):
@@ -157,7 +224,7 @@ def _parse(path: Path) -> _Code:
 
 @cache
 def _find_imports(path: Path) -> set[Path]:
-    """Find the files in workflow/scripts that a file imports."""
+    """Find the project's source files that a source file imports directly."""
     imports = _parse(path).imports
     # `from flowpose import evaluate` imports the whole API, but only when it runs.
     public = (name for name in imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
@@ -174,9 +241,14 @@ def _find_imports(path: Path) -> set[Path]:
 
 
 class _MessageRemover(ast.NodeTransformer):
-    """Removes the texts of logs and errors from a syntax tree. Their conditions stay."""
+    """A syntax tree transformer that deletes the texts of log and error messages.
+
+    The conditions under which the messages appear stay in the tree. So rewording a message does not
+    change the tree's hash, but changing a check does.
+    """
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
+        """Drop the message arguments from a call of `check`, of a logger or of an exception."""
         function = ast.unparse(node.func)
         if function == "check":
             node.args = node.args[:1]
@@ -185,6 +257,7 @@ class _MessageRemover(ast.NodeTransformer):
         return self.generic_visit(node)
 
     def visit_Assign(self, node: ast.Assign) -> ast.AST:
+        """Blank a string that is assigned to a variable named `where`, `problem` or `remedy`."""
         is_text = isinstance(node.value, ast.Constant | ast.JoinedStr)
         if is_text and ast.unparse(node.targets[0]) in _MESSAGE_NAMES:
             node.value = ast.Constant("")

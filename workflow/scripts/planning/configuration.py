@@ -1,4 +1,10 @@
-"""The config of the workflow: its videos, the parts of methods, and the methods."""
+"""The schema of the workflow's config, and the code that reads and validates a config.
+
+A config names the videos, defines presets, and lists the methods to run. A preset is a named group
+of settings, such as `flows.raft` or `refinements.guided`, and a method is an algorithm with one
+preset of each kind that it needs. A sequence is one person in one video. `Config.read` is the first
+step of every run. The keys that the Python API shares are defined in `flowpose.settings`.
+"""
 
 import os
 from collections.abc import Mapping
@@ -41,9 +47,9 @@ from flowpose.settings.parts import (
 from planning.human36m import locate_paper_estimates, locate_raw_positions
 from planning.named_videos import sequences_from_table, sequences_from_videos
 
-# The keys that name videos. A config has one of them.
+# The alternative keys with which a config names its videos.
 SOURCES = ("videos", "sequences", "human36m", "threedpw")
-# The keys of ground truth. Both the config and each of its sequences may have them.
+# The keys for ground truth, which may be set at the top level and in each sequence.
 TRUTH_KEYS = ("truth", "true_flow")
 _DEMO_FILES = "resources/demo"
 # The defaults of a config with `videos`, or without `dataset`.
@@ -56,7 +62,13 @@ OWN_VIDEO_CONFIG = OWN_VIDEO | {
 
 
 def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
-    """The type of a text that matches a pattern, and is not the reserved word."""
+    """Create a pydantic string type whose values must match a regular expression.
+
+    Args:
+        pattern: The regular expression.
+        allowed: A description of the valid values, for the error message.
+        reserved: One value that is rejected although it matches.
+    """
 
     def refuse_reserved(text: str) -> str:
         if text == reserved:
@@ -71,7 +83,7 @@ SequenceName = _matching(r"^\w[\w. +-]*$", "a name of letters, digits, dots, das
 DownloadName = _matching(
     r"^[A-Za-z0-9_][A-Za-z0-9_-]*$", 'a name of letters, digits and dashes, but not "logs"', "logs"
 )
-# The names of parts are joined with dots in paths.
+# The name of a preset must not contain dots, because paths join several such names with dots.
 PartName = _matching(r"^[\w-]+$", 'a name of letters, digits and dashes, but not "none"', NONE)
 Names = Annotated[
     Text | Annotated[list[Text], Field(min_length=1)], expects("a name, or a list of names")
@@ -100,7 +112,17 @@ MetricName = _matching(
 
 
 class Download(Model):
-    """Where a file or a folder is downloaded from (config/README.md, Downloads)."""
+    """The origin of a file or folder that the workflow downloads, such as weights or estimates.
+
+    Attributes:
+        file: The name of a single file to take from the archive at `url`, or from the package
+            `requirement`.
+        url: The address of a file or of a zip archive.
+        requirement: A Python package as `name==version`, which is unpacked but not installed.
+        gdrive: The ID of a public folder on Google Drive.
+        folder: A local folder whose files are copied.
+        sha256: The expected SHA-256 of the download, or of `file` if that is set.
+    """
 
     file: _matching(r"^\w[\w.-]*$", "the name of a file, without its folder") | None = None
     url: _matching(r"^https?://[^/]+/.*[^/]$", "the http or https URL of a file") | None = None
@@ -111,6 +133,7 @@ class Download(Model):
 
     @model_validator(mode="after")
     def _check_combination(self) -> Self:
+        """Reject a combination of keys that does not describe exactly one download."""
         keys = set(self.model_dump(exclude_none=True))
         whole = ({"url"}, {"url", "sha256"}, {"requirement", "sha256"}, {"gdrive"}, {"folder"})
         is_from_archive = {"file", "sha256"} < keys <= {"file", "sha256", "url", "requirement"}
@@ -124,7 +147,7 @@ class Download(Model):
 
 
 class Human36m(Model):
-    """Where the files of Human3.6M are, and which part is used."""
+    """The config section `human36m`: the paths of Human3.6M, and the recordings to use."""
 
     folder: FilePath = key("data/h36m", "folder of [Human3.6M](../docs/reproduce.md)'s videos")
     labels_3d: FilePath = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
@@ -145,12 +168,16 @@ class Human36m(Model):
     )
 
     def locate_raw(self) -> dict[str, str]:
-        """Locate the 3D positions of each subject in `raw`."""
+        """Find the folder or archive with the original 3D joint positions of each subject.
+
+        Returns:
+            A path for each subject under the key `raw`, such as "S9".
+        """
         return {subject: locate_raw_positions(path) for subject, path in self.raw.items()}
 
 
 class ThreeDpw(Model):
-    """Where the files of 3DPW are, and which part is used."""
+    """The config section `threedpw`: the folder of the 3DPW data set, and the videos to use."""
 
     folder: FolderPath = key(
         "data/3dpw",
@@ -163,7 +190,11 @@ class ThreeDpw(Model):
 
 
 class SequenceSettings(VideoSettings):
-    """The keys that both the config and each of its sequences may have."""
+    """The settings that a config can set for all sequences, and override for a single one.
+
+    A sequence is one person in one video. In addition to the inherited settings of the video, these
+    settings define the pose estimators, and say which estimator a moving crop follows.
+    """
 
     estimators: dict[PartName, EstimateSettings] = key(
         {}, "named presets of [pose estimators](#estimators), for methods to select"
@@ -177,7 +208,10 @@ class SequenceSettings(VideoSettings):
 
 
 class SequenceEntry(SequenceSettings):
-    """A video with its ground truth. The settings that it has replace those of the config."""
+    """One entry under the config key `sequences`: a video, its ground truth and its own settings.
+
+    Any setting that the entry has overrides the value at the top level of the config.
+    """
 
     video: FilePath = key(..., "a video, or a folder of numbered images")
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = key(
@@ -191,7 +225,12 @@ class SequenceEntry(SequenceSettings):
     action: Text | None = key(None, "the action's name, for tables and for `{action}` in paths")
 
     def list_replaced_keys(self) -> set[str]:
-        """List the keys of the config that this sequence replaces, such as `frames.step`."""
+        """List the top-level config keys that this sequence overrides with its own values.
+
+        Returns:
+            Dotted keys, such as `crop` or `frames.step`. Setting one of two keys that exclude each
+            other, such as `frames.step` and `frames.rate`, overrides both.
+        """
         frames = set(self.frames.model_fields_set)
         for pair in ALTERNATIVES:
             if any(getattr(self.frames, name) for name in pair):
@@ -201,7 +240,11 @@ class SequenceEntry(SequenceSettings):
 
 
 class MethodEntry(Model):
-    """An algorithm, and the parts that it picks. Lists give a method for each combination."""
+    """One entry under the config key `methods`: an algorithm, and the presets that it uses.
+
+    A preset is a named group of settings, such as `raft` under `flows`. If keys have lists as
+    values, the entry stands for a grid, with one method for each combination of the values.
+    """
 
     algorithm: Names = key(
         ..., "`guided`, `paper`, the controls `filter` and `drawn`, or `initial` (no refinement)"
@@ -236,11 +279,16 @@ class MethodEntry(Model):
 
 
 class Config(SequenceSettings):
-    """A config of flowpose. config/README.md explains its keys."""
+    """The complete, validated config of the Snakemake workflow.
+
+    A config names the videos and their ground truth, defines presets (named groups of settings
+    under `estimators`, `flows`, `finetunings` and `refinements`), and lists the methods to compare.
+    config/README.md explains every key.
+    """
 
     dataset: DatasetName = key(..., "name of the dataset; results are in `results/<dataset>/`")
     videos: FilePath | None = key(None, "a folder of videos, one video, or a folder of images")
-    # By now, a table has been replaced by its sequences.
+    # The path of a table is replaced by the table's sequences before the validation.
     sequences: dict[SequenceName, SequenceEntry] = key(
         {},
         "the name and [keys](#keys-of-a-sequence) of each sequence (one person in one video), or "
@@ -262,7 +310,7 @@ class Config(SequenceSettings):
     finetunings: dict[PartName, FinetuningSettings] = key(
         {}, "named presets for [finetuning a flow network](#finetunings)"
     )
-    # Their keys depend on the algorithm, so `Study` validates them.
+    # The keys of a refinement depend on the algorithm that uses it, so `Study` validates them.
     refinements: dict[PartName, dict[str, Any]] = key(
         {}, "named presets for [refining a pose](#refinements)"
     )
@@ -277,7 +325,7 @@ class Config(SequenceSettings):
     device: Literal["auto", "cpu", "cuda"] = key(
         "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
     )
-    # Snakemake also removes the ./ of targets such as ./results/table.csv.
+    # Normalised, because Snakemake also removes the ./ from targets such as ./results/table.csv.
     results: Annotated[FolderPath, AfterValidator(os.path.normpath)] = key(
         "results", "folder for all results"
     )
@@ -305,22 +353,29 @@ class Config(SequenceSettings):
 
     @classmethod
     def names_videos(cls, values: Mapping[str, Any]) -> bool:
-        """Tell whether a user's keys say what to work on. If not, they only change the demo."""
+        """Tell whether a user's config names its own videos or data set.
+
+        If it does not, the workflow applies the user's keys on top of the demo's config.
+
+        Args:
+            values: The keys as the user wrote them, before validation.
+        """
         return any(values.get(name) is not None for name in (*SOURCES, "extract"))
 
     @classmethod
     def read(cls, values: Mapping[str, Any]) -> Self:
-        """Validate a config, and fill in its defaults.
+        """Validate a user's config, and complete it with the defaults and the built-in presets.
 
         Args:
-            values: The keys as a user has written them, in files or after --config.
+            values: The keys as the user wrote them, in config files or after `--config`.
 
         Returns:
-            The config. `videos` or a table has been turned into `sequences`.
+            The config. A folder under `videos`, or a table under `sequences`, has been expanded
+            into one entry of `sequences` per video.
 
         Raises:
-            InputError: Keys are unknown, missing or have no effect, or values are not allowed. Each
-                has one line.
+            InputError: Keys are unknown, missing or without effect, or values are invalid. The
+                message has one line for each problem.
         """
         config = cls.parse(_spell_out(values))
         problem = f"one of {', '.join(SOURCES)} must be set"
@@ -336,11 +391,11 @@ class Config(SequenceSettings):
 
     @property
     def folder(self) -> str:
-        """The folder of the dataset's results."""
+        """The folder for this config's results, `<results>/<dataset>`, such as `results/demo`."""
         return os.path.normpath(f"{self.results}/{self.dataset}")
 
     def _find_unused_in_benchmark(self) -> dict[str, str]:
-        """List the keys that Human3.6M or 3DPW does not use, with the reasons."""
+        """Map each config key that has no effect on Human3.6M or 3DPW to a message saying why."""
         unused = {}
         if self.human36m or self.threedpw:
             names = ["intrinsics", "focal_length"]
@@ -357,43 +412,61 @@ class Config(SequenceSettings):
         return unused
 
     def _find_replaced_by_sequences(self) -> dict[str, str]:
-        """List the keys that every sequence replaces by its own."""
+        """Map each top-level key that all sequences override to a message that it has no effect."""
         own = [entry.list_replaced_keys() for entry in self.sequences.values()]
         names = set.intersection(*own) if own else ()
         return dict.fromkeys(names, "no effect, as every sequence sets its own value")
 
     def list_estimators(self) -> list[str]:
-        """List the names of the estimators, also of those that only sequences define."""
+        """List the names of all pose estimators, defined at the top level or in any sequence."""
         owners = (self, *self.sequences.values())
         return list(dict.fromkeys(name for owner in owners for name in owner.estimators))
 
     def settings_for(self, entry: Mapping[str, Any]) -> SequenceSettings:
-        """Combine the config with the keys that a sequence sets."""
+        """Compute the effective settings of a sequence, by applying its own keys to the config's.
+
+        Args:
+            entry: The keys that the sequence sets itself. Keys that are no settings, such as
+                `video`, are ignored.
+
+        Returns:
+            The validated settings.
+        """
         own = {name: entry[name] for name in SequenceSettings.model_fields if name in entry}
         return self._combine(own) if own else self._shared_settings
 
     @cached_property
     def _shared_settings(self) -> SequenceSettings:
-        """The settings of all sequences that have none of their own. There may be thousands."""
+        """The settings of sequences without overrides, cached because there may be thousands."""
         return self._combine({})
 
     def _combine(self, own: Mapping[str, Any]) -> SequenceSettings:
-        """Validate the settings with these changes. An estimator is replaced as a whole."""
+        """Merge a sequence's own settings into the config's settings, and validate the result.
+
+        An estimator that the sequence redefines is replaced as a whole, not merged key by key.
+        """
         shared = self.model_dump(include=set(SequenceSettings.model_fields))
         estimators = {"estimators": shared["estimators"] | own.get("estimators", {})}
         return SequenceSettings.model_validate(fill_in_step(merge(shared, own)) | estimators)
 
     def list_downloads(self) -> dict[str, dict[str, str]]:
-        """The keys of each download, also of those that every config has."""
+        """Collect the built-in downloads and those that the config defines.
+
+        Returns:
+            The keys of each download, such as `url` and `sha256`, by the download's name.
+        """
         own = {name: item.model_dump(exclude_none=True) for name, item in self.downloads.items()}
         return DEFAULT_DOWNLOADS | own
 
 
 def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Add the built-in parts to a user's keys, and list the videos that they name in `sequences`.
+    """Add the defaults and built-in presets to a user's config, and list its videos as sequences.
+
+    A folder under `videos`, or a table under `sequences`, is expanded into a dictionary under
+    `sequences`. The result is not yet validated.
 
     Raises:
-        InputError: Several of SOURCES are set, or the videos cannot be listed.
+        InputError: The config names videos in more than one way, or the videos cannot be listed.
     """
     # `human36m: {}` is valid: all its keys have defaults.
     sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
@@ -410,7 +483,7 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
         defaults["estimators"] = ESTIMATORS | {"metro": metro}
     spelled_out = fill_in_step(merge(defaults, values))
 
-    # The model checks values that are not text.
+    # Values that are not strings are left to the validation.
     if "videos" in sources and isinstance(values["videos"], str):
         keys = values["sequences"] if adds_keys else {}
         spelled_out["sequences"] = sequences_from_videos(values["videos"], keys)
@@ -420,7 +493,18 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def locate_demo_files(values: Any, home: Path) -> Any:
-    """Copy a config, with the demo's files in flowpose's own folder if they are not in this one."""
+    """Make the paths of the demo's files absolute, if Snakemake runs outside flowpose's folder.
+
+    Paths that begin with `resources/demo/` are changed only if the working directory has no such
+    folder.
+
+    Args:
+        values: A config before validation, or any value nested in it.
+        home: The root folder of flowpose's repository.
+
+    Returns:
+        A copy of `values`, with `home` put before those paths.
+    """
     if isinstance(values, Mapping):
         return {name: locate_demo_files(value, home) for name, value in values.items()}
     is_of_demo = isinstance(values, str) and values.startswith(f"{_DEMO_FILES}/")

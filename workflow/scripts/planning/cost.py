@@ -1,4 +1,8 @@
-"""The disk that a run takes, and guards against finetunings that lack a GPU or space."""
+"""Estimates of the disk space and the time that a run needs.
+
+The rule `check` prints the disk estimate. The checks in this module stop a finetuning that would
+fill the temporary folder, or that would take many hours because no GPU was found.
+"""
 
 import math
 from collections.abc import Mapping
@@ -14,13 +18,13 @@ from flowpose.paper.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, VideoSettings
 from planning.dataset import Dataset
 
-# Typical bytes for each pixel. The demo's frames take 1.7 to 2.1, and its flows 1.1 to 1.5.
+# Typical bytes per pixel. The demo's frames take 1.7 to 2.1, and its flows 1.1 to 1.5.
 _FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
 _FLOW_BYTES, _EXACT_FLOW_BYTES = 1.3, 6.3
 # A finetuning that trains BatchNorm keeps its own flows in the temporary folder, as float32.
 _SCRATCH_BYTES = 8
 _MOUNTS = Path("/proc/mounts")
-# A step that trains a whole network on a CPU, for each million pixels.
+# The CPU time of one optimiser step on a whole network, in seconds per million pixels.
 _WHOLE_STEP_S = 120
 # With `device: auto`, exact finetunings may take this long without a GPU.
 _MAX_EXACT_HOURS = 2
@@ -28,12 +32,15 @@ _MAX_EXACT_HOURS = 2
 
 @dataclass(frozen=True)
 class Extent:
-    """How large a sequence is. The numbers are upper limits if its frames follow the person.
+    """The number and the size of a sequence's frames, from which its cost is estimated.
+
+    If the numbers are measured before the person is tracked, and the frames will be cropped or
+    trimmed to the person, the numbers are upper bounds.
 
     Attributes:
-        n_pairs: Its pairs of frames.
-        frame_px: The pixels of a frame.
-        is_jpeg: Whether the frames are stored as JPEG.
+        n_pairs: The number of pairs of consecutive frames, which is the number of flow fields.
+        frame_px: The number of pixels in one frame, after cropping and scaling.
+        is_jpeg: Whether the frames are stored with JPEG compression.
     """
 
     n_pairs: int
@@ -42,18 +49,29 @@ class Extent:
 
     @property
     def scratch_bytes(self) -> int:
-        """The temporary space for a finetuning that trains BatchNorm."""
+        """The bytes of temporary disk space for the flows of a finetuning that trains BatchNorm."""
         return self.n_pairs * self.frame_px * _SCRATCH_BYTES
 
 
 def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
-    """Estimate the bytes that all flows of a sequence take together, for each pixel and pair."""
+    """Estimate the disk space of all flow files of a sequence, per pixel and frame pair.
+
+    The sum covers the initial flow and every cycle of every method. A file that several methods
+    share is counted once.
+
+    Args:
+        dataset: The sequences and the methods of the config.
+        sequence: The name of the sequence.
+
+    Returns:
+        The number of bytes for each pixel of each pair of frames.
+    """
     study, sizes = dataset.study, {}
     for method in (method for method in study.methods if method.has("flow")):
         is_exact = dataset.flows[method.parts["flow"]].inference == "exact"
         for cycle in range(method.parts.get("cycles", 0) + 1):
             shorter = replace(method, parts={**method.parts, "cycles": cycle})
-            # Without a true flow, the later flows are rounded far from the person.
+            # Without ground-truth flow, later cycles save their flow rounded far from the person.
             is_large = is_exact and (cycle == 0 or dataset[sequence].true_flow)
             size = _EXACT_FLOW_BYTES if is_large else _FLOW_BYTES
             sizes.setdefault(study.locate(shorter, "flow", sequence), size)
@@ -61,7 +79,7 @@ def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
 
 
 def needs_scratch(dataset: Dataset) -> bool:
-    """Tell whether any finetuning keeps flows in the temporary folder."""
+    """Tell whether any finetuning trains BatchNorm, and so needs temporary disk space for flows."""
     names = dataset.study.list_names("finetuning")
     return any(dataset.config.finetunings[name].batch_norm == "train" for name in names)
 
@@ -69,12 +87,16 @@ def needs_scratch(dataset: Dataset) -> bool:
 def describe_disk(
     sequences: Mapping[str, Mapping[str, Any]], folder: str, scratch: str | None = None
 ) -> str:
-    """Say how much disk the frames and the flows take, and how much is free.
+    """Report how much disk space the frames and flows of a run need, and how much is free.
 
     Args:
-        sequences: The `video`, the `settings` and the `flow_bytes` of each sequence, by its name.
-        folder: Where the results will be.
-        scratch: The temporary folder, if a finetuning needs it.
+        sequences: For each sequence by name, the path of its `video`, its video `settings` as a
+            dictionary, and its `flow_bytes` per pixel and frame pair.
+        folder: The folder in which the results will be saved.
+        scratch: The temporary folder, or None if no finetuning needs one.
+
+    Returns:
+        A few lines of text for the user.
     """
     n_pairs, n_bytes, unknown = 0, 0.0, []
     scratch_bytes = 0
@@ -104,10 +126,16 @@ def describe_disk(
 
 
 def check_scratch(extent: Extent, folder: str, memory_mb: float) -> None:
-    """Raise an InputError if the flows of a finetuning do not fit into its temporary folder.
+    """Check that the temporary folder has room for the flows that a finetuning stores there.
 
     Args:
-        memory_mb: The memory that the job has reserved. A folder in memory counts toward it.
+        extent: The number and the size of the sequence's frames.
+        folder: The job's temporary folder.
+        memory_mb: The memory that the job has reserved, in MB. If the folder is a RAM disk (tmpfs),
+            the flows must also fit into this memory.
+
+    Raises:
+        InputError: The flows do not fit.
     """
     need = f"the finetuning needs {format_size(extent.scratch_bytes)} in this temporary folder"
     remedy = "set TMPDIR, or the resource tmpdir, to a folder on a large disk"
@@ -120,7 +148,7 @@ def check_scratch(extent: Extent, folder: str, memory_mb: float) -> None:
 
 
 def _is_in_memory(folder: str) -> bool:
-    """Only Linux tells this."""
+    """Tell whether a folder is on a RAM disk (tmpfs). This is always false outside Linux."""
     lines = _MOUNTS.read_text(errors="replace").splitlines() if _MOUNTS.exists() else []
     kinds = {Path(mount): kind for _, mount, kind, *_ in map(str.split, lines)}
     path = Path(folder).resolve()
@@ -128,12 +156,30 @@ def _is_in_memory(folder: str) -> bool:
 
 
 def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:
-    """Guess the processor time of an exact finetuning, s."""
+    """Roughly estimate the CPU time for finetuning a whole flow network, as the exact mode does.
+
+    Args:
+        finetuning: The training settings, which determine the number of optimiser steps.
+        extent: The number and the size of the sequence's frames.
+
+    Returns:
+        The processor time in seconds, summed over all cores.
+    """
     return count_steps(finetuning, extent.n_pairs) * _WHOLE_STEP_S * extent.frame_px / 1e6
 
 
 def check_time_without_gpu(seconds: float) -> None:
-    """Raise an InputError if exact finetunings take too long to be started by accident."""
+    """Stop a run whose exact-mode finetunings would take more than two hours on a CPU.
+
+    This guards `device: auto` against silently falling back to the CPU. With `device: cpu`, the
+    check is not called.
+
+    Args:
+        seconds: The estimated processor time of the finetunings.
+
+    Raises:
+        InputError: The time is over the limit.
+    """
     hours = seconds / 3600
     check(
         hours <= _MAX_EXACT_HOURS,
@@ -144,15 +190,16 @@ def check_time_without_gpu(seconds: float) -> None:
 
 
 def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
-    """Find out how many frames a sequence has, and how large they are.
+    """Determine how many frames of a video will be processed, and their size, from its metadata.
 
     Args:
-        video: A video, or a folder of images.
-        settings: Which frames are used, and their size.
+        video: The path of a video, or of a folder of images.
+        settings: The settings that select, crop and scale the frames. A crop that follows the
+            person is not known yet, so the whole image is assumed.
 
     Returns:
-        None if the video cannot be opened, or if Snakemake's own environment lacks the packages for
-        that.
+        The number and the size of the frames. None if the video cannot be opened, or if Snakemake's
+        own environment lacks the packages to open it.
     """
     with suppress(ModuleNotFoundError, FlowposeError):
         from flowpose.io.video.decoding import probe_video

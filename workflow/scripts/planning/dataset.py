@@ -1,4 +1,8 @@
-"""The dataset of a config: its sequences, and the files that it names."""
+"""The sequences that a config evaluates, and the checks of their input files.
+
+A sequence is one person in one video. The rules ask the `Dataset` for the files and the settings of
+each sequence.
+"""
 
 import os
 import re
@@ -27,19 +31,28 @@ _MAX_NAMES = 5
 
 
 class Dataset:
-    """The sequences of a config.
+    """All sequences of a config, with their settings and input files.
+
+    A sequence is one person in one video. The sequences are listed in the config, or are found in
+    the folder of Human3.6M or 3DPW. `dataset[name]` returns a sequence, even one that is left out.
 
     Args:
-        study: Its methods. Only the parts that they pick must have files.
-        is_module: Whether another workflow uses this one. Its rules may make the config's files.
+        config: The validated config.
+        study: The config's methods. Only the estimators and flows that a method uses need files.
+        is_module: Whether another workflow includes this one as a Snakemake module. The rules of
+            that workflow may then create the files that the config names.
 
     Attributes:
-        sequences: Those that are used, by their names.
-        left_out: Those that a benchmark leaves out, with the reason.
-        missing: Those that `exclude` and `allow_missing` leave out, with the reason.
+        folder: The folder for the results, such as `results/demo`.
+        sequences: The sequences that are processed, by name.
+        estimators: The names of the pose estimators that the methods use.
+        flows: The settings of the flow estimators that the methods use, by name.
+        left_out: For each sequence that a benchmark's protocol leaves out, the reason.
+        missing: For each sequence that is skipped through `exclude` or `allow_missing`, the reason.
 
     Raises:
-        InputError: The parts of a method do not fit the sequences.
+        InputError: An estimator or a flow does not fit the sequences, for example because two
+            different videos would read their poses from the same file.
     """
 
     def __init__(self, config: Config, study: Study, is_module: bool = False) -> None:
@@ -68,27 +81,39 @@ class Dataset:
         return self._all[name]
 
     def is_made(self, path: str) -> bool:
-        """Tell whether a rule may make a file that the config names."""
+        """Tell whether a path in the config may be a rule's output, and so need not exist yet."""
         return self._is_made_by_flowpose(path) or self.may_have_own_rule(path)
 
     def may_have_own_rule(self, path: str) -> bool:
-        """Tell whether a user's rule may make a file. It must be in the folder `results`."""
+        """Tell whether a path in the config may be the output of a rule that the user has added.
+
+        This is assumed for every path in the results folder that flowpose's own rules do not write.
+        """
         is_result = os.path.normpath(path).startswith(f"{self.config.results}/")
         return is_result and not self._is_made_by_flowpose(path)
 
     def _is_made_by_flowpose(self, path: str) -> bool:
+        """Tell whether a path is in a folder that flowpose fills with results or downloads."""
         if path.startswith(f"{self.folder}/"):
             name = path.removeprefix(f"{self.folder}/").partition("/")[0]
             return name in self._all or name == "labels"
         return any(path.startswith(f"{folder}/") for folder in self._downloads)
 
     def describe_missing(self, path: str) -> str:
-        """Say that a file does not exist, after the key that names it or its folder."""
+        """Compose the error message for an input file that does not exist.
+
+        Args:
+            path: The missing file or folder.
+
+        Returns:
+            A message with the config key that names the path, and a similar existing path if there
+            is one.
+        """
         config = self.config.model_dump(mode="json")
         texts = ((key, text.removeprefix("folder:")) for key, text in _iter_texts(config))
         keys = {text: key for key, text in texts if is_named_by(path, text)}
         key = keys[max(keys, key=len)] if keys else "input"
-        # `videos` and the like have been turned into sequences.
+        # Name the key that the user wrote, such as `videos`, not the `sequences` generated from it.
         sources = [name for name in SOURCES if config[name]]
         is_generated = sources[0] not in ("videos", "sequences") or path == config["videos"]
         if key.startswith("sequences.") and is_generated:
@@ -96,7 +121,15 @@ class Dataset:
         return f"{key}: {path}: no such file or folder ({suggest_path(path)})"
 
     def describe_labels(self) -> list[str]:
-        """Say how many sequences have a ground truth, if that depends on which files exist."""
+        """Report how many sequences have ground truth, if one path pattern names it for all.
+
+        With a pattern such as `labels/{sequence}.npz`, a sequence without a file is simply
+        unlabelled, so the user should be told.
+
+        Returns:
+            One line for each of the keys `truth` and `true_flow` that is set at the top level of
+            the config.
+        """
         lines = []
         for kind in TRUTH_KEYS:
             if not getattr(self.config, kind):
@@ -109,18 +142,22 @@ class Dataset:
         return lines
 
     def list_missing(self) -> list[str]:
-        """List the user's files that the methods need, but that do not exist."""
+        """List the input files that the methods need, and that the user has not provided."""
         return list(filter(self._is_missing, self._list_all_files()))
 
     def list_downloads(self) -> list[str]:
-        """List the downloaded files that the config uses."""
+        """List the paths of the files, such as weights and videos, that the run downloads."""
         paths = self._list_all_files()
         if any(Path(path).name == "people.h5" for path in paths):
             paths += [DETECTOR, LANDMARKS]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
     def list_packages(self) -> list[str]:
-        """List the downloads that have the estimates of all sequences."""
+        """List the names of the config's downloads from which the methods' estimators read.
+
+        For Human3.6M, these are `metro` and `dcpose`. The names are known even while there are no
+        sequences yet, because the videos are missing.
+        """
         used = {"estimators": set(self.estimators)}
         paths = [text for _, text in _iter_texts(self.config.model_dump(include=used))]
         return [
@@ -130,7 +167,13 @@ class Dataset:
         ]
 
     def describe_tables(self) -> dict[str, Any]:
-        """List what the tables show apart from the scores; see `evaluation.tables.study`."""
+        """Collect everything that the result tables show apart from the scores.
+
+        Returns:
+            The name of the data set, its methods and sequences, the reasons why other sequences are
+            missing or left out, each sequence's subject and action, a note for the captions, and
+            the metrics to show. `flowpose.evaluation.tables.study` reads this dictionary.
+        """
         rows = list(map(self.study.describe, self.study.methods))
         if any(sequence.true_flow for sequence in self.sequences.values()):
             names = {"id": "truth", "name": TRUE_FLOW_ROW, "label": TRUE_FLOW_ROW}
@@ -154,24 +197,34 @@ class Dataset:
         }
 
     def list_exports(self) -> list[str]:
-        """List the paths of the config's `exports`, apart from the table."""
+        """List the paths of the files that the config key `exports` requests for each sequence."""
         names = sorted(set(self.config.exports) - {"table.csv"})
         return [f"{item.folder}/{name}" for item in self.sequences.values() for name in names]
 
     def choose_mask_estimator(self, name: str) -> str:
-        """Choose the estimator from whose keypoints the person is drawn in a sequence.
+        """Choose the pose estimator from whose keypoints a sequence's person mask is drawn.
 
-        It is the one that the frames follow, or else the first in the alphabet. So the order of the
-        methods changes no score.
+        The flow metrics use the mask to tell the person from the background. All methods share one
+        mask, and the choice does not depend on their order.
+
+        Args:
+            name: The name of the sequence.
+
+        Returns:
+            The name of the estimator that the frames follow, if a method uses that estimator.
+            Otherwise, the alphabetically first estimator of the methods.
         """
         followed = self[name].followed
         return followed if followed in self.estimators else min(self.estimators)
 
     def check_human36m(self) -> None:
-        """With Human3.6M, check that all files exist which the workflow cannot download.
+        """Check that all files of Human3.6M exist that the workflow cannot download.
+
+        Nothing is checked for other data sets, or with `allow_missing: true`.
 
         Raises:
-            InputError: Files are missing, or an action has no video. The message names them all.
+            InputError: Files are missing, or a selected action has no video. The message lists all
+                of them.
         """
         if not self.config.human36m or self.config.allow_missing:
             return
@@ -195,7 +248,10 @@ class Dataset:
         check(not unknown, "human36m.actions", problem, "remove the action, or its take number")
 
     def _describe_protocol(self) -> str:
-        """With Human3.6M, say how the experiment differs from that of the paper's authors."""
+        """Write a note on how this run on Human3.6M deviates from the paper's protocol.
+
+        The note is empty if there is no deviation.
+        """
         config, frames = self.config, self.config.frames
         modes = [flow.inference for flow in self.flows.values()]
         modes += [config.finetunings[name].mode for name in self.study.list_names("finetuning")]
@@ -209,7 +265,10 @@ class Dataset:
         return f"This run differs from the paper's protocol: it uses {found}." if found else ""
 
     def _list_entries(self) -> dict[str, dict[str, Any]]:
-        """List the keys of each sequence: those of the config, or those of a benchmark."""
+        """Collect the keys of each sequence by name, from the config or from a benchmark's files.
+
+        For Human3.6M, this also sets `left_out`.
+        """
         if human36m := self.config.human36m:
             labels = f"{self.folder}/labels"
             entries, self.left_out = human36m_sequences(human36m.model_dump(), labels=labels)
@@ -227,7 +286,7 @@ class Dataset:
         return entries
 
     def _find_excluded(self) -> dict[str, str]:
-        """Say why each sequence is left out that `exclude` or `allow_missing` concerns."""
+        """Map each sequence that is skipped through `exclude` or `allow_missing` to the reason."""
         for name in self.config.exclude:
             remedy = f"the sequences include {', '.join(list(self._all)[:_MAX_NAMES])}"
             check(name in self._all, "exclude", f"there is no sequence {name!r}", remedy)
@@ -239,12 +298,18 @@ class Dataset:
         return reasons
 
     def _check_estimators(self) -> None:
-        """Refuse missing models, unknown placeholders, and one file for different recordings."""
+        """Check the pose estimators and the person detector of every sequence.
+
+        Raises:
+            InputError: The file of a user's model or detector is missing or invalid, a placeholder
+                has no value, the key `person` has no effect, or different videos would read the
+                same estimates.
+        """
         for sequence in self.sequences.values():
             used = sequence.used_estimators
             for name, estimator in used.items():
                 check_models(name, estimator)
-                # This refuses a model with two skeletons.
+                # Called for its check: this raises an error if a model is given two skeletons.
                 sequence.list_model_inputs(name)
             if is_function(sequence.settings.detector):
                 check_function("detector", sequence.settings.detector)
@@ -260,7 +325,10 @@ class Dataset:
                     self._check_shared_file(owner, sequence, estimator, kind)
 
     def _check_single_poses(self) -> None:
-        """Refuse to give one pose of a model to two people of a video."""
+        """Reject a pose model that would return the same pose for two people in one video.
+
+        This happens if the model neither gets bounding boxes nor outputs keypoints.
+        """
         owners: dict[tuple, VideoSequence] = {}
         for item, name in product(self.sequences.values(), self.estimators):
             if (estimator := item.get_estimator(name)).has_single_pose:
@@ -274,17 +342,21 @@ class Dataset:
     def _check_shared_file(
         self, one: VideoSequence, other: VideoSequence, estimator: str, kind: str
     ) -> None:
-        """Raise an InputError unless two sequences can have the same pose or keypoints."""
+        """Raise an InputError unless two sequences may read their estimates from the same file.
+
+        Sharing is allowed if both sequences are from the same video, or if each names the file
+        explicitly. `kind` is "pose" or "keypoints".
+        """
         # Two sequences may be copies of one video, if each names the file itself.
         is_own = all(estimator in item.entry.get("estimators", {}) for item in (one, other))
-        # The people of 3DPW have no key `person`, which could choose among those of one file.
+        # The key `person` can choose among the people in one file, but 3DPW does not use that key.
         has_choice = one.video == other.video and not self.config.threedpw
         problem = f"{one.name} and {other.name} would read the same file"
         remedy = "put {sequence} into the path, to give each sequence its own file"
         check(is_own or has_choice, f"estimators.{estimator}.{kind}", problem, remedy)
 
     def _check_flows(self) -> None:
-        """Refuse weights that this run may write, and one folder of flows for several sequences."""
+        """Reject weights among this run's results, and a flow folder that sequences share."""
         for name, flow in self.flows.items():
             if weights := flow.weights_file:
                 inside = os.path.relpath(Path(weights).resolve(), Path(self.folder).resolve())
@@ -299,13 +371,13 @@ class Dataset:
                 check(len(folders) == len(self.sequences), f"flows.{name}.model", problem, remedy)
 
     def _list_all_files(self) -> list[str]:
-        """List the weights of the flow networks, and the files of all sequences."""
+        """List the weights of the flow networks and the input files of all sequences, once each."""
         weights = filter(None, map(locate_weights, self.flows.values()))
         files = (path for item in self.sequences.values() for path in self._list_files(item))
         return list(dict.fromkeys([*weights, *files]))
 
     def _list_files(self, sequence: VideoSequence) -> list[str]:
-        """List the files and folders that the methods need of a sequence."""
+        """List the input files and folders of a sequence: video, estimates, labels and flows."""
         estimates = map(sequence.locate_estimates, self.estimators)
         sources = [*estimates, sequence.followed_sources, sequence.truth, sequence.true_flow]
         folders = [sequence.locate_flows(n, flow) for n, flow in self.flows.items() if flow.folder]
@@ -314,16 +386,20 @@ class Dataset:
         return [sequence.video, *files, *folders, *filter(None, [sequence.settings.landmarks])]
 
     def _is_missing(self, path: str) -> bool:
+        """Tell whether an input file does not exist, and is not made or downloaded by flowpose."""
         return not (self._is_made_by_flowpose(path) or Path(path).exists())
 
 
 def _iter_texts(section: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
-    """Yield the key and the value of each text in a section of the config."""
+    """Yield the dotted key and the value of every string in a nested config, also within lists."""
     for name, value in flatten(section):
         items = value if isinstance(value, list) else [value]
         yield from ((name, item) for item in items if isinstance(item, str))
 
 
 def any_of(names: Iterable[str]) -> str:
-    """Make a wildcard constraint that matches these names, and nothing if there are none."""
+    """Build a regular expression that matches exactly the given names, for a wildcard constraint.
+
+    Without any names, the expression matches nothing.
+    """
     return "|".join([re.escape(name) for name in names] or ["(?!)"])

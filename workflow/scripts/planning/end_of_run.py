@@ -1,4 +1,4 @@
-"""The last lines of a run: where the results are, or why jobs failed."""
+"""The summary that is printed after a run: where the results are, or why jobs have failed."""
 
 import re
 import shlex
@@ -15,7 +15,16 @@ _CRASH = re.compile(r"^Fatal Python error: (.*)", re.M)
 
 
 def describe_results(dataset: Dataset, since: float) -> str:
-    """Show the table of the run that began at this time, and say where its other results are."""
+    """Compose the summary of a successful run: the main table, and the paths of new results.
+
+    Args:
+        dataset: The sequences and the methods of the config.
+        since: The start of the run, as from `time.time()`. Tables, figures and pages that are older
+            are not mentioned.
+
+    Returns:
+        The text to print.
+    """
 
     def is_new(path: Path) -> bool:
         return path.exists() and path.stat().st_mtime >= since
@@ -42,19 +51,27 @@ def describe_results(dataset: Dataset, since: float) -> str:
 
 
 def tidy_openpose_folders(dataset: Dataset) -> None:
-    """Delete Snakemake's hidden file from each `openpose`. It then takes the date of the folder.
+    """Delete Snakemake's hidden timestamp file from every exported folder of OpenPose files.
 
-    Readers such as pose-format take every file in the folder for a frame.
+    Readers such as pose-format would mistake that file for a frame. Without the file, Snakemake
+    uses the modification time of the folder.
     """
     for stamp in Path(dataset.folder).glob("**/openpose/.snakemake_timestamp"):
         stamp.unlink(missing_ok=True)
 
 
 def report_failures(dataset: Dataset, since: float) -> str:
-    """Say why jobs have failed, in a line for each. Snakemake does not know, but their logs do.
+    """Collect the error messages of a run's failed jobs from their log files.
+
+    Snakemake itself only reports that a job has failed, but not why.
 
     Args:
-        since: The start of the run, as `time.time()`. Older logs are ignored.
+        dataset: The sequences and the methods of the config.
+        since: The start of the run, as from `time.time()`. Older logs are ignored.
+
+    Returns:
+        The path of the log and the error for each failed job; empty if there is none. If only some
+        sequences have failed, a last line says how to exclude them.
     """
     logs = [
         *Path(dataset.folder).glob("*/logs/**/*.log"),
@@ -72,7 +89,11 @@ def report_failures(dataset: Dataset, since: float) -> str:
 
 
 def _read_error(log: Path, since: float) -> str:
-    """Read the error of a job, if it has one. A log without an end is that of a killed job."""
+    """Read from a job's log why the job failed; return an empty string if it did not fail.
+
+    A log without a final status line means that the job was killed. Empty logs, and logs older than
+    the time `since`, are ignored.
+    """
     if log.stat().st_mtime < since or not (text := log.read_text(errors="replace")):
         return ""
     if crash := _CRASH.search(text):

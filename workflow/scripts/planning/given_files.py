@@ -1,4 +1,8 @@
-"""The files and folders that the config names: do they exist, and have they changed?"""
+"""Content hashes of the files that a config names, such as videos, estimates and user code.
+
+With these hashes, a job reruns if the content of an input changes, but not if the file is merely
+moved or touched. The module also has the context that turns planning errors into short messages.
+"""
 
 import hashlib
 import os
@@ -13,15 +17,19 @@ from flowpose.errors import InputError
 from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.user_files import digest_network
 
-# The digests of earlier runs. They can be deleted at any time.
+# The cache of file hashes from earlier runs, which is safe to delete at any time.
 _DIGESTS = ".snakemake/flowpose/sha256"
-# A file that was changed more recently could be changed again without a new date.
+# A hash is cached only for a file that is at least this old. A younger file could be changed again
+# within the resolution of its timestamps.
 _SETTLED_NS = 10**8
 
 
 @contextmanager
 def exit_on_input_error() -> Iterator[None]:
-    """End the run with the message of an InputError or an unreadable file, without a traceback."""
+    """Exit with a short message instead of a traceback if the enclosed code finds bad input.
+
+    This handles `InputError`, and the `OSError` or `SyntaxError` of a file that cannot be read.
+    """
     try:
         yield
     except InputError as error:
@@ -32,10 +40,10 @@ def exit_on_input_error() -> Iterator[None]:
 
 
 def _describe_state(path: Path | str) -> str:
-    """Describe a file, or the files in a folder, by what every change of them alters.
+    """Summarise the metadata of a file or folder as a string that changes with every edit.
 
-    That includes the time of the last change of the inode, which no program can set. The text
-    begins with the latest such time, and is empty if there is no file.
+    The metadata include the inode's change time (ctime), which no program can set back. The string
+    begins with the latest such time in ns, and is empty if the path cannot be read.
     """
     try:
         states = [
@@ -49,16 +57,17 @@ def _describe_state(path: Path | str) -> str:
 
 
 def _stat(path: Path, name: str = "") -> Iterator[tuple[str, os.stat_result]]:
-    """Yield the relative name and the status of a path, and of all that `sha256` reads in it."""
+    """Yield the relative name and the `stat` of a path and of every non-hidden entry below it."""
     yield name, (status := path.stat())
     for entry in sorted(path.glob("[!.]*")) if stat.S_ISDIR(status.st_mode) else ():
         yield from _stat(entry, f"{name}/{entry.name}")
 
 
 def digest_file(path: Path | str) -> str | None:
-    """Get the SHA-256 of a file or a folder, or None if it cannot be read.
+    """Compute the SHA-256 of a file or a folder, or return None if it cannot be read.
 
-    It is read again only when it has changed, as videos and flows may have many gigabytes.
+    Videos and flows can have many gigabytes, so the hash is cached on disk, and is computed again
+    only if the file's metadata have changed.
     """
     if not (state := _describe_state(path)):
         return None
@@ -76,13 +85,14 @@ def digest_file(path: Path | str) -> str | None:
 
 
 def digest_user_code(functions: Mapping[str, Sequence[str]]) -> dict[str, str]:
-    """Hash the files of a user's functions, with the modules that these files import.
+    """Hash the source files of a user's functions, and the local modules that they import.
 
     Args:
-        functions: Names such as `my.py:build`, each with the further files that it reads.
+        functions: For each function, named as in `my.py:build`, the further files and folders that
+            the function reads. These files are hashed, too.
 
     Returns:
-        The digests, by the paths of the files.
+        The hash of each file, by its path.
     """
     digests: dict[str, str] = {}
     for function, files in functions.items():

@@ -1,4 +1,4 @@
-"""Whether the jobs of a run on this machine get a GPU."""
+"""Detection of a usable GPU, which decides whether jobs request one with `device: auto`."""
 
 import importlib.util
 import shutil
@@ -14,10 +14,18 @@ _MIN_CAPABILITY = 7.5
 
 @cache
 def has_gpu(device: str, *, uses_conda: bool) -> bool:
-    """Decide whether the networks run on a GPU. If `auto` finds one that does not work, say why.
+    """Decide whether the jobs with neural networks should request a GPU.
+
+    If `device` is "auto" and the machine has a GPU that PyTorch cannot use, the reason is printed
+    once.
 
     Args:
-        uses_conda: Whether jobs have their own PyTorch, which may not be installed yet.
+        device: The config key `device`. "cuda" and "cpu" are followed without any test.
+        uses_conda: Whether the jobs run in conda environments. PyTorch may then not be installed
+            yet, so only the driver and the GPU's compute capability are tested.
+
+    Returns:
+        True if the jobs should run on a GPU.
     """
     if device != "auto" or shutil.which("nvidia-smi") is None:
         return device == "cuda"
@@ -28,7 +36,10 @@ def has_gpu(device: str, *, uses_conda: bool) -> bool:
 
 
 def _ask_torch() -> str:
-    """Call `find_gpu_problem` in another process, so that Snakemake's own holds no GPU."""
+    """Ask PyTorch why it cannot use the GPU; return an empty string if it can.
+
+    The test runs in a subprocess, so that Snakemake's own process does not occupy the GPU.
+    """
     code = "from flowpose._utils.devices import find_gpu_problem; print(find_gpu_problem())"
     command = [sys.executable, "-c", code]
     run = subprocess.run(command, cwd=Path(__file__).parents[1], capture_output=True, text=True)
@@ -36,7 +47,10 @@ def _ask_torch() -> str:
 
 
 def _ask_driver() -> str:
-    """Say why the GPUs that nvidia-smi lists will not work. It is empty if they will."""
+    """Ask nvidia-smi whether the driver and the GPUs are recent enough for PyTorch.
+
+    The result is an empty string if they are, and otherwise states the requirements.
+    """
     command = ["nvidia-smi", "--query-gpu=driver_version,compute_cap", "--format=csv,noheader"]
     lines = subprocess.run(command, capture_output=True, text=True).stdout.splitlines()
     try:

@@ -1,4 +1,7 @@
-"""The sequences of Human3.6M, found by their videos."""
+"""The sequences of Human3.6M, and the paths of their labels and of the paper's estimates.
+
+The sequences are found by listing the videos in the data set's folder.
+"""
 
 from collections.abc import Collection, Mapping
 from itertools import product
@@ -18,8 +21,8 @@ from flowpose.settings import DOWNLOADS, FrameSettings
 # METRO and the paper evaluate these sequences and frames.
 _TEST_SUBJECTS, _TEST_CAMERA, _N_TEST_SEQUENCES = {"S9", "S11"}, "60457274", 59
 _TEST_FRAMES = {"first": 1, "step": 5}
-# The estimator `metro`: the files of the paper's authors. A format's name is also that of its
-# download.
+# The files of the estimator `metro`, as the paper's authors have published them. The name of each
+# format is also the name of the download that has its files.
 PAPER_ESTIMATES = {
     "pose": {
         "format": "metro",
@@ -35,13 +38,16 @@ PAPER_ESTIMATES = {
 def human36m_sequences(
     human36m: Mapping[str, Any], *, labels: str
 ) -> tuple[dict[str, dict[str, Any]], dict[str, str]]:
-    """Make a sequence for each video of Human3.6M.
+    """Create a sequence entry for each video of Human3.6M that the config selects.
 
     Args:
-        labels: The folder of labels that the workflow makes from the original files.
+        human36m: The config section `human36m`, with the paths, subjects, actions and cameras.
+        labels: The folder into which the workflow writes the label files if `human36m.raw` is set.
 
     Returns:
-        The entry of each sequence by its name, and the reasons why others are left out.
+        Two dictionaries by sequence name, such as "S9 Walking 1". The first has each sequence's
+        video, camera intrinsics and ground truth. The second has the reason for each recording that
+        is left out because its labels are missing or shifted.
     """
     labels_3d, labels_2d = human36m["labels_3d"], human36m["labels_2d"]
     if human36m["raw"]:
@@ -77,12 +83,23 @@ def human36m_sequences(
 
 
 def _is_selected(action: str, actions: Collection[str] | None) -> bool:
-    """Whether a list names an action such as `Walking 1`, or its activity. None selects all."""
+    """Tell whether a recording such as `Walking 1` is among the `actions` of the config.
+
+    The name without a number, `Walking`, selects every take. None selects all actions.
+    """
     return actions is None or action in actions or action.partition(" ")[0] in actions
 
 
 def find_unknown_actions(human36m: Mapping[str, Any], found: Collection[str]) -> list[str]:
-    """Find the actions of a config that select no video. `found` has those of the sequences."""
+    """List the entries of `human36m.actions` that match no video, such as a wrong take number.
+
+    Args:
+        human36m: The config section `human36m`.
+        found: The action of each sequence that was found, such as "Walking 1".
+
+    Returns:
+        The entries that select none of the found actions.
+    """
     return [
         name
         for name in human36m["actions"] or ()
@@ -93,9 +110,18 @@ def find_unknown_actions(human36m: Mapping[str, Any], found: Collection[str]) ->
 def compare_with_test_set(
     human36m: Mapping[str, Any], frames: FrameSettings, n_sequences: int
 ) -> str:
-    """Say why METRO's poses need not have the errors that its authors have published.
+    """Explain how a run's data differ from the Human3.6M test set of METRO's published errors.
 
-    The text is empty for the complete test set.
+    The test set has every fifth frame of the 59 sequences of S9 and S11 from camera 60457274. On
+    other data, METRO's poses need not have the published errors.
+
+    Args:
+        human36m: The config section `human36m`.
+        frames: The settings that select the frames.
+        n_sequences: The number of sequences in this run.
+
+    Returns:
+        The first difference that is found, or an empty string for the complete test set.
     """
     if set(human36m["subjects"]) != _TEST_SUBJECTS or human36m["cameras"] != [_TEST_CAMERA]:
         return f"the test set has S9 and S11, and camera {_TEST_CAMERA}"
@@ -107,8 +133,18 @@ def compare_with_test_set(
 
 
 def locate_paper_estimates(downloads: Collection[str]) -> dict[str, Any]:
-    """Make the estimator `metro`. Without the user's folders, it takes the config's downloads."""
-    # As published by Lin et al. (CVPR 2021).
+    """Build the settings of the built-in estimator `metro`: METRO's poses and DCPose's keypoints.
+
+    These are the files that the paper's authors have published. A folder of these files in the
+    working directory takes precedence over a download.
+
+    Args:
+        downloads: The names of the downloads that the config defines.
+
+    Returns:
+        The estimator's keys `pose`, `keypoints` and `error_mm`, as a config would have them.
+    """
+    # METRO's MPJPE on Human3.6M, as published by Lin et al. (CVPR 2021).
     estimator: dict[str, Any] = {"error_mm": 54}
     for kind, source in PAPER_ESTIMATES.items():
         name, (folder, _, file) = source["format"], source["file"].partition("/")
@@ -119,7 +155,14 @@ def locate_paper_estimates(downloads: Collection[str]) -> dict[str, Any]:
 
 
 def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
-    """List the pattern of the videos' paths for each subject and camera that has no videos."""
+    """Find the selected subjects and cameras of Human3.6M for which there is no video at all.
+
+    Args:
+        human36m: The config section `human36m`.
+
+    Returns:
+        The glob pattern of the expected videos, for each such pair of a subject and a camera.
+    """
     folder = Path(human36m["folder"])
     recordings = product(human36m["subjects"], human36m["cameras"])
     patterns = (f"{subject}/Videos/*.{camera}.mp4" for subject, camera in recordings)
@@ -127,9 +170,15 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
 
 
 def locate_raw_positions(path: str) -> str:
-    """Narrow a subject's folder to its 3D positions, so that its videos are no input of the labels.
+    """Find the subfolder with the 3D joint positions in the folder of a Human3.6M subject.
 
-    Without such a subfolder, as for an archive, the result is the path itself.
+    Only this subfolder should be an input of the label conversion, and not the subject's videos.
+
+    Args:
+        path: The subject's folder or archive, as given under `human36m.raw`.
+
+    Returns:
+        The subfolder, or `path` itself if there is no such subfolder.
     """
     folders = (
         Path(path, folder)

@@ -1,4 +1,4 @@
-"""The ground truth that one key of the config names for many sequences."""
+"""Matching of sequences to their ground-truth files, if one path pattern names all the files."""
 
 import os
 from collections.abc import Mapping
@@ -15,18 +15,21 @@ from planning.placeholders import fill_placeholders
 def match_truth_files(
     kind: str, pattern: SourceKeys, entries: Mapping[str, Mapping[str, Any]]
 ) -> dict[str, SourceKeys]:
-    """Fill in the placeholders of a ground truth for each sequence whose files exist.
+    """Find each sequence's ground-truth file by filling in a path pattern from the config.
+
+    A sequence for which no such file exists is left without ground truth.
 
     Args:
-        kind: The key of the config, "truth" or "true_flow".
-        pattern: Its value, such as `{format: npz, file: "labels/{sequence}.npz"}`.
-        entries: The keys of each sequence. One that sets `kind` itself is skipped.
+        kind: The config key of the pattern: "truth" for joints, or "true_flow" for optical flow.
+        pattern: The value of that key, such as `{format: npz, file: "labels/{sequence}.npz"}`.
+        entries: The keys of each sequence, by name. A sequence that sets `kind` itself is skipped.
 
     Returns:
-        The source of each labelled sequence, by its name.
+        The pattern with its placeholders filled in, for each sequence that has a file, by name.
 
     Raises:
-        InputError: No sequence has such files, or two videos would have the same ground truth.
+        InputError: The file is missing for every sequence, a placeholder has no value, or two
+            different videos would get the same ground truth.
     """
     found, missing, videos = {}, [], {}
     for name, entry in entries.items():
@@ -39,7 +42,7 @@ def match_truth_files(
         is_own = videos.setdefault(str(source), entry["video"]) == entry["video"]
         problem = f"{videos[str(source)]} and {entry['video']} would have the same ground truth"
         check(is_own, kind, problem, "put {sequence} into the path")
-        # A file that all sequences share, such as a calibration, does not make one labelled.
+        # Look only at paths with placeholders: a shared file, such as a calibration, is no label.
         paths = [
             source[key] for key in (*FILE_KEYS, *FOLDER_KEYS) if source.get(key) != pattern.get(key)
         ]
@@ -54,5 +57,8 @@ def match_truth_files(
 
 
 def _may_exist(path: str) -> bool:
-    """A download comes later. A broken link counts, so that the run reports it."""
+    """Tell whether a file exists, or is in the downloads folder and so may be fetched later.
+
+    A broken symbolic link counts as existing, so that the run reports the link as an error.
+    """
     return os.path.lexists(path) or Path(path).is_relative_to(DOWNLOADS)

@@ -1,4 +1,8 @@
-"""The memory that flow jobs reserve, on one machine and on a cluster."""
+"""Estimates of the main memory that the jobs for optical flow and finetuning reserve.
+
+Snakemake uses the estimates to decide how many jobs run at once, and as the memory request on a
+cluster.
+"""
 
 import math
 from pathlib import Path
@@ -11,20 +15,20 @@ from flowpose._utils.memory import (
 )
 from flowpose.settings import FinetuningSettings, FlowSettings
 
-# A job without PyTorch, with the Snakemake that starts it on a cluster.
+# The memory of a job without PyTorch, including the Snakemake process that starts it on a cluster.
 SMALL_JOB_MB = 600
 # Another network is assumed to cost as much as RAFT with this many iterations.
 _TYPICAL_ITERATIONS = 12
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
-# In frames that are so large that it matters, the person's window has about this part of them.
+# The window around the person covers about this fraction of a frame, if the frame is large.
 _WINDOW_FRACTION = 1 / 4
 # Each thread has its own features and buffers of the fusion network.
 _FUSION_MB_PER_PX = 1e-3
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 4000
-# Height and width of images whose size is not noted, px: those of Human3.6M.
+# Height and width of images whose size was not recorded, in px: the size of Human3.6M's frames.
 _ASSUMED_SHAPE_PX = (1002, 1000)
 
 
@@ -37,13 +41,21 @@ def flow_job_mb(
     gpu: bool = False,
     is_compiled: bool = False,
 ) -> int:
-    """Estimate the memory in MB that a job needs to estimate flows.
+    """Estimate the main memory that a job needs to compute optical flow.
 
     Args:
-        shape: Height and width of its images, px.
-        finetuning: That of its weights, if they are not the pretrained ones.
-        gpu: Whether its tensors are on a GPU.
-        is_compiled: Whether RAFT has been compiled to int8. Only the compilation needs PyTorch.
+        shape: The height and the width of the images, in px.
+        flow: The settings of the flow estimator.
+        finetuning: The settings with which the network was finetuned, or None for pretrained
+            weights.
+        threads: The job's number of threads. With more threads, more frame pairs are computed at
+            once.
+        gpu: Whether the network runs on a GPU, in which case a fixed guess is returned.
+        is_compiled: Whether the int8 version of RAFT is already in the cache. The job then needs
+            less memory, because only the compilation loads PyTorch.
+
+    Returns:
+        The memory in MB.
     """
     if not flow.is_network:
         return SMALL_JOB_MB
@@ -58,18 +70,36 @@ def flow_job_mb(
 
 
 def fusion_mb(shape: tuple[int, int], threads: int) -> int:
-    """Estimate the memory in MB that the fusion adds to such a job, for crops of this shape."""
+    """Estimate the extra memory for the guided method's fusion, which merges candidate flows.
+
+    Args:
+        shape: The height and the width of the crops around the person, in px.
+        threads: The job's number of threads, each of which has its own buffers.
+
+    Returns:
+        The memory in MB, to be added to that of the flow estimator.
+    """
     return math.ceil(threads * _FUSION_MB_PER_PX * math.prod(shape))
 
 
 def finetuning_job_mb(
     shape: tuple[int, int], flow: FlowSettings, finetuning: FinetuningSettings, *, gpu: bool = False
 ) -> int:
-    """Do the same for a job that trains the network."""
+    """Estimate the main memory that a job needs to finetune a flow network.
+
+    Args:
+        shape: The height and the width of the frames, in px.
+        flow: The settings of the network.
+        finetuning: The settings of the training.
+        gpu: Whether the training runs on a GPU, in which case a fixed guess is returned.
+
+    Returns:
+        The memory in MB.
+    """
     if gpu:
         return _GPU_JOB_MB
     if _is_fast(flow, finetuning):
-        # A training of BatchNorm first estimates whole flows.
+        # If BatchNorm is trained, the job first estimates the flow of whole frames.
         fraction = _WINDOW_FRACTION if finetuning.batch_norm == "frozen" else 1
         return math.ceil(PROCESS_MB + estimate_inference_mb(*shape, fraction))
     iterations = flow.iterations or _TYPICAL_ITERATIONS
@@ -80,15 +110,28 @@ def finetuning_job_mb(
 
 
 def has_compiled_raft(results: str) -> bool:
-    """Tell whether the cache has a RAFT in int8. A small file only says why int8 is not used."""
+    """Tell whether the cache in the folder `results` already holds RAFT compiled to int8.
+
+    Small files in the cache are ignored: they only record why int8 could not be used.
+    """
     return any(path.stat().st_size > 100_000 for path in Path(results).glob(".cache/int8/*.zip"))
 
 
 def read_shape(images: str) -> tuple[int, int]:
-    """Read the height and width in px of frames.h5. Snakemake may lack h5py.
+    """Read the size of a sequence's frames from the text file that is saved beside frames.h5.
+
+    The HDF5 file itself is not opened, because Snakemake's environment may lack h5py.
+
+    Args:
+        images: The path of frames.h5.
+
+    Returns:
+        The height and the width in px. If the text file cannot be read, the size of Human3.6M's
+        frames is assumed.
 
     Raises:
-        FileNotFoundError: The images are not there yet. Snakemake then asks again later.
+        FileNotFoundError: frames.h5 does not exist yet. Snakemake then evaluates the job's
+            resources again later.
     """
     Path(images).stat()
     try:
@@ -99,10 +142,10 @@ def read_shape(images: str) -> tuple[int, int]:
 
 
 def locate_size(images: str) -> str:
-    """Locate the file in which the job that has made some images notes their width and height."""
+    """Return the path of the hidden text file that records the frame size of a frames.h5 file."""
     return str(Path(images).with_name(f".{Path(images).stem}.size"))
 
 
 def _is_fast(flow: FlowSettings, finetuning: FinetuningSettings | None) -> bool:
-    """Whether RAFT is trained and continued in windows around the person."""
+    """Tell whether RAFT is finetuned in the fast mode, that is, in a window around the person."""
     return flow.kind.is_optimised and finetuning is not None and finetuning.mode == "fast"

@@ -1,4 +1,10 @@
-"""Algorithms, and the methods that the config makes of them. A method is a row of the table."""
+"""The expansion of the config's `methods` into the rows of the results table.
+
+An algorithm, such as `paper` or `guided`, is a set of Snakemake rules. A preset is a named group of
+settings, such as `raft` under `flows`. A method is an algorithm with one preset of each kind that
+the algorithm needs, and possibly a number of cycles; the code calls these choices the method's
+`parts`. Each method is one row of the table.
+"""
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -18,21 +24,29 @@ from planning.configuration import Config, MethodEntry
 INITIAL = "initial"
 # The name of the row that the tables add for the ground truth of the flow.
 TRUE_FLOW_ROW = "true flow"
-# A path with wildcards for the parts, or a function that chooses it for the parts of a method.
+# The path of a result with wildcards for the presets, or a function that chooses such a path from
+# the presets of a method.
 Output = str | Callable[[Mapping[str, Any]], Any]
 
 
 @dataclass(frozen=True)
 class Algorithm:
-    """What the config and the tables have to know about the rules of an algorithm.
+    """The declaration of an algorithm: which presets it takes, and where its rules put results.
+
+    Each algorithm's file of rules adds one instance to `ALGORITHMS`. A preset is a named group of
+    settings, such as `raft` under `flows`. Paths have the wildcard `{sequence}`, and a wildcard for
+    each kind of preset on which they depend.
 
     Attributes:
-        parts: The default of each part that it has, out of `estimator`, `flow`, `crop_flow`,
-            `finetuning`, `refinement` and `cycles`. Every algorithm has an estimator.
-        pose: Its final pose.
-        flow: Its final flow, if it has the part `flow`.
-        refinement: The keys of its refinements, if it has that part.
-        losses: The losses of its finetunings, for the figure.
+        parts: The default for each choice that the algorithm offers: the preset for `estimator`
+            (required), `flow`, `crop_flow`, `finetuning` and `refinement`, and the number of
+            `cycles`.
+        pose: The path of the final pose, or a function that returns the path for a method's
+            `parts`.
+        flow: The path of the final flow, or such a function. Required if `parts` has `flow`.
+        refinement: The settings class of the algorithm's refinement presets. Required if `parts`
+            has `refinement`.
+        losses: A function that lists the paths of the training losses for a method's `parts`.
     """
 
     parts: Mapping[str, Any]
@@ -49,12 +63,19 @@ class Algorithm:
 
 @dataclass(frozen=True)
 class Method:
-    """An algorithm with one value for each of its parts.
+    """One row of the results table: an algorithm with a specific choice of presets.
+
+    A preset is a named group of settings, such as `raft` under the config key `flows`.
 
     Attributes:
-        label: The `name` in the config, or else the algorithm. All rows of a grid have the same.
-        name: The label, and the parts that tell it from other rows with that label.
-        compared_with: The row that the config names as its baseline, if any.
+        algorithm: The name of the algorithm, such as "guided".
+        parts: The chosen presets and the number of cycles, such as `{"estimator": "mediapipe",
+            "flow": "raft", "cycles": 2}`.
+        label: The `name` from the config, or else the algorithm's name. All methods that come from
+            one config entry with lists can have the same label.
+        name: The unique name in the table: the label, followed by the presets that distinguish this
+            method from others with the same label, as in "paper, 2 cycles".
+        compared_with: The name of the baseline row, if the config gives one.
     """
 
     algorithm: str
@@ -65,32 +86,46 @@ class Method:
 
     @property
     def id(self) -> str:
-        """Its algorithm and its parts, for paths. A new name does not change it."""
+        """The algorithm and its presets joined by dots, such as `filter.mediapipe.gaussian`.
+
+        The ID is used in the paths of results, so that renaming a method recomputes nothing.
+        """
         return ".".join([self.algorithm, *map(str, self.parts.values())])
 
     @property
     def folder(self) -> str:
-        """Its name without spaces and commas, for the folder of its exports."""
+        """The name of the folder for the method's exports: `paper-1-cycle` for "paper, 1 cycle"."""
         return re.sub(r"[^\w.+]+", "-", self.name).strip("-.")
 
     def has(self, part: str) -> bool:
-        """Tell whether its algorithm has a part, and the method does not leave it out."""
+        """Tell whether the method uses a preset of the given kind, such as "finetuning".
+
+        The result is false if the algorithm takes no such preset, or if the method selects `none`.
+        """
         return self.parts.get(part, NONE) != NONE
 
 
 class Study:
-    """The methods of a config, with their grids spelled out.
+    """All methods that a config compares, in the order of the rows of the results table.
+
+    A method is an algorithm with a choice of presets, which are named groups of settings. A config
+    entry with lists is expanded into one method per combination, and a row is added for each
+    initial estimate from which a method starts. `study[id]` returns a method by its ID.
+
+    Args:
+        config: The validated config.
+        algorithms: The algorithms that the rules have declared, by name.
 
     Attributes:
-        methods: The initial estimates, and then the methods in the order of the config.
-        shown: The method whose page and exports are directly in the folder of a sequence.
-        by_folder: Each method by the folder of its exports, such as `methods/guided/`. For the
-            method that is shown, that is also the empty text.
-        refinements: The settings of each refinement that a method uses, by its name.
+        methods: The added initial estimates, followed by the methods in the order of the config.
+        shown: The method whose page and exports go directly into the folder of each sequence.
+        by_folder: Each method by the subfolder of its exports, such as `methods/guided/`. The
+            method `shown` is also listed under the empty string.
+        refinements: The validated settings of each refinement preset that a method uses, by name.
 
     Raises:
-        InputError: A method names an unknown algorithm, part or row, its parts do not fit, or its
-            baseline is ambiguous.
+        InputError: A method names an unknown algorithm, preset or row, its presets are
+            incompatible, or its baseline is ambiguous.
     """
 
     def __init__(self, config: Config, algorithms: Mapping[str, Algorithm]) -> None:
@@ -112,20 +147,36 @@ class Study:
         return self._by_id[method_id]
 
     def list_main(self) -> list[Method]:
-        """List the methods without `compared_with`. The others are controls or ablations."""
+        """List the main methods of the table, leaving out control experiments and ablations.
+
+        A method counts as a control or an ablation if it has `compared_with`. If only initial
+        estimates would remain, all methods are returned.
+        """
         main = [method for method in self.methods if not method.compared_with]
         return main if any(method.algorithm != INITIAL for method in main) else self.methods
 
     def list_names(self, *parts: str) -> list[str]:
-        """List the names that any method picks for some parts."""
+        """List the names of the presets of some kinds that at least one method uses.
+
+        Args:
+            *parts: The kinds of preset, such as "flow" and "crop_flow".
+
+        Returns:
+            The distinct names, such as `["raft", "dis"]`, in the order of the methods.
+        """
         names = (item.parts[part] for item in self.methods for part in parts if item.has(part))
         return list(dict.fromkeys(names))
 
     def get_initial_estimate(self, method: Method) -> Method:
-        """Get the row from which a method starts.
+        """Find the table row of the unrefined pose and flow from which a method starts.
 
-        For a method without a flow, this is the first row of its estimator. All these rows have
-        the same pose, and so give the same differences.
+        Args:
+            method: Any row of the table. An initial estimate is its own starting point.
+
+        Returns:
+            The initial estimate with the method's pose estimator and flow. For a method without a
+            flow, this is the first initial estimate with the same estimator; all of these have the
+            same pose.
         """
         parts = ("estimator", "flow") if method.has("flow") else ("estimator",)
         return next(
@@ -135,7 +186,16 @@ class Study:
         )
 
     def locate(self, method: Method, result: str, sequence: str) -> Any:
-        """Get the path of a method's final "pose" or "flow", or the list of its "losses"."""
+        """Return the path of a method's final result for one sequence.
+
+        Args:
+            method: The method whose result is wanted.
+            result: "pose", "flow", or "losses" for the training losses of its finetunings.
+            sequence: The name of the sequence.
+
+        Returns:
+            The path of the HDF5 file. For "losses", a list with one path per finetuning cycle.
+        """
         output = getattr(self._algorithms[method.algorithm], result)
         paths = output(method.parts) if callable(output) else output
         if isinstance(paths, str):
@@ -143,7 +203,12 @@ class Study:
         return [path.format(sequence=sequence, **method.parts) for path in paths]
 
     def list_settings(self, method: Method) -> dict[str, dict[str, Any]]:
-        """List the keys of each part of a method, except for its estimator."""
+        """Collect the settings of the flow, finetuning and refinement presets of a method.
+
+        Returns:
+            All settings of each preset, by its kind, such as "flow". The pose estimator is left
+            out, because its settings can differ between sequences.
+        """
         config = self._config
         sections = {
             "flow": config.flows,
@@ -158,7 +223,12 @@ class Study:
         }
 
     def describe(self, method: Method) -> dict[str, Any]:
-        """List what the tables say about a method."""
+        """Collect the facts about a method that the result tables show.
+
+        Returns:
+            The method's attributes and its `id`, the name of its baseline row under
+            `compared_with`, and its `settings` by dotted keys such as `flow.model`.
+        """
         baseline = self._baselines[method.name]
         return vars(method) | {
             "id": method.id,
@@ -167,7 +237,10 @@ class Study:
         }
 
     def _expand(self, entry: MethodEntry, where: str) -> Iterator[Method]:
-        """Yield a method for each combination of the lists in an entry of the config."""
+        """Yield a validated method for each combination of the lists in one entry of `methods`.
+
+        `where` is the entry's config key, such as "methods.0", for error messages.
+        """
         for part in entry.model_fields_set & {"finetuning", "crop_flow"}:
             remedy = "write none to skip this processing step"
             check(getattr(entry, part), f"{where}.{part}", "expected a name, found null", remedy)
@@ -190,7 +263,11 @@ class Study:
             yield method
 
     def _complete(self, parts: dict[str, Any]) -> dict[str, Any]:
-        """Fill in the parts that follow from the others."""
+        """Fill in the choices of a method that follow from its other presets.
+
+        `crop_flow` defaults to `flow`, or to `none` if `flow` is a folder. A method that leaves the
+        flow unchanged gets a single cycle.
+        """
         if parts.get("crop_flow", NONE) is None:
             flow = self._config.flows.get(parts["flow"])
             parts["crop_flow"] = NONE if flow and flow.folder else parts["flow"]
@@ -200,7 +277,10 @@ class Study:
         return parts
 
     def _check_parts(self, method: Method, where: str) -> None:
-        """Raise an InputError if a part is unknown, or cannot do what the method needs it for."""
+        """Raise an InputError if a method selects a preset that is unknown or unsuitable.
+
+        Only a neural network can be finetuned, and a folder of flows cannot be run on crops.
+        """
         config, parts = self._config, method.parts
         known = {
             "estimator": config.list_estimators(),
@@ -219,7 +299,11 @@ class Study:
             check(not config.flows[parts["crop_flow"]].folder, f"{where}.crop_flow", problem)
 
     def _add_refinement(self, method: Method, where: str) -> None:
-        """Validate the refinement of a method. Its algorithm says which keys it may have."""
+        """Validate a method's refinement preset, and store its settings in `refinements`.
+
+        The allowed keys depend on the method's algorithm, so two algorithms cannot share a preset
+        unless they have the same settings class.
+        """
         algorithm, name = self._algorithms[method.algorithm], method.parts["refinement"]
         default = algorithm.parts["refinement"]
         built_in = next(
@@ -235,10 +319,11 @@ class Study:
         check(is_same, where, f"another algorithm uses the preset {name}", "define one for each")
 
     def _find_baseline(self, method: Method) -> Method | None:
-        """Find the row with which a method is compared. An initial estimate has none by default.
+        """Find the table row against which a method's paired differences are computed.
 
-        `compared_with` is the name of a row. Or it is the label of a grid, of which exactly one
-        row must have the method's estimator.
+        By default, this is the method's initial estimate, and None for an initial estimate itself.
+        `compared_with` can give the exact name of another row, or a label that several rows share.
+        Exactly one of those rows must then have the method's pose estimator.
         """
         name, where = method.compared_with, f"{method.name}: compared_with"
         if not name:
@@ -258,7 +343,7 @@ class Study:
         return rows[0]
 
     def _find_shown(self, name: str) -> Method:
-        """Find the row that has exactly this name."""
+        """Find the method that the config key `show` names, or raise an InputError."""
         rows = {row.name: row for row in self.methods}
         grid = [row for row in self.methods if row.label == name]
         problem = f"{name!r} stands for several rows" if grid else f"no row has the name {name!r}"
@@ -267,15 +352,20 @@ class Study:
 
 
 def _offer(rows: Iterable[Method]) -> str:
+    """Write the advice for an error message that lists the names of some rows to choose from."""
     return "write one of these names: " + ", ".join(f'"{row.name}"' for row in rows)
 
 
 def _check_name(name: str, known: Iterable[str], where: str) -> None:
+    """Raise an InputError for the config key `where` if `name` is not among the `known` names."""
     check(name in known, where, f"expected one of {', '.join(known)}, found {name!r}")
 
 
 def _list_initial_estimates(methods: list[Method]) -> list[Method]:
-    """List the rows from which some methods start, unless they are among these."""
+    """Create a table row for the unrefined pose and flow from which each method starts.
+
+    Initial estimates that are already among `methods` are left out. The result may have duplicates.
+    """
     starts = [(method.parts["estimator"], method.parts.get("flow", NONE)) for method in methods]
     with_flow = {estimator for estimator, flow in starts if flow != NONE}
     rows = [
@@ -289,7 +379,11 @@ def _list_initial_estimates(methods: list[Method]) -> list[Method]:
 
 
 def _drop_repeats(methods: list[Method]) -> list[Method]:
-    """List each row once, or raise an InputError if that would lose one of its baselines."""
+    """Remove duplicate methods, that is, those with the same label, algorithm and presets.
+
+    Raises:
+        InputError: Two duplicates have different baselines, so one comparison would be lost.
+    """
     rows: dict[tuple[str, str], Method] = {}
     for method in methods:
         is_same = rows.setdefault((method.label, method.id), method) == method
@@ -299,13 +393,22 @@ def _drop_repeats(methods: list[Method]) -> list[Method]:
 
 
 def _free_baseline_of_grid(method: Method, methods: list[Method]) -> Method:
-    """If a grid is compared with one of its rows, remove that row's `compared_with`."""
+    """Clear `compared_with` of a method that is the baseline for the rest of its config entry.
+
+    For example, `{cycles: [1, 2], compared_with: "guided, 1 cycle"}` would otherwise compare the
+    row with one cycle with itself. Any other method is returned unchanged.
+    """
     grid = [row for row in methods if (row.label, row.compared_with) == (method.label, method.name)]
     return replace(method, compared_with=None) if method in grid and len(grid) > 1 else method
 
 
 def _name_methods(methods: list[Method]) -> list[Method]:
-    """Give each method a name of its own."""
+    """Give each method a unique name: its label, and the presets that set it apart from others.
+
+    Raises:
+        InputError: A name is reserved, gives an empty folder name, or gives the same folder name as
+            another method's.
+    """
     by_folder: dict[str, Method] = {}
     for method in methods:
         alike = [_list_words(other) for other in methods if other.label == method.label]
@@ -325,7 +428,11 @@ def _name_methods(methods: list[Method]) -> list[Method]:
 
 
 def _list_words(method: Method) -> dict[str, str]:
-    """Say how each part appears in a name. It is empty if another word says the same."""
+    """Spell out a method's algorithm and presets as they appear in row names, such as "2 cycles".
+
+    The result has one phrase for each kind of preset. The phrase for `crop_flow` is empty if that
+    preset equals `flow`.
+    """
     words = {"algorithm": method.algorithm}
     for part, value in method.parts.items():
         if value == NONE:

@@ -1,4 +1,7 @@
-"""The warnings about inputs that do not fit their video, which the tables repeat."""
+"""Collection of the warnings that an input, such as ground truth, does not fit its video.
+
+Such a mismatch can invalidate all scores, so the result tables repeat these warnings.
+"""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -7,13 +10,15 @@ from flowpose.errors import DOES_NOT_FIT
 
 
 def read_misfits(logs: Iterable[str]) -> list[str]:
-    """Find these warnings in the logs of some jobs. A log that does not exist has none.
+    """Search job logs for warnings that an estimate, a flow or a label does not fit its video.
 
     Args:
-        logs: Paths such as `results/demo/cam01/logs/assemble_truth.log`.
+        logs: The paths of the logs, such as `results/demo/cam01/logs/assemble_truth.log`. Paths
+            that do not exist are skipped.
 
     Returns:
-        The warnings without their date and time. Each begins with the name of its sequence.
+        The distinct warnings, sorted. Each begins with "Warning for" and the name of its sequence,
+        in place of the log's timestamp.
     """
     return sorted(
         {

@@ -1,4 +1,7 @@
-"""The sequences of a config that gives a video, a folder of videos, or a table."""
+"""The sequences of a config that names a video, a folder of videos, or a table of videos.
+
+The functions return the entries for the config key `sequences`, which are validated afterwards.
+"""
 
 import csv
 from collections.abc import Mapping
@@ -14,10 +17,18 @@ from flowpose.io.video.search import list_sequences
 
 
 def check_same_video(video: str, earlier: str, results: str) -> None:
-    """Check that a new video does not take the sequence of an earlier one only by its file name.
+    """Prevent a video from overwriting the results of a different video with the same file name.
+
+    For example, `a/clip.mp4` and `b/clip.mp4` would both be saved as the sequence `clip`. Call this
+    function if the content of a sequence's video has changed.
+
+    Args:
+        video: The path of the video in the current config.
+        earlier: The path of the video from which the existing results were computed.
+        results: The sequence's folder of results.
 
     Raises:
-        InputError: The results of the earlier video would be replaced.
+        InputError: The paths differ, the sequence is named after both files, and it has results.
     """
     names = {name_sequence(video), name_sequence(earlier), Path(results).name}
     if video != earlier and len(names) == 1 and any(Path(results).glob("*.h5")):
@@ -27,29 +38,46 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
 
 
 def sequences_from_videos(path: str, keys: Mapping[str, Any]) -> dict[str, Any]:
-    """Make a sequence for each video, and add the keys in the config's `sequences` to them.
+    """Create a sequence entry for each video in a folder, or for a single video.
+
+    Args:
+        path: The value of the config key `videos`: a video, a folder of videos, or a folder of
+            images.
+        keys: Additional keys for single videos, by sequence name, from the config key `sequences`.
+
+    Returns:
+        The keys of each sequence, by a name that is derived from the video's file name.
 
     Raises:
-        InputError: The folder has no video with one of these names.
+        InputError: There is no video, two videos have the same name, or `keys` names an unknown
+            video.
     """
     videos = list_sequences(str(Path(path).expanduser()))
     sequences: dict[str, Any] = {name: {"video": video} for name, video in videos.items()}
     for name, own in keys.items():
         remedy = f"the videos include {', '.join(list(videos)[:5])}; put numeric names in quotes"
         check(name in videos, f"sequences.{name}", f"{path} has no video of this name", remedy)
-        # The model refuses a value that is no section.
+        # A value that is not a dictionary is passed on, so that the validation rejects it.
         sequences[name] = sequences[name] | dict(own) if isinstance(own, Mapping) else own
     return sequences
 
 
 def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
-    """Read the sequences of a table, whose columns are keys of a sequence, separated by tabs.
+    """Read sequence entries from a tab-separated table with one row per sequence.
 
-    Nested keys have dots: `truth.file`. Lists are written as in YAML. Empty cells and the
-    column `note` are ignored.
+    The columns are the config keys of a sequence, with dots for nested keys, as in `truth.file`.
+    The optional column `sequence` has the name, which defaults to the video's file name. Lists are
+    written in brackets. Empty cells and the column `note` are ignored.
+
+    Args:
+        table: The path of the table.
+
+    Returns:
+        The keys of each sequence, by name. All values are still strings.
 
     Raises:
-        InputError: The table is not valid.
+        InputError: The file is missing or empty, lacks the column `video`, has a row with too many
+            cells, or has a name twice.
     """
     check(Path(table).is_file(), f"sequences: {table}", "no such file", suggest_path(table))
     sequences: dict[str, dict[str, Any]] = {}
@@ -75,6 +103,6 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
 
 
 def _nested(column: str, cell: str) -> dict[str, Any]:
-    """A cell of column `a.b` as `{a: {b: cell}}`."""
+    """Convert a table cell to nested dictionaries: the column `a.b` gives `{a: {b: cell}}`."""
     first, _, rest = column.partition(".")
     return {first: _nested(rest, cell) if rest else cell}

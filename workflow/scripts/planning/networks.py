@@ -1,4 +1,4 @@
-"""The flow networks of a config: whether they can run, and what a job needs for each kind."""
+"""Planning for optical flow networks: checks of their requirements, weights, and code hashes."""
 
 import re
 from collections.abc import Mapping
@@ -11,19 +11,20 @@ from flowpose.io.storage.user_files import check_user_code
 from flowpose.settings import DOWNLOADS, FlowSettings
 from planning.code_digest import SCRIPTS, digest_modules
 
-# The downloads of ptlflow's named checkpoints. No download of a config can have this name.
+# The folder for ptlflow's checkpoints. The dot keeps it apart from the downloads of any config.
 CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"
 
 
 def check_networks(flows: Mapping[str, FlowSettings], uses_conda: bool) -> None:
-    """Check that their packages are installed, and that their code can be read.
+    """Check before a run that the flow networks' packages are installed, and their code exists.
 
     Args:
-        flows: Those that the methods use, by their names.
-        uses_conda: Whether jobs get their packages from conda, and not from this Python.
+        flows: The settings of the flow estimators that the methods use, by name.
+        uses_conda: Whether the jobs get their packages from conda environments. If so, the packages
+            need not be installed in this Python.
 
     Raises:
-        InputError: A package or a file is missing, or a file is not valid Python.
+        InputError: A package or a user's file is missing, or a user's file is not valid Python.
     """
     for name, network in flows.items():
         if not network.is_network:
@@ -39,16 +40,29 @@ def check_networks(flows: Mapping[str, FlowSettings], uses_conda: bool) -> None:
 
 
 def locate_weights(flow: FlowSettings) -> str | None:
-    """Locate `flow.weights`, also if it names a checkpoint of ptlflow. None if there is no file."""
+    """Return the path of a flow network's weights, or None if the estimator has no weights file.
+
+    For a checkpoint name of ptlflow, such as `things`, this is the path to which the workflow
+    downloads the checkpoint.
+    """
     if flow.weights_file or not (flow.is_network and flow.weights):
         return flow.weights_file
     return f"{CHECKPOINTS}/{flow.name}/{flow.weights}.ckpt"
 
 
 def digest_library_code(flow: FlowSettings, uses_conda: bool) -> dict[str, str]:
-    """Hash the modules that run a network, and add the version of its package.
+    """Hash flowpose's modules that run a flow network, and look up the version of its package.
 
-    A script loads the network's class by its name, so the script's own digest lacks it.
+    A job loads the network's class by name, so these modules are not among the imports of the job's
+    script, and have to be tracked separately.
+
+    Args:
+        flow: The settings of the flow estimator.
+        uses_conda: Whether the jobs run in conda environments, which then determine the version.
+
+    Returns:
+        The hash of each module by its path, and an entry with the version of a package such as
+        ptlflow. Empty if the estimator is not a neural network.
     """
     if not flow.is_network:
         return {}
@@ -60,7 +74,10 @@ def digest_library_code(flow: FlowSettings, uses_conda: bool) -> dict[str, str]:
 
 @cache
 def _find_version(package: str, uses_conda: bool) -> str:
-    """Look up the version that is installed, or else the one that conda installs."""
+    """Look up the version of a package that the jobs will use.
+
+    With conda, or if the package is not installed, this is the version that is pinned in envs/.
+    """
     if not uses_conda and find_spec(package):
         return version(package)
     script = (SCRIPTS.parents[1] / "envs" / f"{package}.post-deploy.sh").read_text()

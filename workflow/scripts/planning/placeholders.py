@@ -1,4 +1,4 @@
-"""Placeholders such as `{sequence}`, with which one path names a file for each sequence."""
+"""Placeholders such as `{sequence}`, with which one path in a config names a file per sequence."""
 
 import re
 from collections.abc import Mapping
@@ -11,12 +11,18 @@ _PLACEHOLDER = re.compile(r"\{([^{}]*)\}")
 
 
 def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) -> Any:
-    """Fill in the placeholders of a path for the sequence `name`.
+    """Replace placeholders such as `{sequence}` in a path by their values for one sequence.
 
     Args:
-        path: A path of the config, such as `poses/{subject}/{action}.npz`.
-        entry: The keys that the sequence sets. A benchmark adds `placeholders` to them.
-        key: The key that has the path, for the message.
+        path: A value from the config, such as `poses/{subject}/{action}.npz`. A value that is not a
+            string is returned unchanged.
+        name: The name of the sequence, which replaces `{sequence}`.
+        entry: The keys of the sequence. `subject` and `action` fill the placeholders of these
+            names, and a benchmark can provide further values under `placeholders`.
+        key: The config key that has the path, for the error message.
+
+    Returns:
+        The path without placeholders.
 
     Raises:
         InputError: The sequence has no value for a placeholder.
@@ -32,7 +38,13 @@ def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) 
 
 
 def is_named_by(path: str, pattern: str) -> bool:
-    """Tell whether a path of the config, `pattern`, stands for a file or for one of its folders."""
+    """Tell whether a file's path, or one of its parent folders, matches a path in the config.
+
+    Args:
+        path: The path of a file, such as `poses/walk.npz`.
+        pattern: A path from the config, such as `poses` or `poses/{sequence}.npz`. A placeholder
+            matches any non-empty text.
+    """
     texts = _PLACEHOLDER.split(str(Path(pattern)))[::2]
     matches = re.fullmatch(".+".join(map(re.escape, texts)) + "(/.*)?", str(Path(path)))
     return bool(matches) or Path(path).is_relative_to(pattern)

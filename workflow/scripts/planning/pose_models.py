@@ -1,4 +1,8 @@
-"""The runs of users' pose models. All estimators that name the same model share its run."""
+"""Planning of the jobs that run users' own pose models.
+
+If several estimators use the same model with the same inputs, the model runs only once per
+sequence, and the estimators share its output.
+"""
 
 import re
 from collections.abc import Mapping
@@ -13,11 +17,19 @@ from flowpose.settings import EstimateSettings, PoseModelSettings
 
 @dataclass
 class ModelRun:
-    """One run of a model on a video.
+    """One execution of a user's pose model on a video, which several estimators can share.
 
     Attributes:
-        skeletons: The key `skeleton` of the "pose", of the "keypoints", or of both.
-        files: Those that any of the estimators lists, and the file of the environment.
+        model: The function that builds the model, such as `my_model.py:build`.
+        weights: The path of the model's weights, if any.
+        boxes: Whether the model is given the person's bounding box from flowpose's tracker.
+        only_used_frames: Whether the model sees only the frames selected for processing, instead of
+            all frames of the video.
+        gpu: Whether any of the estimators allows the model to use a GPU.
+        conda: The file of the model's own conda environment, if any.
+        skeletons: The joint layout of each output that is used, under "pose" and "keypoints".
+        files: The further files that any of the estimators lists, and the environment file. If one
+            of them changes, the model runs again.
     """
 
     model: str
@@ -31,16 +43,26 @@ class ModelRun:
 
 
 def name_run(settings: PoseModelSettings) -> str:
-    """Name the result of a model after its file, such as `my_model-3fa2c01b`."""
+    """Create the name under which a pose model's output is saved, such as `my_model-3fa2c01b`.
+
+    The name consists of the model's file name and a hash of the settings that determine its output.
+    """
     stem = Path(settings.model.rpartition(":")[0]).stem
     return re.sub(r"\W", "_", stem) + "-" + digest_value(settings.call)[:8]
 
 
 def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]:
-    """Collect the models of some estimators, by the names of their results.
+    """Collect the distinct runs of pose models that a set of estimators needs.
+
+    Args:
+        estimators: The settings of each estimator, by name.
+
+    Returns:
+        Each run, by the name under which its output is saved.
 
     Raises:
-        InputError: A model has two environments, or one of its outputs has two skeletons.
+        InputError: Two estimators give the same model different conda environments, or different
+            skeletons for the same output.
     """
     runs: dict[str, ModelRun] = {}
     for name, estimator in estimators.items():
@@ -61,7 +83,16 @@ def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]
 
 
 def check_models(name: str, estimator: EstimateSettings) -> None:
-    """Raise an InputError if a file of an estimator's models is missing or is not valid Python."""
+    """Check that the files of an estimator's user-defined pose models exist.
+
+    Args:
+        name: The estimator's name in the config, for the error message.
+        estimator: The estimator's settings.
+
+    Raises:
+        InputError: A model's Python file, conda environment or further file is missing, or the
+            Python file has a syntax error.
+    """
     for kind, keys in estimator.models.items():
         where = f"estimators.{name}.{kind}"
         check_user_code(where, keys.model, keys.files)

@@ -1,4 +1,7 @@
-"""The digest of a rule: that of its script, and of the whole file in which the rule is."""
+"""Hashes of a Snakemake rule's code: its script with the imports, and its whole .smk file.
+
+A rule takes these hashes as an input through `code(...)`, and so reruns if its code is edited.
+"""
 
 import io
 import re
@@ -14,10 +17,19 @@ _RULE_DOCSTRING = re.compile(r'^(rule \w+:\n) +""".*?"""\n', re.MULTILINE | re.D
 
 
 def name_script(rule_file: Path, script: str) -> str:
-    """Name a script after the file of its rule, such as "paper/finetune".
+    """Work out the name of a rule's script within workflow/scripts, and check that it exists.
+
+    By convention, the scripts of the rules in `paper.smk` are in the folder `paper`.
+
+    Args:
+        rule_file: The path of the .smk file that defines the rule.
+        script: The script's file name without its suffix, such as "finetune".
+
+    Returns:
+        The folder and the name, such as "paper/finetune".
 
     Raises:
-        InputError: The rule or the script is not in its folder.
+        InputError: The .smk file is not in workflow/rules, or the script does not exist.
     """
     where, name = f'{rule_file.name}: code("{script}")', f"{rule_file.stem}/{script}"
     check(rule_file.parent.samefile(RULES), where, f"the rule must be in a file in {RULES}")
@@ -27,14 +39,22 @@ def name_script(rule_file: Path, script: str) -> str:
 
 
 def digest_rule(name: str) -> dict[str, str]:
-    """Hash a script such as "paper/finetune", its imports, and its rule's file, by their paths."""
+    """Hash the code of a rule: its script, the script's imports, and the rule's .smk file.
+
+    Args:
+        name: The script within workflow/scripts, without its suffix, such as "paper/finetune".
+
+    Returns:
+        The hash of each Python file by its path, and the hash of the .smk file by its name.
+        Comments and the docstrings of rules and scripts do not affect the hashes.
+    """
     rule_file = RULES / f"{Path(name).parent}.smk"
     digest = digest_value(remove_comments(rule_file.read_text("utf-8")))
     return digest_code(f"{name}.py") | {rule_file.name: digest}
 
 
 def remove_comments(source: str) -> str:
-    """Remove the comments, the empty lines and the rules' docstrings from a file of rules."""
+    """Remove the comments, blank lines and rule docstrings from the text of a .smk file."""
     lines = source.split("\n")
     # Python's tokenizer knows whether a # is within a string.
     for token in tokenize.generate_tokens(io.StringIO(source).readline):

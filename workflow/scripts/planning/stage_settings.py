@@ -1,4 +1,13 @@
-"""What the rule `write_settings` writes for each part and stage; see rules/settings.smk."""
+"""The content of the settings files, which decide which jobs Snakemake reruns.
+
+A settings file is a small JSON file in `results/<dataset>/.settings/`. It has the settings of one
+preset (a named group of settings) or of one processing step, and hashes of the code and of the
+user's files on which that step depends. Rules take these files as inputs, and the rule
+`write_settings` rewrites a file only if its content has changed.
+
+Each file is identified by a key, such as "flows/raft", "sequences/cam01/frames" or
+"code/paper/finetune".
+"""
 
 import json
 from collections import defaultdict
@@ -20,7 +29,7 @@ from planning.networks import digest_library_code, locate_weights
 from planning.rule_digest import digest_rule
 from planning.sequence import SourceFiles, VideoSequence
 
-# The settings on which the frames depend, and those of the initial estimate.
+# The settings on which the extracted frames depend, and those on which the initial pose depends.
 FRAME_KEYS = ("fps", "rotate", "frames", "crop", "person", "cuts")
 ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
 _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
@@ -28,15 +37,17 @@ _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
 @dataclass(frozen=True)
 class Content:
-    """The content of a settings file.
+    """Everything that one settings file tracks: values, input files and code.
+
+    If any of these changes, the jobs that have the settings file as an input run again.
 
     Attributes:
-        values: What the scripts read.
-        paths: The files that the config names, by the names of their inputs. Only their content
-            counts, so they can be moved.
-        code: The digests of flowpose's modules, by their paths, and that of the rule's file.
-        user_code: The user's functions, such as `my.py:build`, each with the further files that
-            it reads. They are a flow network, a pose model, a detector, or terms of the energy.
+        values: The settings that the job's script reads.
+        paths: The files that the config names, by the names of the job's inputs. A user's file is
+            tracked by its content, so moving the file reruns nothing.
+        code: The hashes of flowpose's modules and of the rule's .smk file, by path.
+        user_code: The user's functions, such as `my.py:build`, each with the further files that it
+            reads. Such a function is a flow network, a pose model, a detector or an energy term.
     """
 
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -46,12 +57,29 @@ class Content:
 
 
 def locate_settings(folder: str, key: str) -> str:
-    """Locate a settings file in the folder of a dataset."""
+    """Return the path of a settings file, the JSON file that tracks a job's settings and code.
+
+    Args:
+        folder: The results folder of the data set, such as `results/demo`.
+        key: The name of the settings file, such as "flows/raft". Wildcards are allowed.
+    """
     return f"{folder}/.settings/{key}.json"
 
 
 def format_settings(dataset: Dataset, key: str, uses_conda: bool) -> str:
-    """Write the JSON of the settings file `key`, such as "flows/raft" or "code/paper/finetune"."""
+    """Generate the JSON text of a settings file, which tracks a job's settings, files and code.
+
+    Args:
+        dataset: The sequences and the methods of the config.
+        key: The name of the settings file, such as "flows/raft" or "code/paper/finetune".
+        uses_conda: Whether the jobs run in conda environments, which then fix the package versions.
+
+    Returns:
+        The settings, and the hashes of the code and of the input files, as JSON.
+
+    Raises:
+        InputError: There is no settings file with this key.
+    """
     content = _describe(dataset, key, uses_conda)
     files = {name: _identify(dataset, path) for name, path in content.paths.items()}
     digests = {"files": files, "user_digests": digest_user_code(content.user_code)}
@@ -59,10 +87,20 @@ def format_settings(dataset: Dataset, key: str, uses_conda: bool) -> str:
 
 
 def is_current(dataset: Dataset, key: str, text: str) -> bool:
-    """Tell whether an existing settings file gives the same results as this JSON.
+    """Tell whether a settings file on disk is up to date, so that its jobs need not run again.
+
+    The paths of input files are ignored, because only the content of the files matters.
+
+    Args:
+        dataset: The sequences and the methods of the config.
+        key: The name of the existing settings file, such as "flows/raft".
+        text: The JSON that the file would have with the current config and code.
+
+    Returns:
+        False if the content differs, or if the file is not valid JSON.
 
     Raises:
-        InputError: The file is of another video with the same name.
+        InputError: The existing results are from a different video with the same file name.
     """
     try:
         old = json.loads(Path(locate_settings(dataset.folder, key)).read_bytes())
@@ -76,6 +114,7 @@ def is_current(dataset: Dataset, key: str, text: str) -> bool:
 
 
 def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
+    """Collect the values, inputs and code for the settings file `key`, such as "flows/raft"."""
     config, study = dataset.config, dataset.study
     match key.split("/"):
         case ["code", *name]:
@@ -100,7 +139,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
         case ["labels"]:
             return Content({"joints_2d": config.human36m.joints_2d}, config.human36m.locate_raw())
         case ["tables"]:
-            # The names of a thousand sequences would not fit into a command.
+            # Only a hash: the names of a thousand sequences would not fit on a command line.
             return Content({"digest": digest_value(dataset.describe_tables())})
         case [*_, "method"]:
             method = study.by_folder[key.removesuffix("method")]
@@ -113,6 +152,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
 
 
 def _describe_refinement(refinement: Model) -> Content:
+    """Collect a pose refinement's settings, with the user's energy terms and network weights."""
     values, user_code = refinement.model_dump(mode="json"), defaultdict(list)
     for term in refinement.terms.values() if isinstance(refinement, PaperSettings) else ():
         user_code[term.function] += term.files
@@ -122,7 +162,7 @@ def _describe_refinement(refinement: Model) -> Content:
 
 
 def _locate_results(study: Study, method: Method) -> dict[str, str]:
-    """Locate a method's final results within a sequence, as its `Algorithm` names them."""
+    """Return the paths of a method's final "pose" and "flow", relative to a sequence's folder."""
     return {
         result: study.locate(method, result, "{sequence}").rpartition("{sequence}/")[2]
         for result in (("pose", "flow") if method.has("flow") else ("pose",))
@@ -130,6 +170,11 @@ def _locate_results(study: Study, method: Method) -> dict[str, str]:
 
 
 def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]) -> Content:
+    """Collect the content of a settings file that belongs to one sequence.
+
+    `key` is the rest of the file's name after `sequences/<name>/`, split at slashes, such as
+    `["frames"]` or `["estimators", "metro"]`.
+    """
     match key:
         case ["people"]:
             return _with_video(sequence, _describe_search(dataset, sequence))
@@ -168,7 +213,11 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
 
 
 def _describe_model(sequence: VideoSequence, name: str) -> Content:
-    """If a model sees all frames, the choice of the frames does not repeat it."""
+    """Collect the settings and files on which the output of a user's pose model depends.
+
+    The frame selection is included only with `only_used_frames`. So a model that sees the whole
+    video does not run again when other frames are selected.
+    """
     run, frames = sequence.models[name], sequence.select("frames")["frames"] | _UNSCALED
     if sequence.follows_tracker:
         # The frames are counted from where the person enters.
@@ -188,7 +237,11 @@ def _describe_model(sequence: VideoSequence, name: str) -> Content:
 
 
 def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
-    """The people are found before the frames are cut and scaled."""
+    """Collect the settings and files on which the detection and tracking of people depends.
+
+    The tracker runs before the frames are scaled or cropped to the person. Those settings are left
+    out, so that changing them does not rerun the tracker.
+    """
     values = sequence.select(*FRAME_KEYS, "detector")
     crops_to_person = sequence.settings.crop == "person"
     values["frames"] |= _UNSCALED
@@ -197,7 +250,7 @@ def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
         values["frames"]["count"] = None
     if crops_to_person:
         values["crop"] = None
-    # With a true flow, a sequence can be scored even if nobody is found.
+    # With ground-truth flow, a sequence can be scored even if no person is found.
     values["allow_nobody"] = bool(sequence.true_flow) and not crops_to_person
     paths = {"detector": DETECTOR, "landmarks": sequence.settings.landmarks or LANDMARKS}
     detector = values["detector"]
@@ -205,17 +258,26 @@ def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
 
 
 def _describe_sources(sources: SourceFiles, **values: Any) -> Content:
-    """Only the readers of these formats count."""
+    """Collect the formats, paths and reader code of some input files, plus further `values`.
+
+    Only the readers of these formats are hashed, so editing another reader reruns nothing.
+    """
     code = digest_modules(*(reader.module for reader in sources.readers))
     return Content(values | {"formats": sources.formats}, sources.files, code)
 
 
 def _with_video(sequence: VideoSequence, content: Content) -> Content:
+    """Return a copy of a settings file's content that also tracks the sequence's video."""
     return replace(content, paths={**content.paths, "video": sequence.video})
 
 
 def _identify(dataset: Dataset, path: str) -> dict[str, Any]:
-    """A user's file counts by its content. One that a rule may make counts by its path and date."""
+    """Describe an input file so that a settings file changes whenever the input does.
+
+    A user's file is identified by the SHA-256 of its content. A file that a rule may create is
+    identified by its path and, for a download, its origin; Snakemake tracks such a file by its
+    date.
+    """
     if not (dataset.is_made(path) or dataset.is_module):
         return {"sha256": digest_file(path)}
     package = path.removeprefix(f"{DOWNLOADS}/").partition("/")[0]

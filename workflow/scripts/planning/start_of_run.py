@@ -1,4 +1,4 @@
-"""What a run checks before its first job: a missing GPU, and settings that may be mistakes."""
+"""Checks before a run's first job: for a missing GPU, and for settings that may be mistakes."""
 
 from collections.abc import Collection, Mapping
 from pathlib import Path
@@ -14,7 +14,18 @@ NO_GPU_ON_CLUSTER = (
 
 
 def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> None:
-    """Raise an InputError if the exact ones of these finetunings would take hours on a CPU."""
+    """Stop a run without a GPU early, if its exact-mode finetunings would take hours in total.
+
+    Only finetunings whose results do not exist yet are counted.
+
+    Args:
+        dataset: The sequences and the methods of the config.
+        finetunings: The names of the finetuning presets that the run's targets need. Presets in the
+            fast mode are ignored.
+
+    Raises:
+        InputError: The estimated processor time is more than two hours.
+    """
     study, seconds = dataset.study, 0.0
     exact = {name for name in finetunings if dataset.config.finetunings[name].mode == "exact"}
     for sequence in dataset.sequences.values():
@@ -31,7 +42,18 @@ def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> N
 
 
 def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
-    """Name the parts that no method picks, although the user's keys define them or follow them."""
+    """List warnings about settings that are valid, but probably not what the user intended.
+
+    There are two cases: the frames follow a pose estimator that no method uses, or the user defines
+    a preset (a named group of settings, such as `flows.mine`) that no method selects.
+
+    Args:
+        dataset: The sequences and the methods of the config.
+        values: The config keys as the user wrote them, without the built-in presets.
+
+    Returns:
+        The messages to print before the first job.
+    """
     study, sequences = dataset.study, dataset.sequences.values()
     estimators = dataset.estimators
     followed = {item.followed for item in sequences if item.followed_sources}

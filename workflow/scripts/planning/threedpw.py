@@ -1,4 +1,4 @@
-"""The sequences of 3DPW: one for each labelled person of each video."""
+"""The sequences of the 3DPW data set: one for each labelled person in each video."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -6,7 +6,7 @@ from typing import Any
 
 from flowpose.errors import InputError, check
 
-# For the tables.
+# A note for the captions of the result tables.
 ABOUT_JOINTS = (
     "The ground truth is 14 joints of the SMPL skeleton. Published results on 3DPW regress other "
     "joints from SMPL's mesh, so they cannot be compared with these errors."
@@ -14,18 +14,21 @@ ABOUT_JOINTS = (
 
 
 def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str, dict[str, Any]]:
-    """Make a sequence for each person of 3DPW, named `<video>_<person>` as in VIBE.
+    """Create a sequence entry for each labelled person in the selected videos of 3DPW.
 
     Args:
-        results: The folder of the dataset's results.
+        threedpw: The config section `threedpw`, with the folder, the split and the videos.
+        results: The folder for the data set's results.
 
     Returns:
-        The entry of each sequence, by its name. Its `tracks` give the estimates that are left out.
+        Each sequence's video, camera intrinsics and ground truth, by the name `<video>_<person>` as
+        in VIBE. The additional key `tracks` locates the labelled person in the output of flowpose's
+        tracker, for estimators without files of their own.
 
     Raises:
-        InputError: There are no labels, or none of a video that the config names.
+        InputError: The split has no label files, or none for a video that the config names.
     """
-    # The labels list the videos: `imageFiles` has one more folder.
+    # List the videos by their label files, because `imageFiles` has one folder without labels.
     folder = Path(threedpw["folder"], "sequenceFiles", threedpw["split"])
     files = {path.stem: path for path in sorted(folder.glob("[!.]*.pkl"))}
     remedy = "docs/benchmarks.md says how to get 3DPW's labels"
@@ -39,7 +42,7 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
         n_people, intrinsics = _read_outline(files[video])
         for person_id in range(n_people):
             name, labels = f"{video}_{person_id}", str(files[video])
-            # The people of a video are searched once, in its first sequence.
+            # The tracker runs once per video, as a job of the video's first sequence.
             tracks = {"format": "people_3dpw", "file": f"{results}/{video}_0/people.h5"}
             sequences[name] = {
                 "video": str(Path(threedpw["folder"], "imageFiles", video)),
@@ -52,7 +55,10 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
 
 
 def _read_outline(labels: Path) -> tuple[int, tuple[float, ...] | None]:
-    """Read the number of people and the camera's intrinsics, px."""
+    """Read the number of people and the camera intrinsics (px) from a label file of 3DPW.
+
+    A damaged file gives one person and no intrinsics, so that only that sequence's jobs fail.
+    """
     try:
         from flowpose.io.datasets.threedpw import read_recording
     except ModuleNotFoundError as error:

@@ -1,7 +1,8 @@
-"""A logger plugin of Snakemake that shows one progress bar, and the reasons of failures below it.
+"""A Snakemake logger plugin that replaces the job-by-job output with a single progress bar.
 
-`make` links it into .venv, for `snakemake --logger progress`. All of Snakemake's messages are still
-in `.snakemake/log/`.
+The reasons for any failures are printed below the bar. `make` links this package into .venv, so
+that `snakemake --logger progress` finds it. Snakemake's complete output is still written to
+`.snakemake/log/`.
 """
 
 import logging
@@ -34,7 +35,21 @@ _SIGNAL_STATUS = 128
 
 
 class LogHandler(LogHandlerBase):
-    """Shows the bar. The workflow itself reports the jobs that have logged their error."""
+    """A handler for Snakemake's log that shows one progress bar for all jobs of a run.
+
+    When the run ends, the handler prints Snakemake's own errors, and the errors of jobs that failed
+    before they could start their log. The other failed jobs are reported by the workflow itself.
+
+    Attributes:
+        bar: The progress bar, or None before the first job starts.
+        planned: The number of planned jobs of each rule, and their sum under "total".
+        running: The rule of each running job, by job ID.
+        reasons: The error messages to print at the end.
+        last_exit: How the most recent failed command ended, such as "failed".
+        is_interrupted: Whether the user has interrupted the run.
+        has_ended: The event that stops the thread that refreshes the bar.
+        output: The captured stderr of the jobs.
+    """
 
     writes_to_stream = True
     writes_to_file = False
@@ -44,9 +59,7 @@ class LogHandler(LogHandlerBase):
 
     def __post_init__(self) -> None:
         self.bar: tqdm | None = None
-        # The number of jobs of each rule, and their "total".
         self.planned: dict[str, int] = {}
-        # The rule of each running job, by the job's id.
         self.running: dict[int, str] = {}
         self.reasons: list[str] = []
         self.last_exit = ""
@@ -56,7 +69,10 @@ class LogHandler(LogHandlerBase):
         sys.excepthook = _show_exception
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Follow one of Snakemake's events."""
+        """Update the progress bar, or store an error message, for one record of Snakemake's log.
+
+        In a dry run, every message is printed unchanged instead.
+        """
         fields, message = vars(record), record.getMessage()
         match fields.get("event"):
             case _ if self.common_settings.dryrun or message.startswith("Nothing to be done"):
@@ -64,7 +80,7 @@ class LogHandler(LogHandlerBase):
             case LogEvent.RUN_INFO:
                 self.planned = fields["stats"]
             case LogEvent.JOB_INFO:
-                # Only now, so that the workflow's first messages come before the bar.
+                # The bar starts with the first job, so that the workflow's warnings come before it.
                 if self.bar is None:
                     self._start()
                 self.running[fields["jobid"]] = fields["rule_name"]
@@ -84,7 +100,7 @@ class LogHandler(LogHandlerBase):
                     self.reasons.append(_shorten_error(message.strip()))
 
     def close(self) -> None:
-        """End the line of the bar, and print each reason once."""
+        """Finish the progress bar, and print each distinct error message of the run below it."""
         if not self.has_ended.is_set():
             self.has_ended.set()
             if self.bar is not None:
@@ -95,6 +111,7 @@ class LogHandler(LogHandlerBase):
         super().close()
 
     def _start(self) -> None:
+        """Create the progress bar, and start the thread that refreshes it."""
         self.bar = tqdm(
             total=self.planned["total"],
             # Jobs differ too much for an estimate of the remaining time.
@@ -106,12 +123,14 @@ class LogHandler(LogHandlerBase):
         threading.Thread(target=self._keep_showing, daemon=True).start()
 
     def _keep_showing(self) -> None:
+        """Refresh the progress bar at regular intervals until the run ends."""
         while not self.has_ended.wait(_TERMINAL_INTERVAL_S):
             with self.lock:
                 if self.running:
                     self._show()
 
     def _show(self) -> None:
+        """Print the jobs' new warnings, and redraw the bar with the rules that are running."""
         for warning in self.output.read_warnings():
             self.bar.write(warning, sys.stderr)
         steps = [
@@ -122,7 +141,11 @@ class LogHandler(LogHandlerBase):
         self.bar.update(0)
 
     def _explain_job(self, rule: str, logs: list[str]) -> None:
-        """Note why a job has failed, unless `jobs.job` has begun its log."""
+        """Store an error message for a job that failed before its script could start logging.
+
+        A script that has started its log records its own error there, and the workflow reports that
+        error. `logs` are the paths of the job's log files.
+        """
         self._show()
         texts = [Path(log).read_text(errors="replace") for log in logs[:1] if Path(log).is_file()]
         if self.last_exit and not any(" threads: " in text for text in texts):
@@ -131,7 +154,7 @@ class LogHandler(LogHandlerBase):
 
 
 def _describe_exit(message: str) -> str:
-    """Shorten the message of a failed command to its exit status or its signal."""
+    """Summarise Snakemake's message about a failed command as "failed", or as the fatal signal."""
     found = re.search(r"exit status (\d+)|died with <Signals\.\w+: (\d+)>", message)
     number = int(found[2] or int(found[1]) - _SIGNAL_STATUS) if found else 0
     if number in signal.valid_signals():
@@ -140,7 +163,11 @@ def _describe_exit(message: str) -> str:
 
 
 def _shorten_error(message: str) -> str:
-    """Reduce an error of Snakemake to its reason. For bad YAML, it names no file and no line."""
+    """Reduce one of Snakemake's error messages to the part that helps the user.
+
+    A traceback is cut to its last line. Snakemake's message about an invalid config names neither
+    the file nor the line, so it is replaced by the YAML parser's error.
+    """
     if "not valid JSON or YAML" in message:
         paths = (Path(word.rpartition("=")[2]) for word in [*sys.argv, "config/config.yaml"])
         configs = (path for path in paths if path.suffix in (".yaml", ".yml") and path.is_file())
@@ -149,7 +176,7 @@ def _shorten_error(message: str) -> str:
 
 
 def _find_yaml_error(path: Path) -> str:
-    """Say where a file is not valid YAML. It is empty for a valid one."""
+    """Describe the YAML syntax error in a file, with its line; return an empty string if none."""
     try:
         yaml.safe_load(path.read_bytes())
     except yaml.MarkedYAMLError as error:
@@ -162,7 +189,10 @@ def _find_yaml_error(path: Path) -> str:
 
 
 def _show_exception(kind: type[BaseException], *details: object) -> None:
-    """Replace the traceback of a Ctrl-C while the jobs are planned."""
+    """Print a short note instead of a traceback if the user presses Ctrl-C during the planning.
+
+    This function is installed as `sys.excepthook`. Other exceptions are shown as usual.
+    """
     if issubclass(kind, KeyboardInterrupt):
         print(_INTERRUPTED, file=sys.stderr)
     else:

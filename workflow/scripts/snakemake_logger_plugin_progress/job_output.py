@@ -1,4 +1,4 @@
-"""What the jobs write to stderr. It would break the progress bar, so it goes to a file."""
+"""Capture of the jobs' stderr, which would otherwise garble the run's single progress bar."""
 
 import os
 import re
@@ -15,10 +15,14 @@ _MAX_KEPT_LINES, _MAX_SHOWN_LINES = 200, 5
 
 
 class JobOutput:
-    """Redirects the stderr of all later child processes. `sys.stderr` stays on the terminal.
+    """A temporary file that captures the stderr of Snakemake's jobs, and a parser for its lines.
+
+    Creating an instance redirects the stderr of all child processes that start afterwards.
+    Snakemake's own `sys.stderr` still writes to the terminal.
 
     Attributes:
-        progress: How far the latest job of each rule is, such as "40%".
+        progress: The latest progress that a job has reported, such as "40%", by the name of its
+            rule.
     """
 
     def __init__(self) -> None:
@@ -32,7 +36,11 @@ class JobOutput:
         os.environ["FLOWPOSE_PROGRESS"] = "1"
 
     def read_warnings(self) -> list[str]:
-        """Read all new lines, and return those that are flowpose's warnings."""
+        """Read what the jobs have written since the last call, and return flowpose's warnings.
+
+        Lines from the jobs' progress bars update `progress`. The other lines are stored to explain
+        a later failure.
+        """
         warnings = []
         for line in filter(str.strip, self._reader.read().splitlines()):
             if line.startswith("Warning: "):
@@ -44,7 +52,12 @@ class JobOutput:
         return warnings
 
     def explain_failure(self) -> str:
-        """Return the last exception with its line of code, or else the last lines."""
+        """Extract the probable reason for a job's failure from the captured stderr.
+
+        Returns:
+            The last Python exception, with the file and the line of code that raised it. If there
+            was no exception, the last five lines of output.
+        """
         if exceptions := _EXCEPTION.findall("\n".join(self._other_lines)):
             file, code, message = exceptions[-1]
             # Snakemake runs a copy of a script, which has a prefix and other line numbers.
