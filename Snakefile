@@ -43,7 +43,7 @@ include: "workflow/rules/methods.smk"
 include: "workflow/rules/tables.smk"
 # The tracker, for videos without estimates.
 include: "workflow/rules/people.smk"
-# The flow and the poses of a whole data set, without a study.
+# Extract the flow and the poses of a whole data set, without comparing methods.
 include: "workflow/rules/extract.smk"
 # Figures, exports, the checks before a long run, and the messages of a run.
 include: "workflow/rules/figures.smk"
@@ -53,7 +53,7 @@ include: "workflow/rules/messages.smk"
 
 
 rule all:
-    """What the config's `exports` list."""
+    """Make the files that the config key `exports` lists; by default, the results table."""
     default_target: True
     input:
         list_targets(),
@@ -61,6 +61,6 @@ rule all:
 
 
 rule table:
-    """The table, wherever the config's `results` are."""
+    """Make the results table, without having to name the config's folder of results."""
     input:
         f"{CONFIG.results}/table.csv",

@@ -1,9 +1,10 @@
-# What to know before a long run: its disk, and for Human3.6M the errors of the initial estimates.
+# Checks to run before a long experiment: the disk space that it needs, and for Human3.6M the errors
+# of the initial estimates, which should match the published ones.
 from planning.cost import estimate_flow_bytes, needs_scratch
 
 
 rule check:
-    """State the disk that a run takes. METRO's errors are shown beside its published ones."""
+    """Report the disk space that a run needs, and compare METRO's errors with published ones."""
     input:
         tables=checked_tables,
         videos=lambda w: [given(item.video) for item in dataset.sequences.values()],
@@ -28,8 +29,9 @@ rule check:
         "../scripts/check/check.py"
 
 
+# This job fails only if the files of every sequence are bad.
 rule check_data:
-    """The errors of an estimator, and the sequences with bad files. It fails only if all are bad."""
+    """Score an estimator's initial poses on all sequences, and list sequences with bad files."""
     input:
         checked_files,
         trigger=lambda w: run_if(True),

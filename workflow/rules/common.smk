@@ -1,5 +1,10 @@
-# The paths and functions that the rules share. README.md shows how to add an algorithm or a rule.
-# `w` stands for the wildcards of a job. methods.smk defines `study` and `dataset`.
+# The paths, input functions and resource functions that the rules share. README.md shows how to add
+# an algorithm or a rule.
+#
+# A sequence is one person in one video. A preset is a named group of settings, such as `raft` under
+# the config key `flows`. A method is an algorithm with a choice of presets, which the code calls
+# its `parts`. The argument `w` is always a job's wildcards. methods.smk defines `study`, which has
+# the methods, and `dataset`, which has the sequences.
 import inspect
 import math
 import time
@@ -25,10 +30,10 @@ from planning.networks import locate_weights
 from planning.rule_digest import name_script
 from planning.stage_settings import ESTIMATE_KEYS, format_settings, is_current, locate_settings
 
-# The file of each algorithm adds it here.
+# The algorithms by name. Each algorithm's file of rules adds its own entry.
 ALGORITHMS = {}
 
-# --- Paths. Each names the parts on which its file depends. ---
+# --- Paths. Each path names the presets on which its file depends. ---
 
 DATASET = CONFIG.folder
 SEQUENCE = f"{DATASET}/{{sequence}}"
@@ -38,9 +43,10 @@ TRUE_FLOW = f"{SEQUENCE}/true_flow.h5"
 INITIAL_POSE = f"{SEQUENCE}/estimators/{{estimator}}/pose_0.h5"
 KEYPOINTS = f"{SEQUENCE}/estimators/{{estimator}}/keypoints.h5"
 INITIAL_FLOW = f"{SEQUENCE}/flows/{{flow}}/flow_0.h5"
-# The wildcard is the algorithm with all its parts, such as `filter.mediapipe.gaussian`.
+# The wildcard is the algorithm with all its presets, such as `filter.mediapipe.gaussian`.
 SCORES = f"{SEQUENCE}/scores/{{method}}.h5"
-# What a user takes away. The wildcard is `methods/<name>/`, or empty for the method `show`.
+# The folder for a method's page and exports. The wildcard `row` is `methods/<name>/`, or is empty
+# for the method that the config key `show` selects.
 EXPORTS = f"{SEQUENCE}/{{row}}"
 LOGS = f"{SEQUENCE}/logs"
 DATASET_LOGS = f"{CONFIG.results}/logs/{CONFIG.dataset}"
@@ -59,32 +65,33 @@ wildcard_constraints:
 
 ENVIRONMENT = "../../envs/base.yaml"
 TORCH_ENVIRONMENT = "../../envs/torch.yaml"
-# Bad files are found before a network runs, and many users only need the pose.
+# Jobs that read the user's files, or make the pose, run first. So bad files are found before a
+# network runs, and users who only need the pose get it early.
 INPUT_PRIORITY = 10
 # A sequence is finished before the next one begins, while its encoded frames are in the cache.
 CYCLE_PRIORITY = 5
 # Nothing is known about a user's model or detector, so its memory is a guess.
 USER_MODEL_MB = 3000
-# The constraint for the cycles from 2 on.
+# The wildcard constraint for the second and all later cycles.
 LATER_CYCLES = r"[2-9]|[1-9]\d+"
 
 
 class CyclePaths:
-    """The paths of a result in the cycles 0, 1 and so on. The last one serves all later cycles."""
+    """The paths of a result after 0, 1, ... cycles; the last pattern serves all later cycles."""
 
     def __init__(self, *paths):
         self.paths = paths
 
     def after(self, cycle):
-        """The path after a cycle. Its other wildcards stay."""
+        """Return the path after the given number of cycles, with its other wildcards unfilled."""
         return self.paths[min(cycle, len(self.paths) - 1)].replace("{cycle}", str(cycle))
 
     def current(self, w):
-        """The input from the job's own cycle."""
+        """Return the path of the result in the job's own cycle, for use as an input function."""
         return self.after(int(w.cycle)).format(**w)
 
     def previous(self, w):
-        """The input from the cycle before."""
+        """Return the path of the result in the cycle before the job's, as an input function."""
         return self.after(int(w.cycle) - 1).format(**w)
 
 
@@ -99,15 +106,15 @@ needed_settings = set()
 
 
 def settings(key):
-    """The input with some settings, such as "refinements/{refinement}"."""
+    """Return the path of a settings file, which reruns a rule if its settings change."""
+    # `key` names the group of settings, such as "refinements/{refinement}".
     return locate_settings(DATASET, key)
 
 
 def code(script):
-    """The input that changes with a rule's script, with its imports, and with the rule's own file.
-
-    In paper.smk, `code("finetune")` stands for workflow/scripts/paper/finetune.py.
-    """
+    """Return the path of a file that changes when a rule's script or .smk file is edited."""
+    # The modules that the script imports count, too. In paper.smk, `code("finetune")` stands for
+    # workflow/scripts/paper/finetune.py.
     rule_file = Path(inspect.currentframe().f_back.f_code.co_filename)
     with exit_on_input_error():
         return settings(f"code/{name_script(rule_file, script)}")
@@ -115,7 +122,8 @@ def code(script):
 
 @cache
 def run_if(condition):
-    """An input that is newer than all results if the condition is true, and ancient otherwise."""
+    """Return a dummy input that forces a job to run if the condition is true."""
+    # The file is then newer than all results. Otherwise it is marked as ancient, and has no effect.
     if not condition:
         return ancient(str(TRIGGER))
     TRIGGER.write_text(str(time.time()))
@@ -124,17 +132,20 @@ def run_if(condition):
 
 @cache
 def settings_text(key):
+    """Generate the JSON that the settings file `key` should contain with the current config."""
     with exit_on_input_error():
         return format_settings(dataset, key, USES_CONDA)
 
 
 def new_settings(w):
+    """Return the JSON that a job of the rule `write_settings` writes."""
     # A dry run of many new videos need not hash them.
     is_new_video = w.key.startswith("sequences/") and not Path(settings(w.key)).exists()
     return "" if is_new_video and workflow.dryrun else settings_text(w.key)
 
 
 def run_if_settings_differ(w):
+    """Return a dummy input that makes `write_settings` run if its file is missing or outdated."""
     needed_settings.add(w.key)
     path = Path(settings(w.key))
     if not path.exists():
@@ -152,7 +163,8 @@ def run_if_settings_differ(w):
 
 
 def given(path):
-    """The input for such a file. Its date does not count, as a settings file has its digest."""
+    """Turn a path from the config into a rule's input; exit if a user's file is missing."""
+    # The date of a user's file is ignored, because a settings file tracks the hash of its content.
     if not path or IS_MODULE or dataset.is_made(path):
         return path or []
     if not Path(path).exists():
@@ -161,52 +173,62 @@ def given(path):
 
 
 def missing_files(w):
-    """If no rule can make one, Snakemake silently keeps old results, unless the target needs it."""
+    """List the missing input files that a user's own rule may create, as inputs of a target."""
+    # If no rule can create such a file, Snakemake would silently keep the old results, unless the
+    # target itself needs the file.
     return [path for path in dataset.list_missing() if IS_MODULE or dataset.may_have_own_rule(path)]
 
 
 def all_given(paths):
+    """Turn a dictionary of paths from the config into named inputs of a rule."""
     return {name: given(path) for name, path in paths.items()}
 
 
 def run_if_source_differs(package):
+    """Return a dummy input that repeats a download if its origin in the config has changed."""
     if package not in PACKAGES:
         sys.exit(f"downloads.{package}: not in this config (add --configfile config/h36m.yaml)")
     return run_if(has_other_source(Path(MANIFEST.format(package=package)), PACKAGES[package]))
 
 
 def original_labels(w):
+    """Return the original 3D joint positions of each Human3.6M subject, as named inputs."""
     if not (CONFIG.human36m and CONFIG.human36m.raw):
         sys.exit("human36m.raw: not set (name the folder with the D3_Positions of each subject)")
     return all_given(CONFIG.human36m.locate_raw())
 
 
 def video(w):
+    """Return the video of the job's sequence, as an input."""
     return given(dataset[w.sequence].video)
 
 
 def estimates(w):
+    """Locate the files with the 3D pose and the 2D keypoints of the job's estimator."""
     return dataset[w.sequence].locate_estimates(w.estimator)
 
 
 def pose_model(w):
+    """Look up the settings of the user's pose model that the job runs."""
     return dataset[w.sequence].models[w.model]
 
 
 def pretrained(flow):
-    """The input `weights` of a flow. Only a network has it, and an own one may leave it empty."""
+    """Return the pretrained weights of a flow preset as the input `weights`, if it is a network."""
+    # A user's own network may have no weights file; the input is then empty.
     network = CONFIG.flows[flow]
     return {"weights": given(locate_weights(network))} if network.is_network else {}
 
 
 def true_flow_if_exact(w):
-    """Whether the sequence has a true flow. That changes only the flows of an exact inference."""
+    """Return the settings file that says whether ground-truth flow exists, for exact inference."""
+    # Only the flows of an exact inference are saved differently if there is ground truth.
     is_exact = CONFIG.flows[w.flow].inference == "exact"
     return settings(f"sequences/{w.sequence}/has_true_flow") if is_exact else []
 
 
 def lifter(refinement):
-    """The weights of our network for the depth, if the refinement names a file."""
+    """Return the user's own weights for the 2D-to-3D lifting network, if a refinement has any."""
     network = study.refinements[refinement].network
     return given(network) if isinstance(network, str) else []
 
@@ -215,46 +237,53 @@ def lifter(refinement):
 
 
 def environment_of_flow(flow):
+    """Return the conda environment in which the named flow preset runs."""
     return f"../../envs/{CONFIG.flows[flow].kind.environment}.yaml"
 
 
 def environment_of_pose_model(w):
+    """Return the conda environment of a user's pose model: its own, or else that with PyTorch."""
     file = pose_model(w).conda
     return str(Path(file).resolve()) if file else TORCH_ENVIRONMENT
 
 
 def gpus_if(can_use_gpu):
+    """Count the GPUs that a job requests: 1 if it can use one and the run has one, or else 0."""
+    # With `device: auto`, the machine that plans the run decides.
     return int(can_use_gpu and has_gpu(CONFIG.device, uses_conda=USES_CONDA))
 
 
 def has_own_detector(w):
+    """Tell whether the job's sequence uses a person detector other than MediaPipe's."""
     return dataset[w.sequence].settings.detector != "mediapipe"
 
 
 def minutes(limit):
-    """The time limit on a cluster. A profile would lose it if a module renames the rule."""
+    """Make a job's time limit on a cluster, in minutes, which grows with each new attempt."""
+    # The limits are not in the profile, which would lose them if a module renames the rules.
     return lambda w, attempt: attempt * limit
 
 
 def environment_of_readers(sources):
+    """Return the conda environment for reading some input files; some formats need PyTorch."""
     needs_torch = any(reader.needs_torch for reader in sources.readers)
     return TORCH_ENVIRONMENT if needs_torch else ENVIRONMENT
 
 
 def gpus_of_flow(flow):
-    """With `device: auto`, the machine that plans the run decides."""
+    """Count the GPUs that a job requests to run the named flow preset: 0 or 1."""
     return gpus_if(CONFIG.flows[flow].is_network)
 
 
 def shape_of_images(w, input):
-    """That of the frames, or of the crops if these are larger, px."""
+    """Return the height and width in px of the frames, or of the zoomed crops if larger."""
     crop_area_px = w.get("crop_flow") and CONFIG.flows[w.crop_flow].crop_area_px
     side = math.isqrt(crop_area_px or 0)
     return max(read_shape(input.frames), (side, side), key=math.prod)
 
 
 def memory_of_flow(w, input, threads, attempt):
-    """It follows from the size of the images, MB."""
+    """Estimate the memory in MB for a job that computes optical flow, from the image size."""
     flow = w.get("crop_flow") or w.flow
     return attempt * flow_job_mb(
         shape_of_images(w, input),
@@ -267,11 +296,13 @@ def memory_of_flow(w, input, threads, attempt):
 
 
 def memory_of_adaptation(w, input, threads, attempt):
+    """Estimate the memory in MB for the guided method's flow on the crops, with its fusion."""
     fusion = attempt * fusion_mb(shape_of_images(w, input), threads)
     return memory_of_flow(w, input, threads, attempt) + fusion
 
 
 def memory_of_finetuning(w, input, attempt):
+    """Estimate the memory in MB for a job that finetunes a flow network, from the image size."""
     parts = CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning]
     return attempt * finetuning_job_mb(
         read_shape(input.frames), *parts, gpu=bool(gpus_of_flow(w.flow))
@@ -279,7 +310,7 @@ def memory_of_finetuning(w, input, attempt):
 
 
 def memory_of_refinement(process_mb):
-    """It grows with the flow, MB."""
+    """Make the memory function of a pose refinement: `process_mb` plus half its flow file, MB."""
 
     def memory(w, input, attempt):
         flow_mb = Path(input.flow).stat().st_size // 2**20 if input.flow else 0
@@ -289,12 +320,14 @@ def memory_of_refinement(process_mb):
 
 
 def memory_of_readers(sources):
-    """Some need PyTorch, and read the labels of all sequences, MB."""
+    """Estimate the memory in MB for a job that reads the given estimates or labels."""
+    # Some readers load PyTorch, and the labels of all sequences at once.
     return 1500 if environment_of_readers(sources) == TORCH_ENVIRONMENT else SMALL_JOB_MB
 
 
 def threads_of_video(w=None):
-    """Up to 4 threads. Several videos at a time make better use of the cores."""
+    """Divide the cores among the sequences, with 1 to 4 threads for each job."""
+    # Processing several videos at a time uses the cores better than more threads per video.
     try:
         return min(4, max(1, workflow.cores // max(1, len(dataset.sequences))))
     except WorkflowError:
@@ -303,7 +336,9 @@ def threads_of_video(w=None):
 
 
 def threads_of_flow(flow):
-    """A GPU needs threads that load its frames. An exact job has too much memory to run beside others."""
+    """Choose the number of threads for a job that runs the named flow preset."""
+    # A GPU needs threads that load its frames. An exact inference needs too much memory to run
+    # beside other jobs, so it might as well use more cores.
     is_exact = CONFIG.flows[flow].inference == "exact"
     return 4 if gpus_of_flow(flow) or is_exact else threads_of_video()
 
@@ -312,7 +347,7 @@ def threads_of_flow(flow):
 
 
 def list_targets():
-    """The files of a run without a target."""
+    """List the files that a run makes if no target is named, from the config's `exports`."""
     if CONFIG.extract is not None:
         return list(rules.extract.output)
     targets = dataset.list_exports()
@@ -326,7 +361,7 @@ def list_targets():
 
 
 def scored_results(w):
-    """The final pose and flow of a method, and all that they are compared with."""
+    """Return the inputs for scoring a method: its final pose and flow, and the references."""
     method = study[w.method]
     files = {
         "paths": settings(f"results/{w.method}"),
@@ -341,7 +376,8 @@ def scored_results(w):
 
 
 def person_mask(w):
-    """The estimate from which the mask of the person is drawn, for all rows of a sequence."""
+    """Return the initial pose and keypoints from which the scores' person mask is drawn."""
+    # All methods of a sequence share the mask, so that their scores can be compared.
     names = {"sequence": w.sequence, "estimator": dataset.choose_mask_estimator(w.sequence)}
     return {
         "mask": settings(f"sequences/{w.sequence}/mask"),
@@ -351,18 +387,21 @@ def person_mask(w):
 
 
 def true_flow_for(method, sequence):
+    """Return the ground-truth flow as an input, if it exists and the method has a flow."""
     if not (method.has("flow") and dataset[sequence].true_flow):
         return {}
     return {"true_flow": TRUE_FLOW.format(sequence=sequence)}
 
 
 def scores_of(sequence):
+    """List the score files of all methods for one sequence, and of its ground-truth flow."""
     methods = list(dict.fromkeys(method.id for method in study.methods))
     methods += ["truth"] if dataset[sequence].true_flow else []
     return [SCORES.format(sequence=sequence, method=method) for method in methods]
 
 
 def all_scores(w):
+    """List the score files of all sequences; exit if there are no sequences."""
     with exit_on_input_error():
         dataset.check_human36m()
         check(dataset.sequences, CONFIG.dataset, "no sequences", "are all excluded or missing?")
@@ -370,7 +409,8 @@ def all_scores(w):
 
 
 def logs_of_inputs(w):
-    """The logs of the jobs that compare a user's estimates, flows and labels with their video."""
+    """List the logs of the jobs that check a user's estimates, flows and labels against a video."""
+    # The tables repeat the warnings in these logs. The names must match the rules' `log`.
     jobs = ["extract_frames", "assemble_truth"]
     jobs += [f"assemble_estimates.{name}" for name in dataset.estimators]
     jobs += [f"import_flow.{name}" for name, flow in dataset.flows.items() if flow.folder]
@@ -382,12 +422,13 @@ def logs_of_inputs(w):
 
 
 def has_other_content(path, original):
+    """Tell whether a copy differs from its original, or either of the two files is missing."""
     path, original = Path(path), Path(original)
     return not (path.exists() and original.exists()) or path.read_bytes() != original.read_bytes()
 
 
 def exported(w):
-    """The method of an export or a page."""
+    """Look up the method that an export or a page shows, from its folder in the wildcard `row`."""
     if w.row not in study.by_folder:
         folders = " ".join(folder for folder in study.by_folder if folder)
         sys.exit(f"{w.row}: no such method (the folders are {folders})")
@@ -395,6 +436,7 @@ def exported(w):
 
 
 def exported_poses(w):
+    """Return the inputs of an export: the keypoints, and the pose before and after the method."""
     return {
         "before": INITIAL_POSE.format(sequence=w.sequence, **exported(w).parts),
         "keypoints": KEYPOINTS.format(sequence=w.sequence, **exported(w).parts),
@@ -403,18 +445,19 @@ def exported_poses(w):
 
 
 def exported_flow(w):
+    """Return the final flow of the exported method; exit if the method has no flow."""
     if not exported(w).has("flow"):
         sys.exit(f"{exported(w).name}: this method has no flow to export (set show to another row)")
     return study.locate(exported(w), "flow", w.sequence)
 
 
 def exported_estimator(w):
-    """These settings have the frame rate of the video."""
+    """Return the settings file of the exported method's estimator, which has the frame rate."""
     return settings(f"sequences/{w.sequence}/estimators/{exported(w).parts['estimator']}")
 
 
 def flows_of_page(w):
-    """The flows before and after a method, if it has any."""
+    """Return the initial and the final flow of the method on a page, if the method has a flow."""
     if not exported(w).has("flow"):
         return {}
     initial = study.get_initial_estimate(exported(w))
@@ -422,7 +465,7 @@ def flows_of_page(w):
 
 
 def evaluation(w):
-    """The scores before and after a method, for its page."""
+    """Return the ground truth, and the scores before and after the method that a page shows."""
     rows = study.get_initial_estimate(exported(w)), exported(w)
     return {
         "truth": TRUTH.format(**w),
@@ -431,7 +474,8 @@ def evaluation(w):
 
 
 def example_methods():
-    """The last main method of each algorithm that has a flow, after their initial estimate."""
+    """Choose the rows for figure.png: an initial estimate, and up to three methods with a flow."""
+    # Each algorithm is represented by its last method that is not a control.
     with_flow = [method for method in study.list_main() if method.has("flow")]
     if not with_flow:
         sys.exit(f"{DATASET}/figure.png: no method has a flow (comparison.pdf shows their errors)")
@@ -440,12 +484,12 @@ def example_methods():
 
 
 def list_finetuned():
-    """The main rows of the paper's method that finetune a network."""
+    """List the rows of the paper's method that finetune a network, and are not controls."""
     return [row for row in study.list_main() if row.algorithm == "paper" and row.has("finetuning")]
 
 
 def finetuned_example():
-    """The last of these rows, after its initial estimate."""
+    """Choose the rows for cycles.png: an initial estimate, and the last method that finetunes."""
     if not (finetuned := list_finetuned()):
         sys.exit(
             f"{DATASET}/cycles.png: no method has a finetuning (add one with algorithm: paper)"
@@ -454,7 +498,7 @@ def finetuned_example():
 
 
 def example_results(methods):
-    """The files that a figure shows of some methods. They are those of the first sequence."""
+    """Return the inputs of a figure of some methods: their results on the first sequence."""
     sequence = next(iter(dataset.sequences))
     return {
         "frames": FRAMES.format(sequence=sequence),
@@ -470,7 +514,7 @@ def example_results(methods):
 
 
 def checked_tables(w):
-    """Only the initial estimates of Human3.6M are scored."""
+    """List the error tables that the rule `check` shows: one per estimator, for Human3.6M only."""
     with exit_on_input_error():
         dataset.check_human36m()
     estimators = dataset.estimators if CONFIG.human36m else []
@@ -478,6 +522,7 @@ def checked_tables(w):
 
 
 def checked_files(w):
+    """List the videos, estimates and labels of all sequences, as inputs of `check_data`."""
     paths = []
     for item in dataset.sequences.values():
         files = item.locate_estimates(w.estimator).files | item.truth.files
@@ -486,6 +531,7 @@ def checked_files(w):
 
 
 def checked_sequences(w):
+    """Collect the files and settings of each sequence, as parameters of `check_data`."""
     return {
         name: {
             "video": item.video,
@@ -500,7 +546,7 @@ def checked_sequences(w):
 
 
 def difference_from_metro(w):
-    """Why the errors need not be the published ones. It is None for another estimator."""
+    """Say how this run differs from METRO's test set; None if the poses are not METRO's."""
     if (CONFIG.estimators[w.estimator].pose or {}).get("format") != "metro":
         return None
     return compare_with_test_set(config["human36m"], CONFIG.frames, len(dataset.sequences))

@@ -1,5 +1,6 @@
-# The control for the EPE at the joints: the pose of `guided`, with its motion drawn over the initial
-# flow. It never looks at the images, so a method has shown nothing unless its flow is better.
+# The algorithm `drawn`, a control for the flow's endpoint error (EPE) at the joints. It takes the
+# pose of the guided method, and draws that pose's motion over the initial flow. It never looks at
+# the images, so a method has improved the flow only if it beats this control.
 DRAWN_FLOW = f"{GUIDED_1}/flow_drawn.h5"
 
 ALGORITHMS["drawn"] = Algorithm(
@@ -11,7 +12,7 @@ ALGORITHMS["drawn"] = Algorithm(
 
 
 rule draw_pose_flow:
-    """Replace the initial flow on the limbs by the motion of the refined pose."""
+    """Overwrite the initial flow on the limbs with the 2D motion of the refined pose."""
     input:
         code=code("draw_pose_flow"),
         pose=GUIDED_POSE.after(1),

@@ -1,9 +1,10 @@
-# Files for other tools, made where the config's `exports` lists them, or by name.
+# Exports of the results in the file formats of other tools. An export is made if the config key
+# `exports` lists it, or if its path is given as a target.
 from flowpose.people.writers import POSE_WRITERS
 
 
 rule export_pose:
-    """The pose before and after a method, in one file."""
+    """Export a method's pose, in the file format that the output's name selects."""
     input:
         unpack(exported_poses),
         code=code("export_pose"),
@@ -21,7 +22,7 @@ rule export_pose:
         "../scripts/exports/export_pose.py"
 
 
-# OpenPose has a file for each frame.
+# OpenPose's format has one file per frame, so this export is a folder.
 use rule export_pose as export_openpose with:
     output:
         directory(f"{EXPORTS}openpose"),
@@ -30,7 +31,7 @@ use rule export_pose as export_openpose with:
 
 
 rule export_flow:
-    """The final flow of the sequence's frames, with a file for each pair of frames."""
+    """Export a method's final flow in the .flo or KITTI format, with one file per frame pair."""
     input:
         unpack(exported_poses),
         code=code("export_flow"),

@@ -1,16 +1,18 @@
-# What the command `flowpose` does for a data set, in shards (docs/data-set.md).
-# The results are not declared as outputs, because Snakemake would delete them before each attempt.
+# Extraction of poses and flow for a whole data set of videos, like the command `flowpose`, but
+# divided into parallel jobs called shards (docs/data-set.md). The results are not declared as
+# outputs, because Snakemake would delete them before each attempt.
 from flowpose.settings.parts import WORKER_MB
 from planning.shards import Shards
 
 shards = Shards(CONFIG, USES_CONDA)
-# Each run has its own files. So the clips decide which shards run, and the dates of files do not.
+# Each run of Snakemake has its own output files. So a shard runs whenever it has unfinished videos,
+# regardless of the dates of files.
 RUNS = f"{CONFIG.results}/logs/extract"
 SHARD = f"{RUNS}/{{run}}/{{shard}}"
 
 
 rule extract_shard:
-    """The unfinished clips among every n-th one. The output has their errors."""
+    """Process the unfinished videos among every n-th one, and write their errors to a file."""
     input:
         DETECTOR,
         LANDMARKS,
@@ -33,7 +35,7 @@ rule extract_shard:
 
 
 rule extract:
-    """Gather videos.csv and the files for MMAction2. It fails if a clip has."""
+    """Write videos.csv and MMAction2's lists after all shards; then fail if any video failed."""
     input:
         lambda w: expand(f"{SHARD}.json", run=shards.run, shard=shards.unfinished),
     output:

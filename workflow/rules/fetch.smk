@@ -3,7 +3,7 @@ from flowpose.settings import DOWNLOADS
 from planning.networks import CHECKPOINTS
 
 PACKAGES = CONFIG.list_downloads()
-# The list of the files in a download.
+# A download's manifest lists its files with their hashes, and is the output of the download.
 MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
 
 
@@ -12,7 +12,7 @@ wildcard_constraints:
 
 
 rule fetch_download:
-    """Download the files of a package, and list them in a manifest."""
+    """Fetch one download, such as weights or a video, and list its files in a manifest."""
     input:
         trigger=lambda w: run_if_source_differs(w.package),
     output:
@@ -33,7 +33,7 @@ rule fetch_download:
 
 
 rule unpack_download:
-    """Unpack a file of a download, or a folder, whose manifest is the output."""
+    """Unpack one file or folder from a download. For a folder, the output is its manifest."""
     input:
         MANIFEST,
     output:
@@ -50,8 +50,9 @@ rule unpack_download:
         "../scripts/fetch/unpack_download.py"
 
 
+# This is a local job of its own, because a cluster node with a GPU often has no internet access.
 rule fetch_checkpoint:
-    """Download a checkpoint of ptlflow by its name. A node with a GPU often has no internet."""
+    """Download the weights of a ptlflow model, given by a checkpoint name such as `things`."""
     output:
         f"{CHECKPOINTS}/{{model}}/{{checkpoint}}.ckpt",
     log:
@@ -65,7 +66,7 @@ rule fetch_checkpoint:
 
 
 rule fetch:
-    """Only download: everything that the config needs."""
+    """Download everything that the config needs, without computing anything."""
     input:
         lambda w: dataset.list_downloads(),
         # Human3.6M has no sequences until its licensed videos are there.

@@ -1,4 +1,4 @@
-# The baseline: it only smooths the initial estimate, and needs no flow.
+# The algorithm `filter`, a baseline that only smooths the initial pose and uses no optical flow.
 from flowpose.settings import FilterSettings
 
 FILTERED_POSE = f"{SEQUENCE}/filter/{{estimator}}.{{refinement}}/pose.h5"
@@ -11,7 +11,7 @@ ALGORITHMS["filter"] = Algorithm(
 
 
 rule filter_pose:
-    """Smooth the pose over time."""
+    """Smooth the initial 3D pose over time with a Gaussian or a Savitzky-Golay filter."""
     input:
         code=code("filter_pose"),
         refinement=settings("refinements/{refinement}"),

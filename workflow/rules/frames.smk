@@ -2,7 +2,7 @@
 
 
 rule extract_frames:
-    """Decode the frames that are used, cropped and scaled. All methods have the same ones."""
+    """Decode, crop and scale the selected frames of a video. All methods share these frames."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].followed_sources.files)),
         code=code("extract_frames"),
@@ -12,7 +12,7 @@ rule extract_frames:
         FRAMES,
     log:
         f"{LOGS}/extract_frames.log",
-        # The memory that flow jobs reserve depends on it.
+        # The frame size as text, from which the memory of the flow jobs is estimated.
         size_px=locate_size(FRAMES),
     priority: INPUT_PRIORITY
     conda:

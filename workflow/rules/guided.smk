@@ -1,10 +1,11 @@
-# The guided method. Each cycle refines the pose against the flow, and then estimates the flow again on
-# zoomed crops, with the pose as a guide. Nothing is trained on the video.
+# The guided method. Each cycle refines the pose against the keypoints and the flow, and then
+# estimates the flow again on zoomed crops of the person, with the pose as a guide. No network is
+# trained on the video.
 #
 #     pose_0, flow_0 -> pose_1 -> flow_1
 from flowpose.settings import PoseSettings
 
-# The first refinement comes before any flow on the crops, so all of these share it.
+# The first refinement precedes the flow on the crops, so its path does not depend on `crop_flow`.
 GUIDED_1 = f"{SEQUENCE}/guided/{{estimator}}.{{flow}}.{{refinement}}"
 GUIDED = f"{GUIDED_1}/{{crop_flow}}"
 GUIDED_POSE = CyclePaths(INITIAL_POSE, f"{GUIDED_1}/pose_1.h5", f"{GUIDED}/pose_{{cycle}}.h5")
@@ -15,7 +16,7 @@ ALGORITHMS["guided"] = Algorithm(
         "estimator": "mediapipe",
         "flow": "raft-int8",
         "refinement": "guided",
-        # The same as `flow`.
+        # None means the same preset as `flow`.
         "crop_flow": None,
         "cycles": 1,
     },
@@ -26,7 +27,7 @@ ALGORITHMS["guided"] = Algorithm(
 
 
 rule refine_pose:
-    """Repair the initial estimate, and refine it against the keypoints and the flow."""
+    """Repair gross errors in the initial 3D pose, and fit it to the keypoints and the flow."""
     input:
         code=code("refine_pose"),
         refinement=settings("refinements/{refinement}"),
@@ -51,7 +52,7 @@ rule refine_pose:
 
 
 rule adapt_flow:
-    """Estimate the flow again on zoomed crops of the video, with the pose as a guide."""
+    """Re-estimate the flow on zoomed crops around the person, guided by the refined pose."""
     input:
         unpack(lambda w: pretrained(w.crop_flow)),
         code=code("adapt_flow"),
@@ -80,7 +81,7 @@ rule adapt_flow:
         "../scripts/guided/adapt_flow.py"
 
 
-# The later cycles follow the flow of the cycle before.
+# From the second cycle on, the pose is refined against the flow of the previous cycle.
 use rule refine_pose as refine_pose_again with:
     input:
         code=code("refine_pose"),

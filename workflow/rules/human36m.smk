@@ -1,5 +1,6 @@
-# The inputs of the paper's experiment, config/h36m.yaml: the labels of Human3.6M, and the estimates
-# of METRO and DCPose. The first rule runs if `human36m.raw` is set, and the others if you lack their files.
+# The inputs of the paper's experiment (config/h36m.yaml): the labels of Human3.6M, and the
+# estimates of METRO and DCPose. The labels are converted only if `human36m.raw` is set, and the
+# estimates are downloaded only if their folders are not in the working directory.
 
 
 rule prepare_videopose3d_npz:

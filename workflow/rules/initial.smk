@@ -1,11 +1,11 @@
-# The initial estimates of the pose and the flow. All other algorithms start from these.
+# The initial estimates of the pose and the flow, from which all other algorithms start.
 ALGORITHMS[INITIAL] = Algorithm(
     parts={"estimator": "mediapipe", "flow": NONE}, pose=INITIAL_POSE, flow=INITIAL_FLOW
 )
 
 
 rule run_pose_model:
-    """The pose or the keypoints of a user's model."""
+    """Run a user's own model on a video to estimate 3D poses, 2D keypoints or both."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].locate_boxes(w.model).files)),
         code=code("run_pose_model"),
@@ -30,8 +30,9 @@ rule run_pose_model:
         "../scripts/initial/run_pose_model.py"
 
 
+# This job also computes the sparse optical flow at the keypoints, and saves it with them.
 rule assemble_estimates:
-    """An estimator's pose and keypoints in the frames that are used, and the flow at the keypoints."""
+    """Combine a person's 3D poses and 2D keypoints into the initial estimate of a sequence."""
     input:
         unpack(lambda w: all_given(estimates(w).files)),
         code=code("assemble_estimates"),
@@ -56,7 +57,7 @@ rule assemble_estimates:
 
 
 rule estimate_flow:
-    """The dense flow of a pretrained network, or of dense inverse search."""
+    """Estimate the initial dense flow with a pretrained network or dense inverse search."""
     input:
         unpack(lambda w: pretrained(w.flow)),
         code=code("estimate_flow"),
@@ -82,7 +83,7 @@ rule estimate_flow:
 
 
 rule import_flow:
-    """The dense flow from a folder of files."""
+    """Import the initial dense flow from a folder of precomputed flow files."""
     input:
         code=code("import_flow"),
         network=settings("flows/{flow}"),

@@ -1,4 +1,5 @@
-# What a run says before its first job and after its last one. A module leaves that to its user.
+# The warnings before a run's first job, and the summary after its last one. If another workflow
+# includes this one as a module, that workflow is responsible for such messages.
 import atexit
 
 from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders

@@ -1,4 +1,5 @@
-# The config's methods pick from ALGORITHMS, so this file comes after those of all algorithms.
+# Expands the config's methods, and lists and checks its sequences. The methods refer to ALGORITHMS,
+# so this file must be included after the files of all algorithms.
 from planning.dataset import Dataset
 from planning.methods import Study
 from planning.networks import check_networks
@@ -7,5 +8,5 @@ with exit_on_input_error():
     study = Study(CONFIG, ALGORITHMS)
     dataset = Dataset(CONFIG, study, IS_MODULE)
     check_networks(dataset.flows, USES_CONDA)
-# For the report.
+# Snakemake's report lists the presets of each row of the table.
 config["rows"] = {method.name: method.parts for method in study.methods}

@@ -5,7 +5,7 @@
 from flowpose.settings import PaperSettings
 from flowpose.settings.parts import PAPER_METHOD
 
-# The first finetuning comes before any refinement, so all refinements share it.
+# The first finetuning precedes the pose refinement, so its path does not depend on `refinement`.
 PAPER_1 = f"{SEQUENCE}/paper/{{estimator}}.{{flow}}.{{finetuning}}"
 PAPER = f"{PAPER_1}/{{refinement}}"
 PAPER_WEIGHTS = CyclePaths(None, f"{PAPER_1}/weights_1.pt", f"{PAPER}/weights_{{cycle}}.pt")
@@ -25,12 +25,10 @@ ALGORITHMS["paper"] = Algorithm(
 )
 
 
+# Each training is saved in results/checkpoints, under a hash of its inputs. If that checkpoint
+# exists already, the job only copies the weights, or resumes after the last finished epoch.
 rule finetune:
-    """Train the network toward its own flow, with the motion of the pose drawn over it.
-
-    Each training is kept in results/checkpoints, and named by the content of what it reads. If it
-    is there already, this job only copies the weights, or continues after the last epoch.
-    """
+    """Finetune the flow network on its own flow, overwritten on the limbs by the pose's motion."""
     input:
         unpack(lambda w: pretrained(w.flow)),
         code=code("finetune"),
@@ -59,8 +57,9 @@ rule finetune:
         "../scripts/paper/finetune.py"
 
 
+# After a finetuning in the fast mode, RAFT starts its iterations from the previous flow.
 rule estimate_finetuned_flow:
-    """The flow of the new weights. After a fast finetuning, RAFT continues the earlier flow."""
+    """Estimate the dense optical flow with the finetuned weights."""
     input:
         code=code("estimate_finetuned_flow"),
         network=settings("flows/{flow}"),
@@ -68,7 +67,7 @@ rule estimate_finetuned_flow:
         frames=FRAMES,
         weights=f"{PAPER_1}/weights_1.pt",
         flow=INITIAL_FLOW,
-        # Without a true flow, an exact flow is rounded far from the person, to save disk.
+        # Without ground-truth flow, an exact flow is rounded far from the person to save space.
         true_flow=true_flow_if_exact,
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
@@ -91,7 +90,7 @@ rule estimate_finetuned_flow:
 
 
 rule refine_pose_paper:
-    """Minimise the paper's energy against the cycle's flow, starting from the initial estimate."""
+    """Refine the initial 3D pose by minimising the paper's energy with this cycle's flow."""
     input:
         code=code("refine_pose_paper"),
         refinement=settings("refinements/{refinement}"),

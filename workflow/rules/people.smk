@@ -1,9 +1,10 @@
-# flowpose's own tracker. It gives the initial estimate if no other tool does.
+# flowpose's own person tracker, which provides the initial pose and keypoints unless another tool
+# does.
 from flowpose.settings import DETECTOR, LANDMARKS
 
 
 rule find_people:
-    """Track all people with MediaPipe Pose and optical flow, for estimators without files."""
+    """Detect and track all people in a video, and estimate their poses with MediaPipe."""
     input:
         code=code("find_people"),
         settings=settings("sequences/{sequence}/people"),

@@ -1,12 +1,13 @@
-# Settings and digests of code become small files, which are inputs of the other rules. So the dates
-# of files alone decide what runs again. planning/stage_settings.py lists what each file contains.
+# Settings and hashes of code are written to small JSON files, which are inputs of the other rules.
+# So the dates of files alone decide which jobs run again. planning/stage_settings.py defines what
+# each file contains.
 #
-# As `params` of a stage, a change would be forgotten if that stage fails: Snakemake deletes its
-# output, and keeps the old results after it.
+# Passing the settings as `params` would not be safe. If the job with the changed setting fails,
+# Snakemake deletes its output, forgets the change, and keeps the outdated results of later jobs.
 
 
 rule write_settings:
-    """Write the settings of a part or a stage, if they differ from those in its file."""
+    """Write one group of settings, with hashes of code and inputs, to a file if they changed."""
     input:
         trigger=run_if_settings_differ,
     output:

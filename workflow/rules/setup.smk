@@ -1,4 +1,4 @@
-# Finds the library, and prepares the environment of the jobs.
+# Puts the library on Python's path, and sets the environment variables that the jobs inherit.
 import gc
 import os
 import sys
@@ -16,7 +16,7 @@ from flowpose.threads import choose_thread_variables
 from planning.configuration import Config, locate_demo_files
 from planning.given_files import exit_on_input_error
 
-# Planning makes many objects, but little garbage. Searching it would take a tenth longer.
+# Planning creates many objects, but little garbage. Frequent collection would slow it by a tenth.
 gc.set_threshold(100_000)
 
 # The jobs inherit the variables below. A cluster's node sets them when it reads this file again.
@@ -33,5 +33,6 @@ USES_CONDA = bool(workflow.deployment_settings.deployment_method)
 if workflow.storage_settings.default_storage_provider:
     sys.exit("--default-storage-provider: not supported (use a file system that all nodes share)")
 
-# Somebody who replaces the demo's methods gets no warning about the demo's unused parts.
+# The user's own keys, before the demo's config is merged in. A user who replaces the demo's methods
+# should not be warned that the demo's presets are now unused.
 KEYS_WITH_METHODS = deepcopy(config) if "methods" in config else None

@@ -1,8 +1,8 @@
-# The ground truth of any format becomes HDF5 files, for the frames that are used.
+# Conversion of the ground truth from any supported format to HDF5 files, for the selected frames.
 
 
 rule assemble_truth:
-    """The ground truth of the joints, in the frames that are used."""
+    """Read a sequence's ground-truth joints, and save those of the selected frames."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].truth.files)),
         code=code("assemble_truth"),
@@ -22,7 +22,7 @@ rule assemble_truth:
 
 
 rule assemble_true_flow:
-    """The ground truth of the flow, for the same frames."""
+    """Read a sequence's ground-truth optical flow, and save it for the selected frames."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].true_flow.files)),
         code=code("assemble_true_flow"),
