@@ -9,7 +9,7 @@ import logging
 import os
 from pathlib import Path
 
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.io.storage.result_folder import status
 from flowpose.run.clip_collection import ClipCollection
 from flowpose.run.lists import gather
@@ -24,7 +24,6 @@ with logged(snakemake):
         errors |= json.loads(Path(file).read_bytes())
     table = gather(ClipCollection.from_section(keys), errors)
     if failed := list(filter(None, table["error"])):
-        problem = (
-            f"{len(failed)} of {len(table)} videos have failed; the first error is: {failed[0]}"
-        )
+        total = format_count(len(table), "video")
+        problem = f"{len(failed)} of {total} failed; the first error is: {failed[0]}"
         check(False, Path(keys.out, "videos.csv"), problem)

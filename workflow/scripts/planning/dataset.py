@@ -11,7 +11,7 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
-from flowpose.errors import InputError, check
+from flowpose.errors import InputError, check, format_count
 from flowpose.io.storage.user_files import check_function, suggest_path
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 from flowpose.settings.fields import is_function
@@ -136,9 +136,9 @@ class Dataset:
                 continue
             without = [name for name, item in self.sequences.items() if not item.has_labels(kind)]
             n_all = len(self.sequences)
-            line = f"{kind}: {n_all - len(without)} of {n_all} sequences have labels"
+            line = f"{kind}: labels for {n_all - len(without)} of {format_count(n_all, 'sequence')}"
             names = ", ".join(without[:_MAX_NAMES]) + ", ..." * (len(without) > _MAX_NAMES)
-            lines.append(f"{line} (no labels for {names})" if without else line)
+            lines.append(f"{line} (none for {names})" if without else line)
         return lines
 
     def list_missing(self) -> list[str]:
