@@ -153,19 +153,17 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     data = dict(np.load(path))
     np.savez(path, **data | {"world_m": without_person(data["world_m"])})
     project.set("methods", [{"algorithm": "filter", "estimator": "toy"}])
-    targets = [TABLE, "all_runs"]
-    assert not project.snakemake(target=targets).ok
-    assert project.snakemake("--config", "exclude=[right]", target=targets).ok
+    assert not project.snakemake(target=TABLE).ok
+    assert project.snakemake("--config", "exclude=[right]", target=TABLE).ok
     table = project.read_table().set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
     assert table.loc["right", "mpjpe_mm"].isna().all()
     summary = project.read_table("results/toy/table.csv")
     assert summary[["n_sequences", "missing"]].to_numpy().tolist() == [[1, "right"]] * 2
-    names = ("table.md", "toy/table.md", "toy/table.tex")
+    names = ("table.md", "toy/table.md", "toy/main_table.md", "toy/table.tex")
     tables = [project.folder / "results" / name for name in names]
     for file in tables:
         assert re.search("INCOMPLETE.* right", file.read_text().splitlines()[0]), file
-    assert re.search("INCOMPLETE.* right", (project.folder / "results/all_runs.md").read_text())
     # The incomplete table does not pass for a finished one.
     assert without_settings(project.planned()) == {
         "assemble_estimates": 1,

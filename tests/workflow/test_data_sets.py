@@ -2,7 +2,6 @@
 
 import re
 
-import pandas as pd
 import pytest
 import yaml
 from faulty_runs import Fault
@@ -10,15 +9,13 @@ from toy import TABLE, Project
 
 pytestmark = pytest.mark.slow
 
-ALL_RUNS = "results/all_runs.csv"
-
 
 @pytest.fixture(scope="module")
 def two(finished, tmp_path_factory):
     """Two finished datasets. Copy the project before you change it."""
     project = finished.copy(tmp_path_factory.mktemp("two") / "project")
     add_another(project)
-    run = run_another(project, target=[TABLE, ALL_RUNS])
+    run = run_another(project)
     assert run.ok, run.text
     return project
 
@@ -63,26 +60,12 @@ def test_the_table_follows_from_the_config_alone(two, tmp_path):
     assert project.planned("--config", "dataset=new")["make_tables"] == 1
 
 
-def test_the_table_of_all_runs_has_all_data_sets(two):
-    results = two.folder / "results"
-    table = pd.read_csv(two.folder / ALL_RUNS)
-    assert list(table["dataset"]) == ["another"] * 2 + ["toy"] * 4
-    of_each = [pd.read_csv(results / name / "table.csv") for name in ("another", "toy")]
-    pd.testing.assert_frame_equal(
-        table, pd.concat(of_each, ignore_index=True), check_like=True, check_dtype=False
-    )
-    readable = (results / "all_runs.md").read_text()
-    assert re.findall(r"^#.*\b(another|toy)\b", readable, re.MULTILINE) == ["another", "toy"]
-    # Nothing tells whether the other tables have changed, so they are always joined again.
-    assert run_another(two, "--dry-run", target=[TABLE, ALL_RUNS]).jobs() == {"all_runs": 1}
-
-
 @pytest.mark.release
 def test_a_data_set_can_update_its_table_while_another_writes_the_shared_tables(history):
     own = "results/b/table.csv"
     assert history.run(own, dataset="b").ok
     # The killed run keeps its locks.
-    assert not history.run(TABLE, ALL_RUNS, "--force", fault=Fault("survivor")).ok
+    assert not history.run(TABLE, "--force", fault=Fault("survivor")).ok
     assert "Directory cannot be locked" in history.run("--force").text
     run = history.run(own, "--force", dataset="b")
     assert run.ok and run.jobs() == {"make_tables": 1}, run.text
@@ -95,14 +78,6 @@ def test_a_report_shows_its_own_data_set(two):
     report = (two.folder / "another.html").read_text()
     assert "results/another/table.csv" in report
     assert "results/toy" not in report and '"results/table.csv"' not in report
-
-
-def test_a_data_set_that_is_removed_leaves_the_table(two, tmp_path):
-    project = two.copy(tmp_path / "project")
-    (project.folder / "results" / "another" / "table.csv").unlink()
-    run = project.snakemake(target=ALL_RUNS)
-    assert run.ok and run.jobs() == {"all_runs": 1}, run.text
-    assert set(pd.read_csv(project.folder / ALL_RUNS)["dataset"]) == {"toy"}
 
 
 def test_a_sequence_outside_the_config_is_not_a_target(project):

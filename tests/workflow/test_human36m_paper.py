@@ -197,17 +197,17 @@ def run_the_papers_experiment(folder, server, downloads) -> list[float]:
 
 
 @pytest.mark.release
-def test_the_fast_experiment_comes_into_one_table_with_the_papers(folder, server, downloads):
+def test_the_fast_experiment_runs_beside_the_papers(folder, server, downloads):
     errors = run_the_papers_experiment(folder, server, downloads)
     weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
     flows = {name: {"weights": str(weights)} for name in ("raft-int8", "raft-control")}
     keys = [ONE_SUBJECT, "frames={max_side: 160}", f"flows={flows}"]
-    fast = run(folder, f"all_runs {FAST}", "--config", *keys, fork_jobs=True)
+    fast = run(folder, f"results/h36m-fast/table.csv {FAST}", "--config", *keys, fork_jobs=True)
     assert fast.ok and not any("fetch" in rule for rule in fast.jobs()), fast.text
     assert "cropped frames" in " ".join(fast.text.split())
-    # The target `all_runs` keeps the paper's table.
+    # A dataset's own table as the target leaves the paper's table in place.
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
-    joined = pd.read_csv(folder / "results" / "all_runs.csv")
+    joined = pd.concat(map(pd.read_csv, folder.glob("results/h36m*/table.csv")))
     table = pd.concat(map(pd.read_csv, folder.glob("results/h36m*/sequences.csv")))
     assert sorted(joined["method"]) == sorted(table.drop_duplicates(["dataset", "method"]).method)
     table["method"] = table["method"].str.removesuffix(", raft-int8")

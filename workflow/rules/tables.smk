@@ -118,25 +118,3 @@ rule copy_table:
         ENVIRONMENT
     script:
         "../scripts/tables/copy_table.py"
-
-
-rule all_runs:
-    """One table of all datasets. The other tables are params, because Snakemake locks inputs."""
-    input:
-        table=f"{DATASET}/table.csv",
-        trigger=lambda w: run_if(True),
-    output:
-        multiext(f"{CONFIG.results}/all_runs", ".csv", ".md"),
-    log:
-        f"{DATASET_LOGS}/all_runs.log",
-    localrule: True
-    conda:
-        ENVIRONMENT
-    params:
-        others=lambda w: [
-            str(path)
-            for path in Path(CONFIG.results).glob("*/table.csv")
-            if path.parent.name != CONFIG.dataset
-        ],
-    script:
-        "../scripts/tables/all_runs.py"

@@ -32,7 +32,7 @@ def test_a_rule_names_its_own_script():
 @pytest.mark.parametrize("rule", sorted(RULES))
 def test_every_rule_that_computes_a_result_depends_on_its_code(rule):
     # These only download or copy files, or they run whenever they are asked for.
-    is_exempt = rule.startswith(("fetch_", "unpack_", "copy_", "check", "all_runs"))
+    is_exempt = rule.startswith(("fetch_", "unpack_", "copy_", "check"))
     # Like the command, these go by the version.
     is_exempt |= rule in ("extract", "extract_shard")
     assert (f'code=code("{rule}")' in RULES[rule]) != is_exempt

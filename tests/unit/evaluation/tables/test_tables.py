@@ -12,7 +12,6 @@ from studies import INITIAL, SIGMAS, make_row, make_scores, make_two_factors, pa
 
 from flowpose.errors import InputError
 from flowpose.evaluation.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores, write_scores
-from flowpose.evaluation.tables.all_runs import join_runs
 from flowpose.evaluation.tables.csv_tables import (
     COUNTS,
     PARTS,
@@ -46,6 +45,7 @@ def tabulate(tmp_path):
             table=pd.read_csv(csv),
             summary=summary.set_index("method"),
             md=md.read_text(),
+            main=(folder / "main_table.md").read_text(),
             prose=" ".join(re.sub(r"(?m)^\|.*", "", md.read_text()).split()),
             tex=tex.read_text(),
         )
@@ -228,10 +228,9 @@ def label_three_of_five():
     ]
 
 
-def test_nothing_counts_the_sequences_without_labels(write_study, tabulate, tmp_path):
+def test_nothing_counts_the_sequences_without_labels(write_study, tabulate):
     result = tabulate(*write_study(label_three_of_five()))
-    join_runs(result.means, [], tmp_path / "all.csv", tmp_path / "all.md")
-    for text in (result.md, result.prose, result.tex, (tmp_path / "all.md").read_text()):
+    for text in (result.md, result.prose, result.tex, result.main):
         assert set(re.findall(r"\b(\d+|n) sequences", text)) == {"3"}
         assert "n =" not in text and "†" not in text
     assert " 30 frames" in result.prose and " 2 other" in result.prose
@@ -252,13 +251,12 @@ def test_columns_over_different_sequences_state_their_numbers(write_study, tabul
     assert pd.read_csv(result.means)["n_sequences"].tolist() == [3, 3]
 
 
-def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate, tmp_path):
+def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate):
     metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
     result = tabulate(*write_study(compare([1, 1, np.nan], metrics), metrics=metrics))
-    join_runs(result.means, [], tmp_path / "all.csv", tmp_path / "all.md")
     means, pooled, differences = parse_tables(result.md)[:3]
-    joined, _ = parse_tables((tmp_path / "all.md").read_text())
-    assert means[-1][:2] == joined[-1][:2] == ["guided", "16.0† (n = 2)"]
+    main, _ = parse_tables(result.main)
+    assert means[-1][:2] == main[-1][:2] == ["guided", "16.0† (n = 2)"]
     assert pooled[-1][1] == "16.00† (n = 2)" and differences[-1][2] == "+1.0"
     assert "textbf" not in result.tex and r"16.0$^\dagger$ (n = 2)" in result.tex
     assert " 2 sequences" in result.prose and result.prose.count("95 %") == 1
@@ -275,7 +273,7 @@ def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
 
 
 @pytest.mark.parametrize("hard", [np.s_[:, -1], np.s_[:5]], ids=["head", "frames"])
-def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, tmp_path, hard):
+def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, hard):
     before = np.full((10, 14), 10.0)
     before[hard] = 150
     after = np.where(before > 10, np.nan, 9.0)
@@ -284,9 +282,8 @@ def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, 
         (make_row("guided"), {"mpjpe_mm": [after] * 3, "epe_px": ERRORS - 1}),
     ]
     result = tabulate(*write_study(results))
-    join_runs(result.means, [], tmp_path / "all.csv", tmp_path / "all.md")
     means, differences = parse_tables(result.md)
-    assert means[-1] == parse_tables((tmp_path / "all.md").read_text())[0][-1]
+    assert means[-1] == parse_tables(result.main)[0][-1]
     assert means[-1] == ["guided", "9.0†", "39.000"]
     assert differences[-1][2] == "−1.0† [−1.0, −1.0]"
     assert re.findall(r"textbf{(.*?)}", result.tex) == ["39.000", "$-$1.000"]
@@ -419,20 +416,3 @@ def test_scores_that_are_missing_are_an_error(write_study, tmp_path):
     ):
         with pytest.raises(InputError, match=message):
             read_means(*arguments)
-
-
-def test_all_runs_joins_the_tables_that_it_can_read(write_study, tabulate, tmp_path, caplog):
-    known = tabulate(*write_study(make_two_factors(), missing={"007": "excluded", "NA": "too"}))
-    study, files = write_study(compare(-2, WITHOUT_TRUTH))
-    unknown = tabulate(replace(study, dataset="unknown"), files)
-    bad, gone, csv, md = (tmp_path / name for name in ("bad.csv", "gone.csv", "all.csv", "all.md"))
-    bad.write_text("a,b\n1,2\n")
-    join_runs(unknown.means, [bad, gone, known.means], csv, md)
-    assert f"{bad}: " in caplog.text and str(gone) in caplog.text
-    for (_, rows), alone in zip(pd.read_csv(csv).groupby("dataset"), (known, unknown), strict=True):
-        alone = pd.read_csv(alone.means)
-        rows = rows[alone.columns].reset_index(drop=True)
-        pd.testing.assert_frame_equal(rows, alone, check_dtype=False)
-    first, second = parse_tables(md.read_text())
-    assert first[-1][0::4] == ["filter", "79.0"] and second[-1][:3] == ["guided", "38.00", "38.0"]
-    assert ["INCOMPLETE" in part for part in md.read_text().split("\n---\n")] == [True, False]
