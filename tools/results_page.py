@@ -40,7 +40,7 @@ Each step of a sequence is kept in `<dataset>/<sequence>/`. The number in a name
 """
 _DATASET_FILES = {
     "table.csv": "the mean errors of each method and cycle, and their paired differences",
-    "table.md table.tex comparison.pdf": "the same for readers, for LaTeX, and as a plot",
+    "table.md table.tex": "these means and differences as Markdown and as LaTeX",
     "main_table.md": "the table that the run prints",
     "sequences.csv": "all metrics and settings of each method in each sequence",
     "figure.png": "the figure above. `make table` also makes it, and the pages",

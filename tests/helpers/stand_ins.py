@@ -1,7 +1,7 @@
 """Makes the runs of a history cheap: the library is imported once, and slow numerics are replaced.
 
-The stand-ins are both refinements of the pose, our flow on the crops, and the plot beside the
-table. The first three add a hash of their arguments to their result, so that any stale input shows.
+The stand-ins are both refinements of the pose, and our flow on the crops. All three add a hash of
+their arguments to their result, so that any stale input shows.
 Nothing is flushed to the disk, and equal files of poses or code are parsed only once.
 
 The rules, the planning, jobs.py, the scripts, the files, the finetuning with its fingerprint and
@@ -33,7 +33,6 @@ def prepare(scripts: Path) -> None:
     import_module("flowpose.guided.refine_pose").refine_pose = _refine_pose
     import_module("flowpose.paper.refine_pose_paper").refine_pose_paper = _refine_pose_paper
     import_module("flowpose.guided.adapt_flow").GuidedFlow = _GuidedFlow
-    import_module("flowpose.viz.differences").draw_differences = _draw_differences
     provenance = import_module("flowpose.io.storage.provenance")
     provenance.get_software_versions = cache(provenance.get_software_versions)
     os.fsync = lambda _: None
@@ -99,10 +98,6 @@ class _GuidedFlow:
         probe = estimator.estimate_forward(*(image[::4, ::4].copy() for image in self.images[:2]))
         seed = _hash(self.seed, probe)
         return [[item._replace(flow=_add_noise(item.flow, 1, seed))] for item in self.initial]
-
-
-def _draw_differences(study, means, path) -> None:
-    Path(path).touch()
 
 
 def _note_trainings() -> None:

@@ -156,7 +156,7 @@ def test_figure_and_report(finished):
     with zipfile.ZipFile(finished.folder / "report.zip") as archive:
         inside = {name.rpartition("/")[2] for name in archive.namelist()}
         page = archive.read("report/report.html").decode()
-    assert inside >= {"figure.png", "comparison.pdf", "table.csv", "table.tex"}
+    assert inside >= {"figure.png", "table.csv", "table.tex"}
     for words in ("flowpose on toy", "gaussian", "2210.15121", "Walking 1"):
         assert words in page
     # The log must not contain messages about the fonts of the PDF.

@@ -49,9 +49,6 @@ def study(finished, tmp_path_factory):
     """The toy project with two estimators by three weights of the flow, and its run."""
     project = finished.copy(tmp_path_factory.mktemp("study") / "project")
     project.write_config(project.config | STUDY)
-    # The text of a PDF is hard to read back.
-    both = "output.comparison, 'comparison.svg'"
-    project.edit("workflow/scripts/tables/make_tables.py", "output.comparison", both)
     run = project.snakemake(target=[TABLE, *EXPORTS], render=True)
     assert run.ok, run.text
     return project, run
@@ -120,16 +117,6 @@ def test_the_run_prints_its_table_which_names_what_is_excluded(study):
     excluded = project.read_table().query("sequence == 'Walking 1'")
     assert excluded["missing"].str.contains("exclude").tolist() == [True] * len(POSES)
     assert excluded["mpjpe_mm"].isna().all()
-
-
-def test_the_comparison_has_a_curve_over_the_sigma_for_each_estimator(study):
-    project, _ = study
-    assert (project.folder / "results/toy/comparison.pdf").read_bytes().startswith(b"%PDF")
-    texts = re.findall("<!-- (.*) -->", (project.folder / "comparison.svg").read_text())
-    assert {"refinement.sigma_flow_m", "0.01", "0.03", "0.1", "filter"} <= set(texts)
-    curves = [text.rpartition(", ") for text in texts if text.startswith("guided")]
-    assert {row for row, *_ in curves} == {f"guided, estimator {name}" for name in ESTIMATORS}
-    assert all("initial estimate" in baseline for *_, baseline in curves)
 
 
 @pytest.mark.parametrize(("export", "name"), EXPORTS.items())

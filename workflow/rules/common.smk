@@ -478,7 +478,7 @@ def example_methods():
     # Each algorithm is represented by its last method that is not a control.
     with_flow = [method for method in study.list_main() if method.has("flow")]
     if not with_flow:
-        sys.exit(f"{DATASET}/figure.png: no method has a flow (comparison.pdf shows their errors)")
+        sys.exit(f"{DATASET}/figure.png: no method has a flow (table.md shows their errors)")
     last = {method.algorithm: method for method in with_flow if method.algorithm != INITIAL}
     return [study.get_initial_estimate(with_flow[-1]), *list(last.values())[-3:]]
 

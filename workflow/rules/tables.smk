@@ -80,12 +80,6 @@ rule make_tables:
             category="Dataset",
             labels={"shows": "means and intervals, for LaTeX"},
         ),
-        comparison=report(
-            f"{DATASET}/comparison.pdf",
-            caption="../report/comparison.rst",
-            category="Dataset",
-            labels={"shows": "the errors of the methods, and their differences"},
-        ),
         by_action=multiext(f"{DATASET}/by_action", ".csv", ".md", ".tex") if CONFIG.human36m else [],
     log:
         f"{DATASET_LOGS}/make_tables.log",

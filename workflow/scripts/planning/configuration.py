@@ -335,8 +335,7 @@ class Config(SequenceSettings):
     allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
     metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
         None,
-        "the [metrics](../docs/results.md#metrics) of the tables and of "
-        "`comparison.pdf`, such as `[mpjpe_mm, epe_px]`",
+        "the [metrics](../docs/results.md#metrics) of the tables, such as `[mpjpe_mm, epe_px]`",
     )
     note: Text | None = key(None, "a sentence that the tables add to their captions")
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")

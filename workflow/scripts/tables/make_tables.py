@@ -1,11 +1,10 @@
-"""Write the tables of a dataset, and plot the errors of its methods and their differences."""
+"""Write the tables of a dataset."""
 
 from flowpose.evaluation.tables.action_table import write_action_table
 from flowpose.evaluation.tables.csv_tables import build_sequences, build_summary, build_table
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import write_main_table, write_text_tables
 from flowpose.io.storage.tables import write_csv
-from flowpose.viz.differences import draw_differences
 from jobs import job
 from planning.misfits import read_misfits
 
@@ -20,6 +19,5 @@ with job(snakemake):
     write_csv(build_sequences(study, means), output.sequences)
     write_text_tables(study, means, summary, output.md, output.tex)
     write_main_table(study, means, summary, output.main)
-    draw_differences(study, means, output.comparison)
     if output.get("by_action"):
         write_action_table(study, means, *output.by_action)

@@ -157,6 +157,21 @@ def test_only_the_parts_that_tell_rows_apart_have_columns(write_study, tabulate)
     assert parse_tables(result.md)[0][0] == ["method", "flow", "MPJPE"]
 
 
+@pytest.mark.parametrize(
+    ("changes", "is_swept"),
+    [({}, True), ({"estimator": "other"}, False), ({"compared_with": "guided, 1"}, False)],
+)
+def test_the_rows_of_a_sweep_differ_in_nothing_else(write_study, changes, is_swept):
+    """The flow of the crops changes together with the initial flow."""
+    rows = [make_row(INITIAL)]
+    for n, more in ((1, {}), (2, {}), (3, changes)):
+        settings = {"flow.iterations": n, "crop_flow.iterations": n}
+        parts = {"flow": f"raft{n}", "crop_flow": f"raft{n}"}
+        rows.append(make_row(f"guided, {n}", settings=settings, **parts, **more))
+    study, _ = write_study([(row, {"epe_px": [n]}) for n, row in enumerate(rows)])
+    assert study.find_sweeps() == (["flow.iterations"] if is_swept else [])
+
+
 def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, tabulate, rng):
     before, change = rng.normal(100, 30, 7), np.append(np.nan, rng.normal(-3, 1, 6))
     row = tabulate(*write_study(compare(change, errors=before))).summary.loc["guided"]

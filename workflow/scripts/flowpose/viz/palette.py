@@ -25,8 +25,8 @@ WHITE = "#FFFFFF"
 COLOURS = {"truth": BLACK, "before": VERMILION, "after": BLUE}
 # The sides of everybody's body, and its middle.
 SIDE_COLOURS = {"right": BLUE, "left": ORANGE, "": GREEN}
-# In comparison.pdf, each estimator has a colour.
-ESTIMATOR_COLOURS = (BLUE, GREEN, PURPLE, ORANGE, "#56B4E9")
+# The people of a video get these colours in turn.
+_PERSON_COLOURS = (BLUE, GREEN, PURPLE, ORANGE, "#56B4E9")
 LOSS_COLOUR = PURPLE
 
 # The pure hues of the colour wheel, and their positions among its 55 steps.
@@ -57,7 +57,7 @@ def encode_png(image: RgbImage) -> bytes:
 
 def get_person_colour(number: int) -> str:
     """Get the colour of a person's number, from 1."""
-    return ESTIMATOR_COLOURS[(number - 1) % len(ESTIMATOR_COLOURS)]
+    return _PERSON_COLOURS[(number - 1) % len(_PERSON_COLOURS)]
 
 
 def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> None:

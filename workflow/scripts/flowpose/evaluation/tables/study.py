@@ -123,23 +123,19 @@ class StudyDescription:
             by_algorithm[row.algorithm].append(row.settings)
         return [*dict.fromkeys(key for rows in by_algorithm.values() for key in find_varied(rows))]
 
-    def find_sweeps(self) -> dict[str, list[list[MethodRow]]]:
-        """Find the numbers that a grid varies, and for each the groups that differ only in it."""
-        sweeps = defaultdict(list)
-        for key in find_varied(row.choices for row in self.compared):
-            for rows in self._group_apart_from(key):
-                if len({row.choices[key] for row in rows}) >= _MIN_SWEEP_VALUES:
-                    sweeps[key].append(sorted(rows, key=lambda row: row.choices[key]))
-        return dict(sweeps)
+    def find_sweeps(self) -> list[str]:
+        """Find the numbers that a grid varies."""
+        varied = find_varied(row.choices for row in self.compared)
+        return [key for key in varied if self._is_swept(key)]
 
-    def _group_apart_from(self, key: str) -> list[list[MethodRow]]:
-        """Group the rows that are alike, apart from one number and the name of its part."""
-        ignored, groups = (key, key.partition(".")[0]), defaultdict(list)
+    def _is_swept(self, key: str) -> bool:
+        """Test whether enough rows are alike, apart from one number and the name of its part."""
+        ignored, groups = (key, key.partition(".")[0]), defaultdict(set)
         for row in self.compared:
             if type(row.choices.get(key)) in (int, float):
                 others = sorted(item for item in row.choices.items() if item[0] not in ignored)
-                groups[row.algorithm, self.name_baseline(row), repr(others)].append(row)
-        return list(groups.values())
+                groups[row.algorithm, self.name_baseline(row), repr(others)].add(row.choices[key])
+        return any(len(values) >= _MIN_SWEEP_VALUES for values in groups.values())
 
 
 def find_varied(mappings: Iterable[Mapping[str, Any]]) -> list[str]:
