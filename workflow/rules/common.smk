@@ -505,9 +505,14 @@ def example_results(methods):
         "truth": TRUTH.format(sequence=sequence),
         "example_poses": [study.locate(method, "pose", sequence) for method in methods],
         "example_flows": [study.locate(method, "flow", sequence) for method in methods],
-        "losses": [path for item in methods for path in study.locate(item, "losses", sequence)],
-        **true_flow_for(methods[0], sequence),
     }
+
+
+def losses_and_true_flow(w):
+    """The further files of the first sequence that figure.png shows."""
+    sequence, methods = next(iter(dataset.sequences)), example_methods()
+    losses = [path for item in methods for path in study.locate(item, "losses", sequence)]
+    return {"losses": losses, **true_flow_for(methods[0], sequence)}
 
 
 # --- The check ---

@@ -42,6 +42,7 @@ rule draw_methods:
     """The initial estimate and the methods in one figure."""
     input:
         unpack(lambda w: example_results(example_methods())),
+        unpack(losses_and_true_flow),
         code=code("draw_methods"),
         settings=settings("tables"),
         scores=all_scores,
