@@ -175,7 +175,7 @@ def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:
     if start:
         # An axis from 0 does not enlarge noise. The room above is for the legend.
         axes.set_ylim(0, 1.5 * axes.dataLim.y1 or 1)
-        axes.legend(loc="upper right", fontsize=10)
+        axes.legend(loc="upper left", fontsize=10, handlelength=1, borderaxespad=0.2)
 
 
 def describe_convergence(means: Sequence[float]) -> str:
@@ -185,7 +185,7 @@ def describe_convergence(means: Sequence[float]) -> str:
     change = means[-1] / means[-2] - 1 if means[-2] else 0
     if abs(change) < _CONVERGED_CHANGE:
         return "converged"
-    return f"{'still falling' if change < 0 else 'rising'}, {abs(change):.0%} an epoch"
+    return f"{'falling' if change < 0 else 'rising'} {abs(change):.0%} per epoch"
 
 
 def _save_figure(figure: Figure, *paths: File) -> None:
