@@ -114,6 +114,12 @@ def test_remarks_say_what_was_done(results, walk):
     ]
 
 
+def test_an_error_chart_has_the_first_sentence_of_its_definition(results, walk, tmp_path):
+    chart = read_data(draw_results(tmp_path, results(walk)))["evaluation"]["charts"][0]
+    assert "MPJPE" in chart["title"] and "ground truth" in chart["summary"]
+    assert "Ionescu" not in chart["summary"]
+
+
 def test_the_angle_charts_have_the_truth_and_the_initial_estimate(results, walk, tmp_path):
     page = draw_results(tmp_path, results(walk))
     truth, before, after = read_data(page)["people"][0]["angles"]["Trunk lean right"]

@@ -203,7 +203,7 @@ def _collect_errors(person: Person, evaluation: "Evaluation") -> dict:
     charts = [
         {
             "title": metric.heading,
-            "summary": metric.definition[0],
+            "summary": metric.definition.partition(". ")[0],
             "digits": metric.digits,
             "curves": {series: _to_list(curves[series], metric.digits) for series in curves},
         }
