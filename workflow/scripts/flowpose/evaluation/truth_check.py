@@ -68,14 +68,14 @@ _SHIFTS, _MAX_GAIN_OF_SHIFT = (-5, -4, -3, -2, -1, 1, 2, 3, 4, 5), 0.1
 # 3D labels alone are projected with each of these multiples of the assumed focal length.
 _FOCAL_FACTORS = np.geomspace(0.3, 6, 100)
 
-# The joints of a sequence, in several versions.
-_Versions = Float[np.ndarray, "versions T 14 2"]
+# The joints of a sequence, in several candidates.
+_Candidates = Float[np.ndarray, "candidates T 14 2"]
 
 _log = logging.getLogger(__name__)
 
 
 class _Fit(NamedTuple):
-    """How well the images follow each version of the joints.
+    """How well the images follow each candidate of the joints.
 
     Attributes:
         n_motions: The number of points that move and are inside the frames.
@@ -83,9 +83,9 @@ class _Fit(NamedTuple):
         gain: From -1 if all do so, to 1 if their motion explains all change of the image.
     """
 
-    n_motions: Float[np.ndarray, "versions"]
-    still: Float[np.ndarray, "versions"]
-    gain: Float[np.ndarray, "versions"]
+    n_motions: Float[np.ndarray, "candidates"]
+    still: Float[np.ndarray, "candidates"]
+    gain: Float[np.ndarray, "candidates"]
 
 
 def check_truth(
@@ -103,11 +103,11 @@ def check_truth(
     problem = _find_crossed_sides(joints_3d if is_finite(joints_3d).any() else joints_2d)
     problem = problem or _find_impossible_body(joints_3d) or _compare_labels(rays, joints_2d)
     if not problem and frames is not None:
-        versions = joints_2d[None]
+        candidates = joints_2d[None]
         if not is_finite(joints_2d).any():
             focal = _FOCAL_FACTORS[:, None, None, None] * get_focal_length(header.video)
-            versions = focal * rays + get_principal_point(header.video)
-        problem = _compare_with_images(versions, header, frames)
+            candidates = focal * rays + get_principal_point(header.video)
+        problem = _compare_with_images(candidates, header, frames)
     if problem:
         _log.warning("%s: the ground truth %s: %s", where, DOES_NOT_FIT, problem)
 
@@ -156,19 +156,19 @@ def _compare_labels(rays: Joints2D, pixels: Joints2D) -> str:
     return names and f"its 3D and 2D joints differ at {names} (do they have the same order?)"
 
 
-def _compare_with_images(versions: _Versions, header: FramesHeader, frames: Frames) -> str:
-    """Say how the images contradict even the best version of the joints (px of the video)."""
+def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: Frames) -> str:
+    """Say how the images contradict even the best candidate of the joints (px of the video)."""
     step = max(1, round(_INTERVAL_S * header.fps))
-    if len(frames) <= step or not is_finite(versions).any():
+    if len(frames) <= step or not is_finite(candidates).any():
         return ""
     question = "is it of another camera, person, resolution or frame rate, or shifted in time?"
-    versions = header.crop.to_frame(versions.swapaxes(0, 1)).swapaxes(0, 1)
-    n_inside = is_in_image(versions, header.crop.size).sum((1, 2))
+    candidates = header.crop.to_frame(candidates.swapaxes(0, 1)).swapaxes(0, 1)
+    n_inside = is_in_image(candidates, header.crop.size).sum((1, 2))
     if not n_inside.any():
         return f"it lies outside the frames ({question})"
     # With a wrong focal length, the few joints that are left inside may fit by chance.
-    versions = versions[n_inside >= n_inside.max() / 2]
-    fit = _measure_fit(versions, header, frames, step)
+    candidates = candidates[n_inside >= n_inside.max() / 2]
+    fit = _measure_fit(candidates, header, frames, step)
     if np.median(fit.n_motions) < _MIN_MOTIONS:
         return ""
     best = np.where(fit.n_motions >= _MIN_MOTIONS, fit.still - fit.gain, np.inf).argmin()
@@ -177,25 +177,25 @@ def _compare_with_images(versions: _Versions, header: FramesHeader, frames: Fram
         return f"its joints move, but the pixels under them do not follow ({question})"
 
     # The crop may move, so the joints are shifted in px of the video.
-    joints = header.crop.to_video(versions[best])
+    joints = header.crop.to_video(candidates[best])
     rows = np.arange(len(frames), dtype=float)
     shifted = [
         header.crop.to_frame(resample_linear(joints, rows, rows + shift * step, np.nan))
         for shift in _SHIFTS
     ]
-    rivals = _measure_fit(np.array(shifted), header, frames, step)
-    is_comparable = rivals.n_motions >= max(_MIN_MOTIONS, fit.n_motions[best] / 2)
-    if (rivals.gain[is_comparable] > fit.gain[best] + _MAX_GAIN_OF_SHIFT).any():
+    shifted_fit = _measure_fit(np.array(shifted), header, frames, step)
+    is_comparable = shifted_fit.n_motions >= max(_MIN_MOTIONS, fit.n_motions[best] / 2)
+    if (shifted_fit.gain[is_comparable] > fit.gain[best] + _MAX_GAIN_OF_SHIFT).any():
         return "it fits earlier or later frames better (is it shifted in time?)"
     return ""
 
 
-def _measure_fit(versions: _Versions, header: FramesHeader, frames: Frames, step: int) -> _Fit:
+def _measure_fit(candidates: _Candidates, header: FramesHeader, frames: Frames, step: int) -> _Fit:
     """Compare the pixels under the joints (px of the frames) with those `step` frames later."""
-    heights = np.array([person_height(joints) for joints in versions])
-    sums = np.zeros((3, len(versions)))
+    heights = np.array([person_height(joints) for joints in candidates])
+    sums = np.zeros((3, len(candidates)))
     for t in np.unique(np.linspace(0, len(frames) - 1 - step, _N_PAIRS).astype(int)).tolist():
-        start, end = _add_midpoints(versions[:, t]), _add_midpoints(versions[:, t + step])
+        start, end = _add_midpoints(candidates[:, t]), _add_midpoints(candidates[:, t + step])
         # The same places of the video, in the other one of the two frames.
         crop, later_crop = header.crop.at(t), header.crop.at(t + step)
         start_later = later_crop.to_frame(crop.to_video(start))
@@ -205,15 +205,15 @@ def _measure_fit(versions: _Versions, header: FramesHeader, frames: Frames, step
         counts &= norm(end - start_later) > _MIN_MOTION * heights[:, None]
         if not counts.any():
             continue
-        version = counts.nonzero()[0]
-        samples = places[:, counts, None] + heights[version, None, None] * _PATCH
+        owner = counts.nonzero()[0]
+        samples = places[:, counts, None] + heights[owner, None, None] * _PATCH
         before, later = _sample(frames[t], samples[:2]), _sample(frames[t + step], samples[2:])
         at_start, at_end = np.abs(later - before).mean((2, 3))
         under_point = np.abs(later[1] - before[0]).mean((1, 2))
         is_still = np.maximum(at_start, at_end) < _STILL_RATIO * under_point
         # One grey level is noise.
         gain = (at_start - under_point) / (at_start + under_point + 1)
-        sums += [np.bincount(version, values, len(versions)) for values in (None, is_still, gain)]
+        sums += [np.bincount(owner, values, len(candidates)) for values in (None, is_still, gain)]
     return _Fit(sums[0], *sums[1:] / np.maximum(sums[0], 1))
 
 

@@ -42,7 +42,7 @@ def convert_to_coco(person: Person) -> CocoKeypoints:
         face = np.zeros((len(header.index), len(FACE), 3))
     face_2d, face_scores = face[..., :2], face[..., 2].copy()
     # MediaPipe is sure of a face, even if it sees only the back of the head.
-    turn = np.nan_to_num(_measure_turn(person))[:, None]
+    turn = np.nan_to_num(_measure_facing_angle(person))[:, None]
     face_scores[:, _NOSE_AND_EYES] *= np.interp(turn, _TURNED_AWAY_DEG, _FACE_FACTORS)
     in_image = is_in_image(face_2d, header.video.size)
     has_face = (face_scores > 0) & in_image & person.estimated[:, None]
@@ -54,7 +54,7 @@ def convert_to_coco(person: Person) -> CocoKeypoints:
     return CocoKeypoints(mask_points(points, is_known), scores * is_known, np.hstack(seen), carried)
 
 
-def _measure_turn(person: Person) -> Float[np.ndarray, "T"]:
+def _measure_facing_angle(person: Person) -> Float[np.ndarray, "T"]:
     """Measure the angle between the chest and the way to the camera, from 0 to 180 degrees."""
     joints = person.joints_camera
     up = joints[:, NECK] - joints[:, HIPS].mean(1)

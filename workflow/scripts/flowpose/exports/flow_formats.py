@@ -98,11 +98,8 @@ def export_flow(
             files = _encode(flow, t, header, file_format, bound)
             for name, content in files.items():
                 (temporary / name).write_bytes(content)
-            numbers = (
-                *header.time[t : t + 2],
-                *transform.to_video(np.zeros(2)),
-                *np.divide(1, transform.scale),
-            )
+            origin = transform.to_video(np.zeros(2))
+            numbers = *header.time[t : t + 2], *origin, *np.divide(1, transform.scale)
             cells = [min(files), *(f"{number:.6f}" for number in numbers), f"{is_cut[t]:d}"]
             if is_bounded:
                 larger = np.maximum(np.abs(flow[..., 0]), np.abs(flow[..., 1]))

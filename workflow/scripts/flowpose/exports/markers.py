@@ -54,9 +54,8 @@ def write_trc(path: File, person: Person) -> None:
     rows = np.column_stack([uniform_times(person.header), markers.reshape(n_frames, -1)])
     # OpenSim refuses a row that ends in empty cells.
     for number, row in enumerate(rows, start=first):
-        lines.append(
-            [str(number), *("NaN" if np.isnan(value) else f"{value:.6f}" for value in row)]
-        )
+        cells = ["NaN" if np.isnan(value) else f"{value:.6f}" for value in row]
+        lines.append([str(number), *cells])
     write_text(path, "".join("\t".join(line) + "\n" for line in lines))
 
 

@@ -59,9 +59,8 @@ def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray,
     stop = min(used[-1] + used.step, person.header.video.find_shot(used[-1]).stop)
     rows = slice(*np.searchsorted(frames, [used[0], stop]))
     points, scores, *_ = convert_to_coco(person)
-    values = resample_linear(
-        np.dstack([points, scores]), np.array(used, float), frames[rows].astype(float)
-    )
+    keypoints = np.dstack([points, scores])
+    values = resample_linear(keypoints, np.array(used, float), frames[rows].astype(float))
     return rows, np.where(np.isfinite(values[..., :1]), values, np.nan)
 
 

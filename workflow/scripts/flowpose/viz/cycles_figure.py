@@ -8,19 +8,13 @@ from matplotlib.axes import Axes
 from matplotlib.ticker import MaxNLocator
 
 from flowpose.arrays import File
+from flowpose.errors import format_count
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
-from flowpose.evaluation.tables.columns import count_sequences
 from flowpose.evaluation.tables.study import INITIAL, MethodRow, StudyDescription, average_sequences
 from flowpose.geometry.vectors import norm
 from flowpose.settings.parts import NONE
 from flowpose.viz.methods_figure import Example
-from flowpose.viz.panels import (
-    create_figure,
-    draw_flows,
-    draw_image,
-    draw_maps,
-    find_person_crop,
-)
+from flowpose.viz.panels import create_figure, draw_flows, draw_image, draw_maps, find_person_crop
 
 # The curves show the first of these that has values. The last one needs no ground truth, and is no
 # error: it only says how well the flow agrees with the pose.
@@ -68,7 +62,7 @@ def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> No
         is_control = rows[0].settings.get("finetuning.max_steps") == 0
         label = re.sub(r", \d+ cycles?$", "", rows[-1].name)
         axes.plot(cycles, errors["mean"][names], "o--" if is_control else "o-", label=label)
-    sequences = count_sequences(int(errors["n_sequences"].max()))
+    sequences = format_count(int(errors["n_sequences"].max()), "sequence")
     axes.set(title=f"{metric.title}, {sequences}", xlabel="cycle", ylabel=metric.unit)
     axes.xaxis.set_major_locator(MaxNLocator(integer=True))
 

@@ -7,8 +7,8 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Angle, File, FrameMask
-from flowpose.evaluation.metrics.metric import Metric, MetricValues, Scores
-from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores, select_series
+from flowpose.evaluation.metrics.metric import Metric, Scores
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
 from flowpose.geometry.joint_angles import joint_angles, name_angles, unwrap_degrees
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
 from flowpose.io.storage.pose_file import read_pose
@@ -57,11 +57,13 @@ class Evaluation:
     def compute_errors(self) -> Iterator[tuple[Metric, dict[str, JointCurves]]]:
         """Yield each metric that has values, with its curves "before" and, if any, "after"."""
         for metric in (METRICS_BY_NAME[name] for name in _CHART_METRICS):
-            if series := select_series(self.scores, metric.name):
-                yield metric, {name: self._to_curves(metric, series[name]) for name in series}
+            if all(item.has_values(metric.name) for item in self.scores):
+                curves = [self._to_curves(metric, item) for item in self.scores]
+                yield metric, dict(zip(("before", "after"), curves, strict=False))
 
-    def _to_curves(self, metric: Metric, values: MetricValues) -> JointCurves:
+    def _to_curves(self, metric: Metric, scores: Scores) -> JointCurves:
         """Convert values to METRO_14's joints, append their mean, and pad them to all frames."""
+        values = scores.metrics[metric.name]
         skeleton = Skeleton(self.truth.names_2d) if metric.at_true_joints else METRO_14
         per_joint = convert_joints(values.values[..., None], skeleton, METRO_14)[..., 0]
         curves = np.c_[per_joint, values.frame_means()]

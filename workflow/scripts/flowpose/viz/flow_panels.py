@@ -81,10 +81,8 @@ class FlowPanels:
     def _find_nearest(self, t: int) -> int | None:
         """Find the nearest pair that has a flow, and is in the shot in which this one begins."""
         shot, before = self._shots, t - t % self.step
-        pairs = [
-            u for u in (before - self.step, before, before + self.step) if 0 <= u < len(shot) - 1
-        ]
-        pairs = [u for u in pairs if shot[u] == shot[u + 1] == shot[t]]
+        nearby = before - self.step, before, before + self.step
+        pairs = [u for u in nearby if 0 <= u < len(shot) - 1 and shot[u] == shot[u + 1] == shot[t]]
         return min(pairs, key=lambda u: abs(u - t), default=None)
 
     def _read(self, t: int) -> tuple[list[Flow], Flow]:
@@ -149,9 +147,8 @@ def _move(flow: Flow, offsets: Flow) -> Flow:
 
 def _colour(flow: Flow, magnitude_px: float) -> RgbImage:
     """Take colours from a table. That is much faster than `flow_to_rgb`."""
-    x, y = cv2.split(
-        np.float32(_TABLE_STEPS) * (flow.astype(np.float32) / magnitude_px + _TABLE_REACH)
-    )
+    relative_flow = flow.astype(np.float32) / magnitude_px
+    x, y = cv2.split(np.float32(_TABLE_STEPS) * (relative_flow + _TABLE_REACH))
     return cv2.remap(_make_table(), x, y, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
 
 

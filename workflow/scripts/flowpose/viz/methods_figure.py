@@ -13,13 +13,9 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
+from flowpose.errors import format_count
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
-from flowpose.evaluation.tables.columns import (
-    ABOUT_PARTIAL_MEANS,
-    PARTIAL,
-    count_sequences,
-    mark_mean,
-)
+from flowpose.evaluation.tables.columns import ABOUT_PARTIAL_MEANS, PARTIAL, mark_mean
 from flowpose.evaluation.tables.study import INITIAL, TRUTH, StudyDescription, average_sequences
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.vectors import norm
@@ -30,7 +26,6 @@ from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.viz.palette import COLOURS, WHITE
 from flowpose.viz.panels import (
-    PANEL_METRICS,
     Joints,
     create_figure,
     draw_flows,
@@ -41,6 +36,13 @@ from flowpose.viz.panels import (
     find_person_crop,
 )
 
+# The three bar charts show the flow, the pose and the motion of the pose. Each chart uses the first
+# of its metrics that has values.
+_PANEL_METRICS = (
+    ("epe_px", "pose_flow_px"),
+    ("mpjpe_mm", "error_2d_px", "pose_detections_px"),
+    ("accel_mm", "pose_accel_m_s2"),
+)
 # The bars of each kind of row, by its name in the legend.
 _BARS: dict[str, dict[str, Any]] = {
     "ground truth": {"facecolor": COLOURS["truth"]},
@@ -126,18 +128,17 @@ def draw_methods(
     with create_figure(paths, title, (16, sum(heights))) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False, height_ratios=heights).flat
         _draw_example(upper, example)
-        panels = lower.subplots(1, len(PANEL_METRICS) + bool(losses))
-        for panel, candidates in zip(panels, PANEL_METRICS, strict=False):
+        panels = lower.subplots(1, len(_PANEL_METRICS) + bool(losses))
+        for panel, candidates in zip(panels, _PANEL_METRICS, strict=False):
             _draw_means(panel, candidates, means, kinds)
         if any(PARTIAL in text.get_text() for panel in panels for text in panel.texts):
             lower.supxlabel(ABOUT_PARTIAL_MEANS, fontsize=11, color="0.3")
         panels[0].set_yticks(range(len(kinds)), kinds)
         if losses:
             draw_losses(panels[-1], losses)
-        shown = {
-            *kinds.values(),
-            *["ground truth"] * bool(np.isfinite(example.truth.joints_2d).any()),
-        }
+        shown = set(kinds.values())
+        if np.isfinite(example.truth.joints_2d).any():
+            shown.add("ground truth")
         handles = [Patch(label=kind, **style) for kind, style in _BARS.items() if kind in shown]
         dot = Line2D([], [], label="one sequence", **_DOTS)
         figure.legend(handles=[*handles, dot], loc="outside lower center", ncols=5)
@@ -192,7 +193,7 @@ def _draw_means(
     box = {"facecolor": WHITE, "edgecolor": "none", "pad": 1.5}
     statistics = average_sequences(means, metric.name)
     most = int(statistics["n_sequences"].max())
-    axes.set_xlabel(f"{metric.unit}, {count_sequences(most)}")
+    axes.set_xlabel(f"{metric.unit}, {format_count(most, 'sequence')}")
     for y, (method, kind) in enumerate(kinds.items()):
         values, row = means.loc[method][metric.name], statistics.loc[method]
         axes.barh(y, row["mean"], **_BARS[kind])

@@ -122,7 +122,7 @@ def write_overlay(
         boxes += flows.arrange(size)
         panels = flows.colour(frames, boxes[1][2:])
     titles = flows.titles if flows and not is_plain else []
-    crowd = _Crowd({} if is_plain else people, frames, size, evaluation)
+    painter = _PeoplePainter({} if is_plain else people, frames, size, evaluation)
     left, top, width, height = boxes[-1]
     total = max(size[0], left + width), max(size[1], top + height)
     total = total[0] + total[0] % 2, total[1] + total[1] % 2
@@ -134,9 +134,9 @@ def write_overlay(
         for t, (image, coloured) in enumerate(zip(images, panels, strict=False)):
             for view, content in zip(views, [image, *coloured], strict=True):
                 view[:] = content
-            crowd.draw(views[0], t)
+            painter.draw(views[0], t)
             for view, name in zip(views[1:], titles, strict=False):
-                draw_label(view, name, (0, 0), crowd.text_px)
+                draw_label(view, name, (0, 0), painter.text_px)
             add_frame(canvas, playback_time[t], playback_time[t + 1])
     return boxes
 
@@ -153,7 +153,7 @@ def draw_moments(video: VideoSource, people: Mapping[int, Person], header: Frame
     for part in np.array_split(used, min(_N_MOMENTS, len(used))):
         frames = range(middle := int(part[len(part) // 2]), middle + 1)
         images += video.read_images(header.video, frames, size)
-        _Crowd(people, frames, size).draw(images[-1], 0)
+        _PeoplePainter(people, frames, size).draw(images[-1], 0)
     return encode_png(np.hstack(images))
 
 
@@ -194,7 +194,7 @@ class Skeletons:
         self.visible = visible & is_in_image(self.joints, size)
 
 
-class _Crowd:
+class _PeoplePainter:
     """Draws everybody into some frames of the video, in an image with this size."""
 
     def __init__(
@@ -208,7 +208,7 @@ class _Crowd:
         self._people, self._layout = people, LabelLayout()
         self._skeletons = {n: Skeletons(people[n], frames, size, evaluation) for n in people}
         self._get_angles = lru_cache(maxsize=1)(
-            lambda number: _Angles(people[number], self._skeletons[number], self.text_px)
+            lambda number: _AnglePainter(people[number], self._skeletons[number], self.text_px)
         )
         self._present: list[list[int]] = [[] for _ in frames]
         for number in sorted(people, reverse=True):
@@ -238,7 +238,7 @@ class _Crowd:
         self._layout.draw(image, labels)
 
 
-class _Angles:
+class _AnglePainter:
     """Shows a person's flexions, each by an arc at its joint and a label beside the body."""
 
     def __init__(self, person: Person, skeletons: Skeletons, text_px: int) -> None:

@@ -150,14 +150,9 @@ def _link_video(path: Path) -> str:
 
 def _collect_shot(rows: range, header: FramesHeader, flows: "FlowPanels | None") -> dict:
     """Collect a shot's place on the timeline, and the flow that has the full colour in it."""
-    shot = header.select(rows)
-    magnitude = f"{flows.get_magnitude(int(shot.index[0])):.3g}" if flows else ""
-    return {
-        "number": int(shot.shot[0]),
-        "first": rows[0],
-        "last": rows[-1],
-        "magnitude": magnitude,
-    }
+    number = int(header.shot[rows[0]])
+    magnitude = f"{flows.get_magnitude(int(header.index[rows[0]])):.3g}" if flows else ""
+    return {"number": number, "first": rows[0], "last": rows[-1], "magnitude": magnitude}
 
 
 def _collect_skeletons(skeletons: Skeletons) -> dict:

@@ -27,7 +27,6 @@ COLOURS = {"truth": BLACK, "before": VERMILION, "after": BLUE}
 SIDE_COLOURS = {"right": BLUE, "left": ORANGE, "": GREEN}
 # The people of a video get these colours in turn.
 _PERSON_COLOURS = (BLUE, GREEN, PURPLE, ORANGE, "#56B4E9")
-LOSS_COLOUR = PURPLE
 
 # The pure hues of the colour wheel, and their positions among its 55 steps.
 _HUES = np.array([(1, 0, 0), (1, 1, 0), (0, 1, 0), (0, 1, 1), (0, 0, 1), (1, 0, 1), (1, 0, 0)])

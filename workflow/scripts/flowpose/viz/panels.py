@@ -18,19 +18,12 @@ from flowpose.geometry.skeletons import FLOW_BONES, HIPS
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.viz import palette
-from flowpose.viz.palette import COLOURS, LOSS_COLOUR
+from flowpose.viz.palette import COLOURS, PURPLE
 
 # A METRO_14 pose in one frame, and a value for each pixel of one frame.
 Joints = Float[np.ndarray, "14 3"]
 ScalarImage = Float[np.ndarray, "H W"]
 
-# The candidates for the panels of the flow, the pose and its motion. Each panel shows the first
-# metric that has values.
-PANEL_METRICS = (
-    ("epe_px", "pose_flow_px"),
-    ("mpjpe_mm", "error_2d_px", "pose_detections_px"),
-    ("accel_mm", "pose_accel_m_s2"),
-)
 # The side of the square that is shown of a frame, relative to the extent of the person.
 _CROP_MARGIN = 1.35
 # The colour scale of a map covers this fraction of the pixels. The others are outliers.
@@ -105,7 +98,7 @@ def draw_side_views(panels: Sequence[Axes], poses: Sequence[Mapping[str, Joints]
     Args:
         poses: For each panel, METRO_14 poses in camera coordinates, m, by their series.
     """
-    views = [{series: view_from_side(pose) for series, pose in item.items()} for item in poses]
+    views = [{series: _view_from_side(pose) for series, pose in item.items()} for item in poses]
     radius = 1.1 * np.nanmax(np.abs([v for item in views for v in item.values()]), initial=0.1)
     for axes, view in zip(panels, views, strict=True):
         _draw_skeletons(axes, view)
@@ -115,7 +108,7 @@ def draw_side_views(panels: Sequence[Axes], poses: Sequence[Mapping[str, Joints]
         axes.spines[:].set(visible=True, color="0.8")
 
 
-def view_from_side(joints: Joints) -> Float[np.ndarray, "14 2"]:
+def _view_from_side(joints: Joints) -> Float[np.ndarray, "14 2"]:
     """Return the depth and the downward coordinate of each joint, relative to the hips, m."""
     return (joints - joints[list(HIPS)].mean(0))[:, [2, 1]]
 
@@ -165,10 +158,10 @@ def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:
             continue
         ends = start + np.cumsum([len(steps) for steps in epochs])
         steps, means = np.concatenate(epochs), [float(steps.mean()) for steps in epochs]
-        axes.plot(np.arange(start, ends[-1]) + 1, steps, color=LOSS_COLOUR, alpha=0.3, linewidth=1)
-        label = f"cycle {cycle}: {describe_convergence(means)}"
+        axes.plot(np.arange(start, ends[-1]) + 1, steps, color=PURPLE, alpha=0.3, linewidth=1)
+        label = f"cycle {cycle}: {_describe_convergence(means)}"
         centres = ends - [(len(steps) - 1) / 2 for steps in epochs]
-        axes.plot(centres, means, f"{marker}-", color=LOSS_COLOUR, label=label)
+        axes.plot(centres, means, f"{marker}-", color=PURPLE, label=label)
         start = ends[-1]
     axes.set(title="Finetuning loss", xlabel="step (dots: means of epochs)")
     axes.xaxis.set_major_locator(MaxNLocator(5, integer=True))
@@ -178,7 +171,7 @@ def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:
         axes.legend(loc="upper left", fontsize=10, handlelength=1, borderaxespad=0.2)
 
 
-def describe_convergence(means: Sequence[float]) -> str:
+def _describe_convergence(means: Sequence[float]) -> str:
     """Say whether a training has converged, from the mean loss of each epoch."""
     if len(means) < 2:
         return "only one epoch"

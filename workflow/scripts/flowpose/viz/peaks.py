@@ -86,25 +86,26 @@ def find_peaks(angle: Angle, uncertain: FrameMask) -> list[Peak]:
     prominence = np.maximum(least, _MIN_PROMINENCE_OF_RANGE * spread)
     peaks = []
     for run in find_runs(is_known):
-        turns = [run.start + t for t in _find_turns(angle[run].tolist(), prominence[run].tolist())]
-        for before, row, after in zip(turns[::2], turns[1::2], turns[2::2], strict=False):
+        in_run = _find_extrema(angle[run].tolist(), prominence[run].tolist())
+        extrema = [run.start + t for t in in_run]
+        for before, row, after in zip(extrema[::2], extrema[1::2], extrema[2::2], strict=False):
             lowest = before if angle[before] < angle[after] else after
             top, bottom = angle[[row, lowest]].tolist()
             peaks.append(Peak(row, top, top - bottom, bool(uncertain[[row, lowest]].any())))
     return peaks
 
 
-def _find_turns(values: list[float], prominence: list[float]) -> list[int]:
+def _find_extrema(values: list[float], prominence: list[float]) -> list[int]:
     """List the indices of a minimum, a maximum, a minimum and so on.
 
     Two neighbours in this list differ by at least the `prominence` of both.
     """
-    turns, direction = [0], -1
+    extrema, direction = [0], -1
     for index, value in enumerate(values):
-        progress = direction * (value - values[turns[-1]])
+        progress = direction * (value - values[extrema[-1]])
         if progress > 0:
-            turns[-1] = index
-        elif -progress >= max(prominence[index], prominence[turns[-1]]):
-            turns.append(index)
+            extrema[-1] = index
+        elif -progress >= max(prominence[index], prominence[extrema[-1]]):
+            extrema.append(index)
             direction = -direction
-    return turns
+    return extrema

@@ -48,13 +48,6 @@ def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None
     return main
 
 
-def select_series(scores: Sequence[Scores], name: str) -> dict[str, MetricValues]:
-    """Select a metric "before" and, with two scores, "after"; nothing if one has no values."""
-    if not all(item.has_values(name) for item in scores):
-        return {}
-    return dict(zip(("before", "after"), (item.metrics[name] for item in scores), strict=False))
-
-
 def write_scores(
     path: File, scores: Scores, true_joints: Sequence[str], provenance: Provenance
 ) -> None:

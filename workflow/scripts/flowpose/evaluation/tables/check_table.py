@@ -76,9 +76,8 @@ def show_check(csv: File, markdown: File) -> None:
     Raises:
         InputError: Some sequences could not be scored.
     """
-    print(
-        "\n" + Path(markdown).read_text(encoding="utf-8").partition(_SEQUENCES_HEADING)[0], end=""
-    )
+    summary = Path(markdown).read_text(encoding="utf-8").partition(_SEQUENCES_HEADING)[0]
+    print(f"\n{summary}", end="")
     print(f"Each sequence: {markdown}\n", flush=True)
     table = read_csv(csv, ["sequence", "missing"])
     missing = list(table["sequence"][table["missing"] != ""]) if "missing" in table else []
@@ -115,8 +114,7 @@ def _format(rows: pd.DataFrame) -> str:
     """Format rows as Markdown, without columns that are empty."""
     rows = rows.dropna(axis="columns", how="all")
     metrics = [name for name in _METRICS if name in rows]
-    cells = rows.astype(object).assign(
-        **{name: rows[name].map("{:.2f}".format) for name in metrics}
-    )
+    cells = rows.astype(object)
+    cells[metrics] = rows[metrics].map("{:.2f}".format)
     headings = {name: METRICS_BY_NAME[name].heading for name in metrics} | {"n_scored": "frames"}
     return format_markdown_table(cells.where(rows.notna(), "").rename(columns=headings), 1)

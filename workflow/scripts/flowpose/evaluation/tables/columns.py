@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 import pandas as pd
 
+from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
 from flowpose.evaluation.tables.study import TRUTH
 
@@ -76,7 +77,7 @@ def list_counts(columns: Iterable[Column]) -> set[int]:
 def name_sequences(columns: Sequence[Column]) -> str:
     """Write "3 sequences" for a caption, or "n sequences" if the columns state their own number."""
     counts = list_counts(columns)
-    return "n sequences" if len(counts) > 1 else count_sequences(max(counts, default=0))
+    return "n sequences" if len(counts) > 1 else format_count(max(counts, default=0), "sequence")
 
 
 def explain_partial(columns: Iterable[Column], sentence: str) -> list[str]:
@@ -92,8 +93,3 @@ def _state_fewer(n: int, most: int) -> str:
 def mark_mean(mean: pd.Series, most: int) -> str:
     """Write what a figure adds to a row of `average_sequences`, such as "† (n = 2)"."""
     return PARTIAL * bool(mean["partial"]) + _state_fewer(int(mean["n_sequences"]), most)
-
-
-def count_sequences(n: int) -> str:
-    """Write "1 sequence" or "2 sequences"."""
-    return f"{n} sequence{'s' * (n != 1)}"

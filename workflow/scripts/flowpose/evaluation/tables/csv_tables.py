@@ -34,9 +34,8 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
     if study.recordings:
         recordings = [study.recordings.get(name, ("", "")) for name in table["sequence"]]
         table[["subject", "action"]] = recordings
-    return _describe_methods(study).merge(
-        table.filter(["method", *_RESULTS, "missing"]), on="method"
-    )
+    results = table.filter(["method", *_RESULTS, "missing"])
+    return _describe_methods(study).merge(results, on="method")
 
 
 def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:

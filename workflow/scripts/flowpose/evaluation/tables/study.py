@@ -47,11 +47,6 @@ class MethodRow:
     settings: Mapping[str, Any] = field(default_factory=dict)
 
     @property
-    def has_flow(self) -> bool:
-        """Whether it has picked a flow."""
-        return self.parts.get("flow", NONE) != NONE
-
-    @property
     def final_flow_part(self) -> str:
         """The part with the last network that works on its flow: "crop_flow" or "flow"."""
         has_crop_flow = self.parts.get("crop_flow", NONE) != NONE
@@ -95,9 +90,8 @@ class StudyDescription:
     @classmethod
     def from_dict(cls, contents: Mapping[str, Any]) -> "StudyDescription":
         """Convert plain values, in which `methods` is a list with the fields of each row."""
-        fields = dict(contents)
-        fields["methods"] = {row["name"]: MethodRow(**row) for row in contents["methods"]}
-        return cls(**fields)
+        methods = {row["name"]: MethodRow(**row) for row in contents["methods"]}
+        return cls(**{**contents, "methods": methods})
 
     @property
     def compared(self) -> list[MethodRow]:

@@ -190,10 +190,8 @@ def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFra
     if not any("crop_flow" in row.choices for row in rows):
         keys = [key for key in keys if key != "crop_flow"]
     values = [{"method": row.label, **vars(row), **row.parts, **row.settings} for row in rows]
-    columns = {
-        key: [str(item.get(key, "")) for item in values]
-        for key in ("method", *keys, *study.find_sweeps())
-    }
+    shown = "method", *keys, *study.find_sweeps()
+    columns = {key: [str(item.get(key, "")) for item in values] for key in shown}
     return pd.DataFrame(columns).rename(columns=lambda key: key.removeprefix("refinement."))
 
 
