@@ -1,8 +1,9 @@
-# The page of a method in a sequence, a figure of all methods, and one of the paper's cycles.
+# Visualise the results: a web page and an overlay video for each sequence, a figure that compares
+# all methods, and a figure of the flow in the cycles of the paper's method.
 
 
 rule draw_page:
-    """A page with the video, the poses, the flows, a 3D view and the curves."""
+    """Write the web page that shows a sequence with its poses, flow, joint angles and errors."""
     input:
         unpack(exported_poses),
         unpack(flows_of_page),
@@ -39,7 +40,7 @@ use rule draw_page as draw_overlay with:
 
 
 rule draw_methods:
-    """The initial estimate and the methods in one figure."""
+    """Draw example poses and flows of the main methods, and the mean errors of all methods."""
     input:
         unpack(lambda w: example_results(example_methods())),
         unpack(losses_and_true_flow),
@@ -56,7 +57,7 @@ rule draw_methods:
         f"{DATASET}/figure.pdf",
     log:
         f"{DATASET_LOGS}/draw_methods.log",
-    # On a cluster, its parameters would come from a config that may have been edited since.
+    # A cluster job would read its parameters from the config again, which may have changed by then.
     localrule: True
     conda:
         ENVIRONMENT
@@ -68,7 +69,7 @@ rule draw_methods:
 
 
 rule draw_cycles:
-    """A flow before and after the paper's finetuning, and its error in each cycle."""
+    """Draw a flow before and after the paper's finetuning, and plot its error in each cycle."""
     input:
         unpack(lambda w: example_results(finetuned_example())),
         code=code("draw_cycles"),

@@ -1,4 +1,4 @@
-# The errors of each frame and joint, and their means in tables.
+# Stage 5: compute each method's errors per frame and joint, and average them into the result tables.
 
 GATHERED = f"{SEQUENCE}/scores/.gathered"
 # The tables of the last run are copied to the top of the results.
@@ -6,7 +6,7 @@ COPIED_TABLES = "table.csv", "table.md", "sequences.csv"
 
 
 rule score:
-    """How far the final pose and flow of a method are from the truth, and from each other."""
+    """Compute all metrics of one method's final pose and flow in one video sequence."""
     input:
         unpack(scored_results),
         code=code("score"),
@@ -25,7 +25,7 @@ rule score:
 
 
 rule score_true_flow:
-    """The errors that even the true flow has, such as that at the joints."""
+    """Score the ground-truth flow like an estimate, to show what each flow metric can reach."""
     input:
         unpack(person_mask),
         code=code("score_true_flow"),
@@ -43,7 +43,7 @@ rule score_true_flow:
 
 
 rule gather_scores:
-    """This job connects the scores of a sequence, so that a cluster computes them in one group job."""
+    """Depend on all scores of a sequence, so that a cluster can compute them in one group job."""
     input:
         lambda w: scores_of(w.sequence),
     output:
@@ -57,7 +57,7 @@ rule gather_scores:
 
 
 rule make_tables:
-    """The means of each method, and their paired differences. Human3.6M also has those of each action."""
+    """Write the tables of mean errors and paired differences; for Human3.6M, also by action."""
     input:
         code=code("make_tables"),
         settings=settings("tables"),
@@ -78,7 +78,7 @@ rule make_tables:
             f"{DATASET}/table.tex",
             caption="../report/summary.rst",
             category="Dataset",
-            labels={"shows": "means and intervals, for LaTeX"},
+            labels={"shows": "the tables as LaTeX"},
         ),
         by_action=multiext(f"{DATASET}/by_action", ".csv", ".md", ".tex") if CONFIG.human36m else [],
     log:
@@ -95,11 +95,11 @@ rule make_tables:
 
 
 rule copy_table:
-    """This config's tables, at paths that are the same for all configs."""
+    """Copy this dataset's tables to the top of the results folder, such as results/table.csv."""
     input:
         tables=[f"{DATASET}/{name}" for name in COPIED_TABLES],
         missing=missing_files,
-        # The copy may be that of another dataset.
+        # The existing copy may be newer than this table, but belong to another dataset.
         trigger=lambda w: run_if(
             has_other_content(f"{CONFIG.results}/table.csv", f"{DATASET}/table.csv")
         ),

@@ -106,7 +106,7 @@ def test_each_method_has_its_panels_and_controls_have_their_bars(
     hips = walk[0, [2, 3]]
     expected = (hips - hips.mean(0))[:, [2, 1]]
     np.testing.assert_allclose(panels["from the side"][0].lines[0].get_xydata(), expected)
-    shown = panels["its error" if true_flow else "its change"]
+    shown = panels["flow error" if true_flow else "flow change"]
     assert [panel.images[0].get_array().mean() for panel in shown] == maps
     bars = [(bar.get_width(), bool(bar.get_hatch())) for bar in panels["MPJPE"][0].patches]
     assert bars == [(50, False), (30, False), (40, True)]

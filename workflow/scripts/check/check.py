@@ -1,4 +1,7 @@
-"""Show the disk of a run, and the results of check_data. Fail if a sequence has bad files."""
+"""Print the disk space that a run will need, and the report of the input check.
+
+The job fails if the report lists a sequence with missing or invalid files.
+"""
 
 from pathlib import Path
 

@@ -1,4 +1,7 @@
-"""Score the initial estimates of all sequences. Compare METRO's with its published result."""
+"""Score the initial pose estimates of all Human3.6M sequences, and write the report.
+
+If the estimates are METRO's, the report compares their errors with METRO's published result.
+"""
 
 from flowpose.evaluation.check_data import SequenceFiles, check_data
 from flowpose.evaluation.tables.check_table import write_check

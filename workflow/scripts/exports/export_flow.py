@@ -1,4 +1,4 @@
-"""Write the flow after the method in a format of other tools."""
+"""Export a method's final optical flow in one video as Middlebury, KITTI or denseflow files."""
 
 from flowpose.exports.flow_formats import export_flow
 from flowpose.io.storage.flow_file import open_flows

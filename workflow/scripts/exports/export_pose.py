@@ -1,4 +1,4 @@
-"""Write the pose before and after the method in a format of other tools."""
+"""Export a method's pose in one video, in the format that the output's file name selects."""
 
 from flowpose.people.person import read_person
 from jobs import job

@@ -1,4 +1,4 @@
-"""Draw a flow before and after the paper's cycles, and its error in each cycle."""
+"""Draw cycles.png: a flow before and after the paper's finetuning, and its error per cycle."""
 
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.viz.cycles_figure import draw_cycles

@@ -1,4 +1,4 @@
-"""Draw an example of some methods, and the mean errors of all, in one figure."""
+"""Draw figure.png: example poses and flows of a few methods, and the mean errors of all."""
 
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.io.storage.loss_file import read_loss

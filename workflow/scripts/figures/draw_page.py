@@ -1,4 +1,7 @@
-"""Draw the page or the overlay of a method in a sequence."""
+"""Write the web page or the overlay video of one method in one video sequence.
+
+The rules `draw_page` and `draw_overlay` share this script. The output's suffix tells them apart.
+"""
 
 from contextlib import ExitStack
 

@@ -1,4 +1,7 @@
-"""Copy the table of this config to the top of the results, so that no reader sees half of it."""
+"""Copy the current dataset's tables to the top of the results folder.
+
+Each copy is written atomically, so that another program never reads a half-written table.
+"""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Write the tables of a dataset."""
+"""Average the scores of all methods and sequences, and write the dataset's result tables."""
 
 from flowpose.evaluation.tables.action_table import write_action_table
 from flowpose.evaluation.tables.csv_tables import build_sequences, build_summary, build_table

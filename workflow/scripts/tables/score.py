@@ -1,4 +1,4 @@
-"""Compute the errors of a method's pose, and of its flow if it has one."""
+"""Compute the errors of one method's pose and flow in one video, and save them as HDF5."""
 
 from contextlib import nullcontext
 from dataclasses import replace

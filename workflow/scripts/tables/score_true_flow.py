@@ -1,4 +1,8 @@
-"""Score the true flow like an estimated one. That shows what each metric can reach."""
+"""Score a sequence's ground-truth flow as if it were an estimate.
+
+The result shows the best value that each flow metric can realistically reach. For example, even the
+true flow has an error at the joints.
+"""
 
 from dataclasses import replace
 
@@ -24,7 +28,7 @@ with (
     scores = score(
         initial.pose, initial, truth, flows=without_masks(true), frames=frames, true_flows=true
     )
-    # The estimate only says where the person is. Its own errors do not belong in this row.
+    # The pose estimate only provides the person's mask, so its own errors are dropped.
     of_flow = {metric.name: scores.metrics[metric.name] for metric in FLOW_METRICS}
     scores = replace(scores, metrics=of_flow, method="truth", sequence=snakemake.wildcards.sequence)
     write_scores(snakemake.output[0], scores, truth.names_2d, provenance)

@@ -1,4 +1,7 @@
-"""Read the true flow of a dataset for the frames that are used, and compare it with them."""
+"""Save a dataset's ground-truth flow for the processed frames of one sequence as HDF5.
+
+A warning is logged if the flow does not match the motion in the frames.
+"""
 
 from flowpose.evaluation.assemble_true_flow import assemble_true_flow, check_true_flows
 from flowpose.formats import read_source

@@ -1,4 +1,4 @@
-"""Resample the true joints of any dataset to the frames that are used."""
+"""Resample a sequence's ground-truth joints to the processed frames, and save them as HDF5."""
 
 from dataclasses import replace
 
@@ -12,7 +12,7 @@ with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames
     values = read_settings(snakemake.input.settings)
     labels = read_source("truth", get_sources(snakemake.input, values["formats"])["truth"])
     header = read_header(snakemake.input.frames)
-    # 3D labels without 2D ones are projected, to compare them with the frames.
+    # Without 2D labels, the check projects the 3D ones into the frames, and needs the intrinsics.
     if intrinsics := values["intrinsics"]:
         header = replace(header, video=replace(header.video, intrinsics=tuple(intrinsics)))
     truth = assemble_truth(labels, header, frames)

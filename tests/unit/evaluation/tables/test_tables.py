@@ -141,7 +141,8 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
         ["filter", "mine", "gaussian", "", "79.0"],
     ]
     assert differences[5] == ["guided, lifter, close", "its initial estimate", "−4.0 [−9.0, +1.0]"]
-    assert "flow dis" in result.prose and result.tex.count(f"\n{INITIAL} &") == 2
+    assert re.search(r"\bflow\b.{1,4}\bdis\b", result.prose)
+    assert result.tex.count(f"\n{INITIAL} &") == 2
     assert r"guided & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
     labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
     assert list(result.table) == [*labels, "precision", *COUNTS, "mpjpe_mm", "partial", "missing"]

@@ -1,4 +1,8 @@
-"""The stage that takes the true flow of a sequence from the files of a dataset."""
+"""Loading and checking of a dataset's ground-truth optical flow.
+
+Only datasets with dense ground truth, such as MPI-Sintel, need this step. Its result is the
+reference for the per-pixel flow metrics.
+"""
 
 from collections.abc import Iterator
 
@@ -14,24 +18,39 @@ from flowpose.types.ground_truth import GroundTruthFlow
 
 
 def assemble_true_flow(files: FlowFiles, header: FramesHeader) -> Iterator[GroundTruthFlow]:
-    """Read the true flow between the frames that are used.
+    """Read a dataset's ground-truth optical flow for each pair of consecutive processed frames.
+
+    The flow is cropped and scaled in the same way as the frames, so that it can be compared with an
+    estimated flow pixel by pixel.
+
+    Args:
+        files: The dataset's flow files, with its person and occlusion masks if it has any.
+        header: The frame numbers and the crop of the T frames selected for processing.
 
     Yields:
-        The T-1 true flows in px of the frames, with the masks that the dataset has.
+        The T-1 flows in pixels of the cropped and scaled frames, each with its masks. A flow has
+        the shape (H, W, 2), and is NaN where the dataset has no value.
 
     Raises:
-        InputError: A file is missing or damaged, or is of another video.
+        InputError: A file is missing or damaged, or the files belong to another video.
     """
     for flow, person, occluded in files.iter_pairs(header):
         yield GroundTruthFlow(flow, person, occluded)
 
 
 def check_true_flows(flows: Flows, frames: Frames, header: FramesHeader, where: str) -> None:
-    """Warn if true flows do not describe the motion in the frames.
+    """Log a warning if the ground-truth optical flow does not match the motion in the images.
+
+    The check is photometric: warping a frame by the correct flow should reproduce the next frame.
+    This catches, for example, a flow with the wrong sign or scale.
 
     Args:
-        flows: The T-1 true flows in px of the frames; NaN where they are unknown.
-        where: Their folder or argument, for the message.
+        flows: The T-1 ground-truth flows in pixels of the cropped and scaled frames, each of shape
+            (H, W, 2); NaN where unknown.
+        frames: The T RGB frames, each of shape (H, W, 3).
+        header: The metadata of the frames. A crop that follows the person adds motion of its own to
+            the flows, which the check takes into account.
+        where: The folder or the argument that the flows came from, for the warning.
     """
     zero = np.zeros((*header.crop.size[::-1], 2), np.float32)
     crop_motion = LazyStream(lambda t: flow_to_frames(zero, header.crop, t), range(len(flows)))

@@ -1,4 +1,8 @@
-"""The stage that takes the ground truth of a sequence from the labels of a dataset."""
+"""Conversion of a dataset's joint labels into the ground truth for the pose metrics.
+
+Datasets differ in their skeletons, their label rates and their image sizes. After this step, the
+labels of any dataset have one row for each processed frame.
+"""
 
 import logging
 from functools import partial
@@ -22,18 +26,26 @@ _log = logging.getLogger(__name__)
 def assemble_truth(
     labels: Labels, header: FramesHeader, frames: Frames | None = None
 ) -> GroundTruth:
-    """Resample the labels of a dataset to the frames that are used, and check them.
+    """Resample a dataset's joint labels to the frames selected for processing, and check them.
+
+    The labels are interpolated linearly in time. Labels that look wrong, for example because left
+    and right are swapped, cause a warning but are still returned.
 
     Args:
-        labels: The true joints, for each frame of the video or at their own times.
-        frames: The T RGB frames. Labels that do not move with them get a warning.
+        labels: The 3D and 2D joint labels of the whole video, either one row per video frame or
+            with their own timestamps.
+        header: The frame numbers, timestamps and crop of the T selected frames.
+        frames: The T RGB images. If given, a warning is also logged when the labels do not move
+            together with the image content.
 
     Returns:
-        The METRO_14 joints in m, and the 2D labels in px of the frames. Both are NaN in frames
-        before the first label and after the last.
+        The 3D joints, converted to the 14 joints of METRO_14, in camera coordinates in m; and the
+        2D joints, in the dataset's own skeleton, in pixels of the cropped and scaled frames. Both
+        are NaN in frames before the first label and after the last.
 
     Raises:
-        InputError: The labels are of another video, or the person has an impossible size.
+        InputError: The length, time span or image size of the labels does not match the video, or
+            the labelled person has an impossible size.
     """
     for remark in labels.remarks:
         _log.info(remark)
@@ -42,9 +54,9 @@ def assemble_truth(
         n_frames = header.video.n_frames
         check_row_count(labels.source, n_labels, n_frames, may_end_early=labels.may_end_early)
         if 0 < n_labels <= header.index[-1]:
-            problem = f"labels of {n_labels} frames, but the video has {n_frames}"
-            _log.warning("%s: %s: only frames with labels are scored", labels.source, problem)
-        # Without times, the frame numbers serve as the time axis.
+            problem = f"the labels cover only {n_labels} of the video's {n_frames} frames"
+            _log.warning("%s: %s, so the later frames are not scored", labels.source, problem)
+        # The labels have no timestamps, so the frame numbers serve as the time axis.
         label_times = np.arange(n_labels, dtype=float)
         frame_times = header.index.astype(float)
     else:
@@ -52,9 +64,9 @@ def assemble_truth(
         check(
             ((first <= header.time) & (header.time <= last)).any(),
             labels.source,
-            f"labels from {first:.2f} to {last:.2f} s after the first frame of the video, but "
-            f"frames are used from {header.time[0]:.2f} to {header.time[-1]:.2f} s",
-            "is it from another video, or does the video start at another time?",
+            f"the labels cover {first:.2f} to {last:.2f} s of the video, but the selected "
+            f"frames cover {header.time[0]:.2f} to {header.time[-1]:.2f} s",
+            "are the labels of another video, or does the video start at another time?",
         )
         label_times = labels.time
         frame_times = header.time
@@ -62,7 +74,7 @@ def assemble_truth(
         resample_linear, sample_times=label_times, query_times=frame_times, fill_value=np.nan
     )
     problem = f"the 2D labels are for {labels.video_size} px, but the video has {header.video.size}"
-    remedy = "use the dataset's own video, and frames.width to make its frames smaller"
+    remedy = "use the dataset's original video; to process smaller frames, set frames.width"
     check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
     labels_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
     joints_3d = convert_joints(resample(labels.joints_3d), labels.skeleton_3d, METRO_14)

@@ -1,4 +1,8 @@
-"""The stage that scores the initial estimates of Human3.6M, before any flow is computed."""
+"""A quick check of the Human3.6M input files, before the long run computes any optical flow.
+
+The initial pose estimates are scored against the labels. If the files are the right ones, METRO's
+estimates reproduce its published errors; `tables.check_table` makes that comparison.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -20,11 +24,17 @@ from flowpose.settings import VideoSettings
 
 @dataclass(frozen=True)
 class SequenceFiles:
-    """The files of a sequence, with the settings that say how they are read.
+    """The input files of one video sequence, and the settings needed to read them.
 
     Attributes:
-        calibrated_size: The size of the video to which the intrinsics belong, px.
-        only_with_person: See `choose_frames`.
+        video: The path of the video file or of the folder of images.
+        pose: The format and the path of the initial 3D pose estimates.
+        keypoints: The format and the path of the detected 2D keypoints.
+        truth: The format and the path of the ground-truth joint labels.
+        settings: Which frames and which person are used, and how the frames are cropped.
+        calibrated_size: The image width and height in pixels for which the camera intrinsics were
+            calibrated, if known.
+        only_with_person: Whether to drop the frames before the person enters and after they leave.
     """
 
     video: File
@@ -39,13 +49,20 @@ class SequenceFiles:
 def check_data(
     sequences: Mapping[str, SequenceFiles], threads: int = 1, progress: Progress = iter
 ) -> tuple[dict[str, Scores], dict[str, str]]:
-    """Score the initial estimate of each sequence, by its name. No frames are stored.
+    """Compute the errors of the initial pose estimates in several videos, and collect bad files.
+
+    Nothing is written to disk, and no optical flow is computed. A sequence with a missing or
+    invalid file does not stop the others, so one run reports all such problems.
 
     Args:
-        threads: Number of decoder threads, for videos whose frames must be decoded to be counted.
+        sequences: The input files of each video sequence, by the sequence's name.
+        threads: The number of decoder threads, for videos whose frames must be decoded to be
+            counted.
+        progress: A function that wraps an iterable to show progress, such as `tqdm`.
 
     Returns:
-        The scores of the good sequences, and for each of the others what is wrong with its files.
+        Two dictionaries by sequence name: the pose metrics of the sequences that could be scored,
+        and the error message of each sequence that could not.
     """
     scores, errors = {}, {}
     for name in progress(sequences):
@@ -57,7 +74,7 @@ def check_data(
 
 
 def _score_initial_estimate(files: SequenceFiles, threads: int) -> Scores:
-    """Run the first stages on a sequence, and compare their pose with the ground truth."""
+    """Read one sequence's keypoints, 3D poses and labels, and score the unrefined poses."""
     video, settings = rotate_video(files.video, files.settings.rotate), files.settings
     used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
     found = read_files({"keypoints": files.keypoints, "pose": files.pose}, used, video)

@@ -1,4 +1,8 @@
-"""The stage that computes the errors of a method. The workflow and the API both call it."""
+"""The entry point that computes all errors of one method in one video.
+
+Both the workflow's rule `score` and the Python API call it. The metrics themselves are defined in
+`metrics.pose` and `metrics.flow`, and are listed in docs/results.md.
+"""
 
 from dataclasses import replace
 
@@ -22,23 +26,28 @@ def score(
     true_flows: Stream[GroundTruthFlow] | None = None,
     person: InitialEstimate | None = None,
 ) -> Scores:
-    """Compute all metrics of a method's pose, and of its flow if it has one (docs/results.md).
+    """Compute all pose metrics of a method's result, and all flow metrics if a flow is given.
 
     Args:
-        pose: The final pose of the method.
-        initial: The estimate from which the method has started.
-        truth: The true joints. They may all be missing.
-        flows: The T-1 final flows, in px of the frames.
-        frames: The T frames. They are needed with `flows`.
-        true_flows: The ground truth of the flows, with any masks.
-        person: The estimate from which the mask of the person is drawn, unless the true flows have
-            masks. Rows that are compared must have the same one. By default, it is `initial`.
+        pose: The method's final 3D and 2D joints in T frames.
+        initial: The unrefined pose and the 2D keypoints from which the method started. Only joints
+            that this estimate has are scored, so that all methods are comparable.
+        truth: The ground-truth joints. If all are missing, only the metrics that need no ground
+            truth have values.
+        flows: The method's T-1 final flows, each of shape (H, W, 2), in pixels of the cropped and
+            scaled frames. If None, no flow metric is computed.
+        frames: The T RGB frames, for the photometric error. Required if `flows` is given.
+        true_flows: The T-1 dense ground-truth flows, with any person and occlusion masks.
+        person: The estimate whose keypoints define the person's mask, unless `true_flows` has such
+            masks. Use the same one for all methods that you compare. The default is `initial`.
 
     Returns:
-        The errors of each frame and joint, in mm and in px of the video.
+        The values of each metric, mostly per frame and joint. Distances are in mm, or in pixels of
+        the original video.
 
     Raises:
-        InputError: The pose, the flows and the ground truth do not fit each other.
+        InputError: The pose, the flows and the ground truth differ in their number of frames, the
+            pose lacks joints, or the ground truth has the wrong scale or axes.
     """
     scores = score_pose(pose, initial.pose, truth, initial.keypoints, initial.header.crop)
     if flows is None:

@@ -1,7 +1,11 @@
-"""Checking that ground truth is a human body, and that it moves with the images.
+"""Plausibility checks of ground-truth joint labels.
 
-No estimate is used. So a bad estimator raises no alarm, and a new one does not repeat the check.
-The images show a wrong place or time. Only the body shows wrong names of the joints.
+There are two kinds of check. Anatomical checks find joints in the wrong order, and swapped left and
+right sides. Photometric checks find labels of another camera, person or time, by testing whether
+the image content moves together with the labelled joints.
+
+No pose estimate is used. So a bad estimator cannot raise a false alarm, and the checks need not run
+again when the estimator changes.
 """
 
 import logging
@@ -29,13 +33,14 @@ from flowpose.geometry.vectors import (
 from flowpose.people.plausibility import ADULT_LIMB_M, is_mirrored, measure_limb_length
 from flowpose.types.ground_truth import GroundTruth
 
-# --- The body ---
-# In these pairs of neighbouring joints, right and left lie the same way round. Hands and feet may
-# stay crossed for a whole video.
+# --- Anatomical checks ---
+# In each of these pairs, the two left-to-right vectors point roughly the same way. Wrists and
+# ankles are not tested, because hands and feet may stay crossed for a whole video.
 _NEIGHBOURS = ("hip", "shoulder"), ("hip", "knee"), ("shoulder", "elbow")
-# That shows in frames in which both are this far from their counterparts, in lengths of the trunk.
+# A frame is tested only if both vectors are at least this long, relative to the trunk.
 _MIN_WIDTH = 0.2
-# An adult's bones, m. Those of children and of other definitions differ by less than the factor.
+# An adult's bone lengths, m. After scaling to the person's size, the bones of children and of other
+# skeleton definitions differ from these by less than `_MAX_BONE_FACTOR`.
 _BONES_M = {
     ("hip", "knee"): 0.43,
     ("knee", "ankle"): 0.42,
@@ -44,43 +49,48 @@ _BONES_M = {
     ("hip", "shoulder"): 0.5,
 }
 _MAX_BONE_FACTOR = 1.7
-# A bone may be wrong in this fraction of the frames.
+# A bone length is reported if it is implausible in more than this fraction of the frames.
 _MAX_WRONG_FRACTION = 0.3
-# A 2D label is usually nearer than this to its projected 3D label, in heights of the person.
+# The tolerated distance of a 2D label from its projected 3D label, relative to the person's height.
 _MAX_DISTANCE = 0.1
 
-# --- The images ---
-# This many evenly spaced frames are compared with the frames that are this much later.
+# --- Photometric checks ---
+# The number of evenly spaced frame pairs that are tested, and the time between their two frames.
 _N_PAIRS, _INTERVAL_S = 60, 0.1
-# A point counts if it moves this far in that time, in heights of the person.
+# A point is tested only if it moves this far within a pair, relative to the person's height.
 _MIN_MOTION = 0.045
-# Fewer motions show nothing.
+# With fewer tested motions, the statistics are too noisy for a warning.
 _MIN_MOTIONS = 40
-# The samples around a point, in heights of the person. They span about the width of a limb.
+# The offsets of a 5 x 5 patch, relative to the person's height. It is about as wide as a limb.
 _PATCH = 0.025 * np.mgrid[-1:1:5j, -1:1:5j].reshape(2, -1).T
 _BLUR_SIGMA_PX = 1
-# A point moves over a still image if that changes, at both ends of its way, by less than this
-# fraction of the change under the point. Up to 0.02 of the points of right labels do so.
+# A point moves over a static background if the image changes, at both its start and its end, by
+# less than `_STILL_RATIO` times the change of the patch that follows the point. Labels are rejected
+# if more than `_MAX_STILL_FRACTION` of their motions do so. Correct labels reach at most 0.02.
 _STILL_RATIO, _MAX_STILL_FRACTION = 0.3, 0.2
-# Labels are late or early if a shift by one of these multiples of that time raises their gain by
-# this much.
+# Labels are out of sync if a shift by one of these multiples of `_INTERVAL_S` raises `_Fit.gain` by
+# more than `_MAX_GAIN_OF_SHIFT`.
 _SHIFTS, _MAX_GAIN_OF_SHIFT = (-5, -4, -3, -2, -1, 1, 2, 3, 4, 5), 0.1
-# 3D labels alone are projected with each of these multiples of the assumed focal length.
+# Without 2D labels, the 3D ones are projected with these multiples of the assumed focal length.
 _FOCAL_FACTORS = np.geomspace(0.3, 6, 100)
 
-# The joints of a sequence, in several candidates.
+# Alternative 2D tracks of the same joints, such as projections with different focal lengths.
 _Candidates = Float[np.ndarray, "candidates T 14 2"]
 
 _log = logging.getLogger(__name__)
 
 
 class _Fit(NamedTuple):
-    """How well the images follow each candidate of the joints.
+    """Statistics of how well the image content follows each candidate set of 2D joint tracks.
 
     Attributes:
-        n_motions: The number of points that move and are inside the frames.
-        still: The fraction of these that move over a still image.
-        gain: From -1 if all do so, to 1 if their motion explains all change of the image.
+        n_motions: The number of tested point motions: those that are large enough, and that begin
+            and end inside the image.
+        still: The fraction of these motions during which the image does not change at either end,
+            which means that the label moves over a static background.
+        gain: The mean relative reduction of the colour difference when the patch follows the point
+            instead of staying in place. The range is from -1 (the image is static) to 1 (the
+            point's motion explains all change).
     """
 
     n_motions: Float[np.ndarray, "candidates"]
@@ -91,11 +101,19 @@ class _Fit(NamedTuple):
 def check_truth(
     truth: GroundTruth, header: FramesHeader, frames: Frames | None, where: str
 ) -> None:
-    """Warn if ground truth has wrong names for its joints, or is of other images.
+    """Log a warning if ground-truth joints are anatomically implausible or do not match the video.
+
+    The checks look for swapped left and right sides, impossible bone lengths, 3D and 2D labels that
+    disagree, and labels that do not move with the image content. Only the first problem is
+    reported. If there are no 2D labels, the 3D labels are projected with a range of focal lengths,
+    and the best projection is tested.
 
     Args:
-        frames: The T RGB frames, each of shape (H, W, 3). If None, only the body is checked.
-        where: The file and the field of the truth, for the message.
+        truth: The labelled 3D and 2D joints in the T frames selected for processing.
+        header: The frame rate, the crop and the camera of these frames.
+        frames: The T RGB images, each of shape (H, W, 3). If None, the comparison with the images
+            is skipped.
+        where: The file and the field that the labels came from, for the warning.
     """
     joints_3d, joints_2d = truth.joints_3d, header.crop.to_video(truth.metro_joints_2d())
     rays = mask_points(joints_3d, joints_3d[..., 2] > 0)
@@ -113,38 +131,59 @@ def check_truth(
 
 
 def _find_crossed_sides(joints: Joints3D | Joints2D) -> str:
-    """Describe neighbouring joints whose left and right are opposed in most frames, if any."""
+    """Detect a left/right swap between neighbouring joint pairs, such as hips and shoulders.
+
+    A swap shows as left-right vectors that point in opposite directions in most frames.
+
+    Returns:
+        A description of the problem for the warning, or "" if there is none.
+    """
     trunk = norm(joints[:, SHOULDERS].mean(1) - joints[:, HIPS].mean(1))
     for pair in _NEIGHBOURS:
         first, second = (np.diff(joints[:, METRO_14.sides(name)], axis=1)[:, 0] for name in pair)
         is_wide = np.minimum(norm(first), norm(second)) > _MIN_WIDTH * trunk
-        # They are more than 120 degrees apart.
+        # The two left-to-right vectors are more than 120 degrees apart.
         is_crossed = is_wide & (np.vecdot(first, second) < -norm(first) * norm(second) / 2)
         # From the side, swinging limbs are crossed in the image half of the time.
         if is_crossed.sum() > max(2 * (is_wide & ~is_crossed).sum(), np.isfinite(trunk).sum() / 4):
-            problem = "its {}s and its {}s face opposite ways".format(*pair)
+            problem = "the labelled {}s and {}s face opposite ways".format(*pair)
             return f"{problem} (are left and right exchanged, or the joints in another order?)"
     return ""
 
 
 def _find_impossible_body(joints: Joints3D) -> str:
-    """Describe bones of a wrong length, or knees that bend backward, if there are any."""
+    """Detect implausible bone lengths, or knees that bend backward, in 3D joint labels (m).
+
+    Returns:
+        A description of the problem for the warning, or "" if there is none.
+    """
     scale = measure_limb_length(joints) / ADULT_LIMB_M
     for ends, usual_m in _BONES_M.items():
         bones = list(zip(*map(METRO_14.sides, ends), strict=True))
         ratios = bone_lengths(joints, bones) / (scale * usual_m)
         is_wrong = (ratios > _MAX_BONE_FACTOR) | (ratios < 1 / _MAX_BONE_FACTOR)
         if (is_wrong.sum(0) > _MAX_WRONG_FRACTION * np.isfinite(ratios).sum(0)).any():
-            problem = "the distance from its {} to its {} is impossible".format(*ends)
+            problem = "the distance from the {} to the {} is implausible".format(*ends)
             return f"{problem} (are the joints in the order of their names?)"
     has_legs = is_finite(joints[:, LIMBS[0]]).all((1, 2))
     if has_legs.any() and is_mirrored(joints[has_legs]):
-        return "its knees bend backward (is it mirrored, or are left and right exchanged?)"
+        return "the knees bend backward (are the labels mirrored, or left and right exchanged?)"
     return ""
 
 
 def _compare_labels(rays: Joints2D, pixels: Joints2D) -> str:
-    """Name the joints of the limbs whose 2D labels (px) are not on their rays, if there are any."""
+    """Detect limb joints whose 2D labels disagree with the projection of their 3D labels.
+
+    The camera need not be known: both sets of points are centred in each frame, and the focal
+    length is estimated from the ratio of their spreads.
+
+    Args:
+        rays: The 3D labels in normalised image coordinates (x / z, y / z), shape (T, 14, 2).
+        pixels: The 2D labels in pixels, shape (T, 14, 2).
+
+    Returns:
+        A description that names the joints that disagree in most frames, or "" if none does.
+    """
     in_both = is_finite(rays + pixels) & np.isin(range(len(METRO_14)), LIMBS)
     rays, pixels = (subtract_mean(mask_points(points, in_both), 1) for points in (rays, pixels))
     variance = np.nansum(rays**2, axis=(0, 1))
@@ -153,28 +192,40 @@ def _compare_labels(rays: Joints2D, pixels: Joints2D) -> str:
     focal = np.sqrt(np.nansum(pixels**2, axis=(0, 1)) / variance)
     is_far = norm(focal * rays - pixels) > _MAX_DISTANCE * person_height(pixels)
     names = ", ".join(compress(METRO_14.joints, is_far.sum(0) > in_both.sum(0) / 2))
-    return names and f"its 3D and 2D joints differ at {names} (do they have the same order?)"
+    return names and f"the 3D and 2D labels disagree at {names} (is their joint order the same?)"
 
 
 def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: Frames) -> str:
-    """Say how the images contradict even the best candidate of the joints (px of the video)."""
+    """Detect labelled joints that do not move together with the image content.
+
+    The best of the candidates is tested. The labels are rejected if they lie outside the images,
+    often move over a static background, or fit clearly better when shifted in time.
+
+    Args:
+        candidates: Alternative 2D projections of the labels, in pixels of the original video.
+        header: The frame rate and the crop of the frames.
+        frames: The T cropped and scaled RGB images.
+
+    Returns:
+        A description of the problem, or "" if there is none or the person moves too little to tell.
+    """
     step = max(1, round(_INTERVAL_S * header.fps))
     if len(frames) <= step or not is_finite(candidates).any():
         return ""
-    question = "is it of another camera, person, resolution or frame rate, or shifted in time?"
+    question = "are they of another camera, person, resolution or frame rate, or shifted in time?"
     candidates = header.crop.to_frame(candidates.swapaxes(0, 1)).swapaxes(0, 1)
     n_inside = is_in_image(candidates, header.crop.size).sum((1, 2))
     if not n_inside.any():
-        return f"it lies outside the frames ({question})"
+        return f"the labels lie outside the frames ({question})"
     # With a wrong focal length, the few joints that are left inside may fit by chance.
     candidates = candidates[n_inside >= n_inside.max() / 2]
     fit = _measure_fit(candidates, header, frames, step)
     if np.median(fit.n_motions) < _MIN_MOTIONS:
         return ""
     best = np.where(fit.n_motions >= _MIN_MOTIONS, fit.still - fit.gain, np.inf).argmin()
-    _log.info("the true joints make %.2f of their motions over a still image", fit.still[best])
+    _log.info("%.0f %% of the labels' motions are over a static image", 100 * fit.still[best])
     if fit.still[best] > _MAX_STILL_FRACTION:
-        return f"its joints move, but the pixels under them do not follow ({question})"
+        return f"the labels move, but the pixels under them do not follow ({question})"
 
     # The crop may move, so the joints are shifted in px of the video.
     joints = header.crop.to_video(candidates[best])
@@ -186,17 +237,22 @@ def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: 
     shifted_fit = _measure_fit(np.array(shifted), header, frames, step)
     is_comparable = shifted_fit.n_motions >= max(_MIN_MOTIONS, fit.n_motions[best] / 2)
     if (shifted_fit.gain[is_comparable] > fit.gain[best] + _MAX_GAIN_OF_SHIFT).any():
-        return "it fits earlier or later frames better (is it shifted in time?)"
+        return "the labels match earlier or later frames better (are they shifted in time?)"
     return ""
 
 
 def _measure_fit(candidates: _Candidates, header: FramesHeader, frames: Frames, step: int) -> _Fit:
-    """Compare the pixels under the joints (px of the frames) with those `step` frames later."""
+    """Measure how well image patches follow the joints, for each candidate set of joint tracks.
+
+    In evenly spaced frames, the colours around each joint and bone midpoint are compared with the
+    colours `step` frames later, both at the point's new position and at its old one. The candidates
+    are in pixels of the cropped and scaled frames.
+    """
     heights = np.array([person_height(joints) for joints in candidates])
     sums = np.zeros((3, len(candidates)))
     for t in np.unique(np.linspace(0, len(frames) - 1 - step, _N_PAIRS).astype(int)).tolist():
         start, end = _add_midpoints(candidates[:, t]), _add_midpoints(candidates[:, t + step])
-        # The same places of the video, in the other one of the two frames.
+        # The crop may move, so find where each end of the motion lies in the other frame.
         crop, later_crop = header.crop.at(t), header.crop.at(t + step)
         start_later = later_crop.to_frame(crop.to_video(start))
         end_before = crop.to_frame(later_crop.to_video(end))
@@ -211,19 +267,19 @@ def _measure_fit(candidates: _Candidates, header: FramesHeader, frames: Frames, 
         at_start, at_end = np.abs(later - before).mean((2, 3))
         under_point = np.abs(later[1] - before[0]).mean((1, 2))
         is_still = np.maximum(at_start, at_end) < _STILL_RATIO * under_point
-        # One grey level is noise.
+        # Adding one grey level keeps sensor noise in flat regions from counting as a gain.
         gain = (at_start - under_point) / (at_start + under_point + 1)
         sums += [np.bincount(owner, values, len(candidates)) for values in (None, is_still, gain)]
     return _Fit(sums[0], *sums[1:] / np.maximum(sums[0], 1))
 
 
 def _add_midpoints(joints: Float[np.ndarray, "n 14 2"]) -> Float[np.ndarray, "n points 2"]:
-    """Append the middle of each bone."""
+    """Append the midpoint of each bone to the 14 joints, to get more points on the body."""
     return np.hstack([joints, joints[:, np.array(FLOW_BONES)].mean(2)])
 
 
 def _sample(image: Frame, points: Float[np.ndarray, "2 n k 2"]) -> Float[np.ndarray, "2 n k 3"]:
-    """Blur an image against noise, and interpolate its colours at points in px."""
+    """Blur an image to suppress noise, and sample its colours at (x, y) points in pixels."""
     blurred = cv2.GaussianBlur(image, (0, 0), _BLUR_SIGMA_PX)
     x, y = np.moveaxis(np.vstack(list(points)).astype(np.float32), -1, 0)
     colours = cv2.remap(blurred, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)

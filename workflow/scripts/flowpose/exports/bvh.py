@@ -1,4 +1,8 @@
-"""Writer of BVH for animation tools: joint rotations of a rigid skeleton (docs/exports.md)."""
+"""Export of a 3D pose sequence as BVH (Biovision Hierarchy), for animation software.
+
+BVH stores joint rotations of a skeleton with constant bone lengths, while flowpose estimates joint
+positions. So the export solves a simple inverse kinematics problem in each frame.
+"""
 
 import logging
 from collections.abc import Collection, Mapping
@@ -17,7 +21,8 @@ from flowpose.people.person import Person
 
 # Intrinsic Euler angles. The gimbal lock of this order is far from common poses.
 _EULER_ORDER = "ZXY"
-# BVH cannot have gaps. A limb that is in the image in a smaller fraction of the frames stays still.
+# BVH cannot mark a joint as missing. So a limb that is inside the image in less than this fraction
+# of the frames is held in the rest pose.
 _MIN_IN_IMAGE_FRACTION = 0.1
 # Below this norm of the half-way quaternion, two directions are opposite and define no axis.
 _MIN_QUATERNION_NORM = 1e-6
@@ -37,13 +42,14 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class _Node:
-    """A node of the BVH hierarchy.
+    """A joint of the BVH skeleton hierarchy.
 
     Attributes:
-        name: Its conventional name in animation tools.
-        parent: The name of its parent; empty for the root.
-        joint: Where it is: a joint of WITH_FEET, or `mid_hip`.
-        direction: The unit vector from the parent to the node in the rest pose.
+        name: The joint's conventional name in animation software, such as "RightUpLeg".
+        parent: The name of the parent node; empty for the root.
+        joint: The flowpose joint at which the node lies: a name from WITH_FEET, or "mid_hip".
+        direction: The unit vector from the parent to this node in the rest pose (a T-pose), or zero
+            if the node lies on its parent.
     """
 
     name: str
@@ -79,13 +85,14 @@ _NODES = (
 
 @dataclass(frozen=True)
 class _Animation:
-    """A motion as rotations of a skeleton with constant bone lengths; y is up.
+    """A motion expressed as joint rotations of a rigid skeleton, in axes with y up.
 
     Attributes:
-        nodes: The nodes in depth-first order. The toes may be missing.
-        root_trajectory: Positions of the root in m, shape (T, 3).
-        offsets: By node, its position relative to the parent in the rest pose, m.
-        rotations: By node, its T global rotations from the rest pose.
+        nodes: The skeleton's nodes in depth-first order. The toes are absent if the pose has no
+            feet.
+        root_trajectory: The position of the hips' midpoint in each frame, m, shape (T, 3).
+        offsets: Each node's position relative to its parent in the rest pose, m, by node name.
+        rotations: Each node's T global rotations relative to the rest pose, by node name.
     """
 
     nodes: list[_Node]
@@ -94,9 +101,14 @@ class _Animation:
     rotations: Mapping[str, Rotation]
 
     def compute_errors(self, joints: Points3D) -> Float[np.ndarray, "T 14"]:
-        """Compute the distances in m (T, 14) between the forward kinematics and a pose's joints.
+        """Measure how far the rigid skeleton's joints are from the pose that it was fitted to.
 
-        `joints` is in m, has the shape (T, J, 3), and begins with METRO_14.
+        Args:
+            joints: The fitted pose in m, shape (T, J, 3). Its first 14 joints are those of
+                METRO_14.
+
+        Returns:
+            The distance of each of these joints from its forward kinematics in m, shape (T, 14).
         """
         positions = {"Hips": self.root_trajectory}
         for node in self.nodes[1:]:
@@ -108,13 +120,19 @@ class _Animation:
 
 
 def write_bvh(path: File, person: Person) -> None:
-    """Write the refined pose as BVH: m and degrees, y up, at the video's frame rate.
+    """Write a person's refined 3D pose as a BVH animation file.
 
-    Bones get their mean length, which moves the joints a little. The log says by how much. BVH has
-    no start time, so it begins with the first frame of the pose.
+    The file uses metres and degrees, has y up, and runs at the video's frame rate. Each bone gets
+    its mean length, which moves the joints slightly; the log says by how much. A limb that is
+    inside the image in less than a tenth of the frames stays in the rest pose. BVH has no start
+    time, so the animation begins at the person's first frame.
+
+    Args:
+        path: The file to create or replace.
+        person: The person's estimated pose over time.
 
     Raises:
-        InputError: A joint of METRO_14 has no 3D position.
+        InputError: One of the 14 body joints has no 3D position.
     """
     joints = ground_aligned_joints(person, path, range(len(METRO_14)))
     rarely_in_image = person.in_image.mean(0) < _MIN_IN_IMAGE_FRACTION
@@ -122,7 +140,7 @@ def write_bvh(path: File, person: Person) -> None:
     animation = _fit_animation(joints, frozen_joints)
     errors_mm = 1000 * animation.compute_errors(joints)
     amount = f"{errors_mm.mean():.2f} mm on average, at most {errors_mm.max():.2f} mm"
-    _log.info("%s: bones have a constant length, which moves joints by %s", path, amount)
+    _log.info("%s: BVH needs constant bone lengths, which moves the joints by %s", path, amount)
 
     channels = _compute_channels(animation)
     lines = [
@@ -137,7 +155,13 @@ def write_bvh(path: File, person: Person) -> None:
 
 
 def _fit_animation(joints: Points3D, frozen_joints: Collection[str] = ()) -> _Animation:
-    """Solve the inverse kinematics of a pose with y up, with its mean bone lengths."""
+    """Convert joint positions to joint rotations of a rigid skeleton (inverse kinematics).
+
+    Args:
+        joints: Positions in m with y up, shape (T, J, 3). Each bone gets its mean length in these.
+        frozen_joints: The names of joints that are too unreliable to animate. A bone that ends at
+            such a joint stays in the rest pose, relative to its parent.
+    """
     by_joint = dict(zip(WITH_FEET.joints, joints.swapaxes(0, 1), strict=False))
     by_joint["mid_hip"] = joints[:, list(HIPS)].mean(1)
     nodes = [node for node in _NODES if node.joint in by_joint]
@@ -173,7 +197,10 @@ def _fit_animation(joints: Points3D, frozen_joints: Collection[str] = ()) -> _An
 
 
 def _find_shortest_arc(source: Float[np.ndarray, "3"], targets: Vectors) -> Rotation:
-    """Find the smallest rotation from a unit vector to each target; the identity for a zero one."""
+    """Find the smallest rotation that turns a unit vector into the direction of each target.
+
+    A target of length zero gets the identity rotation.
+    """
     targets = np.where(targets.any(-1, keepdims=True), normalize(targets), source)
     quaternions = np.column_stack([np.cross(source, targets), 1 + targets @ source])
     # For opposite directions, rotate by 180 degrees about any perpendicular axis.
@@ -183,10 +210,11 @@ def _find_shortest_arc(source: Float[np.ndarray, "3"], targets: Vectors) -> Rota
 
 
 def _build_basis(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
-    """Return `orthonormal_axes` as columns, also for frames in which the vectors are collinear.
+    """Build an orthonormal basis from two vectors in each frame, even where they are collinear.
 
-    Such a frame gets the basis of the nearest valid frame. If there is none, the second axis is
-    arbitrary.
+    The first axis points along `first`, and the second lies in the plane of both vectors. The axes
+    are the columns of the result. A frame with collinear vectors gets the basis of the nearest
+    valid frame; if there is none, its second axis is arbitrary.
     """
     length_product = norm(first) * norm(second)
     valid_frames = np.flatnonzero(norm(np.cross(first, second)) > _MIN_SINE * length_product)
@@ -201,7 +229,11 @@ def _build_basis(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
 
 
 def _compute_channels(animation: _Animation) -> Float[np.ndarray, "T channels"]:
-    """Compute the rows of the MOTION section: the root's position, then local Euler angles."""
+    """Compute the numbers of a BVH file's MOTION section, with one row per frame.
+
+    A row has the root's position in m, and then each node's Euler angles in degrees, relative to
+    its parent.
+    """
     global_rotations = {"": Rotation.identity(), **animation.rotations}
     channels = [animation.root_trajectory]
     for node in animation.nodes:
@@ -212,7 +244,10 @@ def _compute_channels(animation: _Animation) -> Float[np.ndarray, "T channels"]:
 
 
 def _unwrap_euler(angles: Vectors) -> Vectors:
-    """Choose for each frame the equivalent Euler angles nearest to the previous ones, degrees."""
+    """Remove jumps from a sequence of ZXY Euler angles in degrees, without changing the rotations.
+
+    Each frame gets the equivalent triple of angles that is closest to the previous frame's.
+    """
     # Animation tools interpolate each angle separately. A rotation has two triples of Euler angles,
     # and multiples of 360 degrees can be added to each angle.
     unwrapped = angles.copy()
@@ -225,7 +260,7 @@ def _unwrap_euler(angles: Vectors) -> Vectors:
 
 
 def _format_hierarchy(animation: _Animation, name: str) -> list[str]:
-    """Format a node and its descendants as lines of the HIERARCHY section."""
+    """Format the named node and its descendants as lines of a BVH file's HIERARCHY section."""
     is_root = name == "Hips"
     channels = [f"{axis}position" for axis in "XYZ"] if is_root else []
     channels += [f"{axis}rotation" for axis in _EULER_ORDER]

@@ -1,4 +1,8 @@
-"""A pose as COCO's 17 keypoints: the refined body, and the face of its keypoints."""
+"""Conversion of a person's pose to the 17 keypoints of COCO, for the COCO and MMAction2 exports.
+
+flowpose refines only the body joints. The five face keypoints therefore come straight from the 2D
+detector.
+"""
 
 from typing import NamedTuple
 
@@ -12,21 +16,24 @@ from flowpose.guided.expected_errors.visibility import MIN_CONFIDENCE
 from flowpose.people.person import Person
 
 _BODY = [METRO_14.index[joint] for joint in COCO_17.joints[len(FACE) :]]
-# The ears can be seen from behind, too.
+# The face keypoints that are hidden from behind. The ears are not among them.
 _NOSE_AND_EYES = [FACE.index[name] for name in ("nose", "l_eye", "r_eye")]
-# While the chest turns away from the camera between these angles, their scores fall to a tenth.
+# As the chest turns from 120 to 150 degrees away from the camera, their scores fall to a tenth.
 _TURNED_AWAY_DEG, _FACE_FACTORS = (120, 150), (1, 0.1)
 
 
 class CocoKeypoints(NamedTuple):
-    """The keypoints of one person in T frames.
+    """One person's 2D pose in T frames, as the 17 keypoints of COCO.
 
     Attributes:
-        points: In px of the video. They are NaN outside the image, and in frames without a pose.
-        scores: The detector's confidence from 0 to 1. It is 0 where it is unknown, and low for a
-            face that is seen from behind.
-        seen: False for those that are only guessed.
-        carried: True for those that the flow has carried.
+        points: The positions in pixels of the original video, shape (T, 17, 2); NaN outside the
+            image, and in frames without a pose.
+        scores: The detector's confidence from 0 to 1, shape (T, 17). It is 0 for unknown keypoints,
+            and is reduced for a face that points away from the camera.
+        seen: True for keypoints that were reliably detected, and false for those that are only
+            inferred, shape (T, 17).
+        carried: True for keypoints that the detector lost, and that were tracked by optical flow
+            instead, shape (T, 17).
     """
 
     points: Float[np.ndarray, "T 17 2"]
@@ -36,12 +43,23 @@ class CocoKeypoints(NamedTuple):
 
 
 def convert_to_coco(person: Person) -> CocoKeypoints:
-    """Join the face and the body. Keypoints without a face give NaN there."""
+    """Combine a person's refined body joints and detected face into COCO's 17 keypoints.
+
+    The confidence of the nose and the eyes is lowered while the person faces away from the camera,
+    because MediaPipe reports a confident face even for the back of a head.
+
+    Args:
+        person: The person's estimated pose over time.
+
+    Returns:
+        The keypoints in pixels of the original video, with their confidences and flags. The face
+        keypoints are NaN if the detector provides none.
+    """
     header, face = person.header, person.track.face
     if face is None:
         face = np.zeros((len(header.index), len(FACE), 3))
     face_2d, face_scores = face[..., :2], face[..., 2].copy()
-    # MediaPipe is sure of a face, even if it sees only the back of the head.
+    # MediaPipe reports a confident face even if it sees only the back of the head.
     turn = np.nan_to_num(_measure_facing_angle(person))[:, None]
     face_scores[:, _NOSE_AND_EYES] *= np.interp(turn, _TURNED_AWAY_DEG, _FACE_FACTORS)
     in_image = is_in_image(face_2d, header.video.size)
@@ -55,7 +73,10 @@ def convert_to_coco(person: Person) -> CocoKeypoints:
 
 
 def _measure_facing_angle(person: Person) -> Float[np.ndarray, "T"]:
-    """Measure the angle between the chest and the way to the camera, from 0 to 180 degrees."""
+    """Measure how far the chest is turned away from the camera in each frame, in degrees.
+
+    The angle is 0 if the person faces the camera, and 180 if they have their back to it.
+    """
     joints = person.joints_camera
     up = joints[:, NECK] - joints[:, HIPS].mean(1)
     forward = normalize(np.cross(up, left_to_right(joints, SHOULDERS)))

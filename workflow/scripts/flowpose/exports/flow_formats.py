@@ -1,4 +1,8 @@
-"""Writers of optical flow in the formats of Middlebury, KITTI and denseflow (docs/exports.md)."""
+"""Export of optical flow in the file formats of Middlebury, KITTI and denseflow.
+
+Each export is a folder with one or two files per pair of frames, and a table `pixels.csv` that maps
+their pixels to those of the video. docs/exports.md describes the files.
+"""
 
 import csv
 import struct
@@ -15,25 +19,28 @@ from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 
-# denseflow's name for an image. It counts the frames that are written, from 0.
+# denseflow's file name for a frame. The number counts the exported frames from 0.
 FRAME_NAME = "img_{:05}.jpg"
 # A .flo file begins with these bytes, the float 202021.25.
 _FLO_MAGIC = b"PIEH"
 # KITTI stores 64 * flow + 2^15 as uint16.
 _KITTI_STEPS_PER_PX = 64
 _KITTI_ZERO = 2**15
-# The further columns of denseflow's pixels.csv.
+# The additional columns of pixels.csv in denseflow's format.
 _BOUNDED = ",width,height,bound,clipped"
 
 
 def _encode_flo(flow: Flow) -> bytes:
-    """Encode a flow in the .flo format of Middlebury and MPI-Sintel: float32, px."""
+    """Encode a flow as the bytes of a Middlebury .flo file, which stores float32 pixels."""
     height, width = flow.shape[:2]
     return struct.pack("<4sii", _FLO_MAGIC, width, height) + flow.astype("<f4").tobytes()
 
 
 def _encode_kitti(flow: Flow) -> bytes:
-    """Encode a flow as KITTI's 16-bit PNG. Flow of 512 px and more overflows, and is invalid."""
+    """Encode a flow as the bytes of a 16-bit PNG in KITTI's format, rounded to 1/64 px.
+
+    The format cannot store displacements beyond about 512 px, so such pixels are marked as invalid.
+    """
     quantized = np.rint(_KITTI_STEPS_PER_PX * flow) + _KITTI_ZERO
     valid = ((quantized >= 0) & (quantized <= np.iinfo(np.uint16).max)).all(-1)
     u, v = np.moveaxis(np.where(valid[..., None], quantized, 0), -1, 0)
@@ -43,7 +50,10 @@ def _encode_kitti(flow: Flow) -> bytes:
 
 
 def _encode_denseflow(values: Float[np.ndarray, "H W"], bound: float) -> bytes:
-    """Encode x or y as a grey JPEG, in which 0 is -bound and 255 is +bound, px."""
+    """Encode the x or y component of a flow as the bytes of a greyscale JPEG, as denseflow does.
+
+    Values are clipped to ±`bound` pixels, and that range is mapped to the grey levels 0 to 255.
+    """
     grey = np.rint(255 * (values.clip(-bound, bound) + bound) / (2 * bound))
     # denseflow uses OpenCV's default quality, too.
     return cv2.imencode(".jpg", grey.astype(np.uint8))[1].tobytes()
@@ -52,7 +62,7 @@ def _encode_denseflow(values: Float[np.ndarray, "H W"], bound: float) -> bytes:
 def _encode(
     flow: Flow, t: int, header: FramesHeader, file_format: str, bound: float
 ) -> dict[str, bytes]:
-    """Encode pair t, and name its files."""
+    """Encode the flow of frame pair t in the given format, and return the bytes by file name."""
     if file_format == "denseflow":
         return {
             f"flow_{axis}_{t:05}.jpg": _encode_denseflow(flow[..., n], bound)
@@ -71,19 +81,21 @@ def export_flow(
     file_format: str,
     bound: float = DENSEFLOW_BOUND_PX,
 ) -> None:
-    """Write the files of each pair of frames, such as `000003_000009.flo`, and `pixels.csv`.
+    """Write a video's optical flow to a folder, in the format of Middlebury, KITTI or denseflow.
 
-    That table says how the pixels of each file map to those of the video, and which pairs span a
-    cut. If the frames are a crop that follows the person, the crop's own motion is removed.
+    Each pair of frames gets its own file, such as `000003_000009.flo` for the flow from frame 3 to
+    frame 9. The table `pixels.csv` says how the pixels of each file map to those of the video, and
+    which pairs span a cut between two shots. If the frames are a crop that follows the person, the
+    crop's own motion is subtracted from the flow.
 
     Args:
         path: The folder to create or replace.
-        flows: The T-1 flows, in px of the frames.
-        header: Describes the T frames. Their numbers in the video make the file names.
-        file_format: `flo` for Middlebury's format, `kitti` for PNGs rounded to 1/64 px, or
-            `denseflow` for two JPEGs, which are counted from 0.
-        bound: denseflow clips x and y to this, px. The table then has the size of the files,
-            the bound, and the fraction of the clipped pixels.
+        flows: The T-1 flows, each of shape (H, W, 2), in pixels of the cropped and scaled frames.
+        header: The frame numbers, timestamps and crop of the T frames.
+        file_format: "flo" for Middlebury's format, "kitti" for 16-bit PNGs rounded to 1/64 px, or
+            "denseflow" for two JPEGs per pair (x and y), which are numbered from 0.
+        bound: For denseflow only: the flow is clipped to ±`bound` pixels. `pixels.csv` then also
+            has the image size, the bound, and the fraction of the pixels that were clipped.
     """
     is_bounded = file_format == "denseflow"
     lines = ["file,time_s,next_time_s,x0,y0,dx,dy,is_cut" + (_BOUNDED if is_bounded else "")]
@@ -110,7 +122,12 @@ def export_flow(
 
 
 def export_frames(folder: Path, frames: Iterable[Frame]) -> None:
-    """Write RGB frames as denseflow does: `img_00000.jpg` and so on, into a new folder."""
+    """Write video frames as JPEG files with denseflow's names: `img_00000.jpg` and so on.
+
+    Args:
+        folder: The folder to create or replace.
+        frames: The RGB images, each of shape (H, W, 3).
+    """
     with atomic_write(folder) as temporary:
         temporary.mkdir()
         for t, frame in enumerate(frames):
@@ -119,6 +136,13 @@ def export_frames(folder: Path, frames: Iterable[Frame]) -> None:
 
 
 def read_clipped_percent(folder: Path) -> float:
-    """Read how many of all pixels in a folder of denseflow's files were clipped, %."""
+    """Read which percentage of the pixels was clipped in a flow export in denseflow's format.
+
+    Args:
+        folder: The folder that `export_flow` has written, with its `pixels.csv`.
+
+    Returns:
+        The percentage of the pixels whose x or y flow exceeded the bound, averaged over all pairs.
+    """
     rows = csv.DictReader((folder / "pixels.csv").read_text("utf-8").splitlines())
     return 100 * float(np.mean([float(row["clipped"]) for row in rows]))

@@ -1,4 +1,8 @@
-"""Writers of poses as the markers of motion capture: TRC and C3D (docs/exports.md)."""
+"""Export of 3D joints as motion capture markers, in the formats TRC and C3D.
+
+Biomechanics software such as OpenSim reads these files. Each joint becomes one marker, in world
+coordinates with y up and at a constant frame rate. docs/exports.md describes the files.
+"""
 
 import warnings
 from pathlib import Path
@@ -21,9 +25,14 @@ _C3D_BLOCK_BYTES = 512
 
 
 def write_trc(path: File, person: Person) -> None:
-    """Write the refined joints as markers for OpenSim: m, y up, at the video's frame rate.
+    """Write a person's refined 3D joints as a TRC marker file for OpenSim.
 
-    Joints that are not visible are NaN.
+    The file uses metres, has y up, and runs at the video's frame rate. A joint is NaN in frames in
+    which it is not visible.
+
+    Args:
+        path: The file to create or replace.
+        person: The person's estimated pose over time.
 
     Raises:
         InputError: A hip or an ankle has no 3D position.
@@ -60,14 +69,19 @@ def write_trc(path: File, person: Person) -> None:
 
 
 def write_c3d(path: File, person: Person) -> None:
-    """Write the refined joints as C3D points: mm, y up, at the video's frame rate.
+    """Write a person's refined 3D joints as the points of a C3D motion capture file.
 
-    The number of the first frame gives its time. A joint that is not seen has the residual -1,
-    which is C3D's mark of an invalid point. Its coordinates are NaN, for the readers that ignore
-    the residual.
+    The file uses millimetres, has y up, and runs at the video's frame rate. The number of its first
+    frame gives the start time. A joint that is not visible has the residual -1, which marks an
+    invalid point in C3D. Its coordinates are also NaN, for software that ignores the residual.
+
+    Args:
+        path: The file to create or replace.
+        person: The person's estimated pose over time.
 
     Raises:
-        InputError: The pose ends after frame 65,534, or a hip or an ankle has no 3D position.
+        InputError: The pose ends after frame 65,534, which is the limit of C3D, or a hip or an
+            ankle has no 3D position.
     """
     first, last = (uniform_frames(person.header)[[0, -1]] + 1).tolist()
     fps = measure_fps(person.header)

@@ -1,4 +1,8 @@
-"""The skeletons and the labels that MMAction2 and pyskl read (docs/data-set.md)."""
+"""Export of 2D skeletons and class labels for action recognition with MMAction2 and pyskl.
+
+`write_skeletons` saves the keypoints of one video, and `write_annotations` gathers the files of all
+videos into the single pickle that these libraries train on. See docs/data-set.md.
+"""
 
 import pickle
 from collections.abc import Mapping
@@ -20,14 +24,20 @@ from flowpose.people.person import Person
 
 
 def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHeader) -> None:
-    """Write the keypoints of one video as an npz file, with a row for each frame of the header.
+    """Write the COCO keypoints of all people in one video to an npz file, in MMAction2's layout.
 
-    Most models read only the first one or two skeletons. So each person takes the first place
-    that is free in their time. A video without people has one place, which is all zeros.
-    An unknown joint has the score 0.
+    The array `keypoint` has the shape (M, T, 17, 2), for M person slots, in pixels of the original
+    video. Most models read only the first one or two slots. So each person takes the first slot
+    that is free while they are in the video, and people who never overlap in time share a slot. A
+    video without people has one slot of zeros. An unknown keypoint has the `keypoint_score` 0.
+
+    The file also has `track_id` (the person's number in each slot and frame), `sure` (false if the
+    slot is empty or its track may not be a person) and `img_shape`.
 
     Args:
-        people: By their numbers, the most prominent first.
+        path: The npz file to create or replace.
+        people: The people by their numbers, the most prominent first.
+        header: The T frames of the video for which keypoints are written.
     """
     n_frames, placed = len(header.index), []
     numbers = [np.zeros(n_frames, np.int32)]
@@ -53,9 +63,14 @@ def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHead
 
 
 def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray, "_ 17 3"]]:
-    """Interpolate x, y and the score in those of the frames that a pose spans. Unknown is NaN."""
+    """Interpolate a person's COCO keypoints at those video frames that their pose covers.
+
+    Returns:
+        The slice of `frames` that the pose covers, and x, y and the confidence of each keypoint in
+        these frames. All three values are NaN for an unknown keypoint.
+    """
     used = person.header.frame_range
-    # If the pose skips frames, its last one also stands for those up to the next step.
+    # If only every n-th frame was processed, the last one also covers the n - 1 frames after it.
     stop = min(used[-1] + used.step, person.header.video.find_shot(used[-1]).stop)
     rows = slice(*np.searchsorted(frames, [used[0], stop]))
     points, scores, *_ = convert_to_coco(person)
@@ -65,10 +80,10 @@ def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray,
 
 
 def _hold_positions(points: Float[np.ndarray, "T 17 2"]) -> Float[np.ndarray, "T 17 2"]:
-    """Fill the gaps of each joint with its last position, or else with its first one.
+    """Fill each keypoint's gaps (NaN) with its last known position, or else its first known one.
 
-    The graph networks would take zeros for a jump to the corner. A joint that is never known is
-    put into the middle of the others.
+    Zeros would look like a jump to the image corner to a graph convolutional network. A keypoint
+    that is never known is placed at the mean of the other keypoints.
     """
     held = pd.DataFrame(points.reshape(len(points), -1)).ffill().bfill()
     points = held.to_numpy(copy=True).reshape(points.shape)
@@ -78,15 +93,16 @@ def _hold_positions(points: Float[np.ndarray, "T 17 2"]) -> Float[np.ndarray, "T
 
 
 def write_annotations(path: Path, files: Mapping[str, Path], labels: ClassLabels) -> None:
-    """Join the files of `write_skeletons` to the pickle of a `PoseDataset`.
-
-    It has the splits of the labels, and the split `all`.
+    """Gather the skeletons of all clips into the annotation pickle of MMAction2's `PoseDataset`.
 
     Args:
-        files: By the names of their clips.
+        path: The pickle file to create or replace.
+        files: The npz file that `write_skeletons` has written for each clip, by the clip's name.
+        labels: The class of each clip, and the splits, such as train and test. The pickle has these
+            splits, and a split "all" with every clip.
 
     Raises:
-        InputError: A file is damaged.
+        InputError: An npz file is damaged.
     """
     annotations = []
     for name, file in files.items():
@@ -98,14 +114,19 @@ def write_annotations(path: Path, files: Mapping[str, Path], labels: ClassLabels
     splits = {key: [name for name in own if name in files] for key, own in labels.splits.items()}
     content = {"split": {**splits, "all": list(files)}, "annotations": annotations}
     with atomic_write(path) as temporary, temporary.open("wb") as stream:
-        # Python 3.7, which pyskl uses, knows no later protocol.
+        # pyskl uses Python 3.7, which cannot read a later protocol.
         _PortablePickler(stream, protocol=4).dump(content)
 
 
 class _PortablePickler(pickle.Pickler):
-    """NumPy 2 would name its module `numpy._core`, which most versions of NumPy 1 lack."""
+    """A pickler whose NumPy arrays can be loaded with NumPy 1 as well as with NumPy 2.
+
+    A normal pickle from NumPy 2 refers to the module `numpy._core`, which most versions of NumPy 1
+    do not have.
+    """
 
     def reducer_override(self, value: Any) -> Any:
+        """Pickle arrays through the public `np.ndarray`, and all other objects as usual."""
         if isinstance(value, np.ndarray):
             state = value.__reduce__()[2]
             return np.ndarray, (0,), state

@@ -1,4 +1,9 @@
-"""Writers of poses as NPZ, CSV, and the JSON of OpenPose and COCO (docs/exports.md)."""
+"""Export of a person's pose as NPZ, as CSV, and in the JSON formats of OpenPose and COCO.
+
+NPZ and CSV hold flowpose's complete result, with 3D joints and joint angles. The two JSON formats
+hold the 2D joints, for tools that expect a keypoint detector's output. docs/exports.md lists the
+fields.
+"""
 
 import json
 from typing import Any
@@ -37,7 +42,11 @@ _JSON_DECIMALS = 3
 
 
 def _collect_joint_arrays(person: Person) -> dict[str, np.ndarray]:
-    """Collect the arrays of shape (T, J, ...) by their names in both pose.npz and pose.csv."""
+    """Collect the per-joint arrays that pose.npz and pose.csv share, by their names in the files.
+
+    Each array has the shape (T, J) or (T, J, axes). Names that end in "before" and "after" belong
+    to the initial estimate and to the refined pose.
+    """
     arrays = {"confidence": person.confidence, "seen": person.seen, "carried": person.carried}
     for stage, joints_3d, joints_2d in (
         ("before", person.initial_joints_camera, person.initial_joints_2d),
@@ -53,9 +62,14 @@ def _collect_joint_arrays(person: Person) -> dict[str, np.ndarray]:
 
 
 def write_npz(path: File, person: Person) -> None:
-    """Write joints, joint angles and the camera as plain arrays, which docs/exports.md lists.
+    """Write a person's 2D and 3D joints, joint angles and camera to a compressed NumPy file.
 
-    The file has the pose before and after the refinement.
+    The file has the pose both before and after the refinement, as plain arrays that load without
+    pickle. docs/exports.md lists their names, shapes and units.
+
+    Args:
+        path: The npz file to create or replace.
+        person: The person's estimated pose over time.
     """
     header, camera = person.header, person.pose.camera_estimate
     arrays: dict[str, Any] = {
@@ -81,9 +95,15 @@ def write_npz(path: File, person: Person) -> None:
 
 
 def write_pose_csv(path: File, person: Person) -> None:
-    """Write the arrays of pose.npz as a table, with a row for each frame and joint.
+    """Write a person's joint positions and angles as a CSV table, one row per frame and joint.
 
-    A position has a column for each axis, such as `joints_world_x`. NaN is an empty cell.
+    The columns have the names of the arrays in pose.npz. A position has one column for each axis,
+    such as `joints_world_x`. 3D positions are in m, 2D positions in pixels of the original video,
+    and angles in degrees. A missing value is an empty cell.
+
+    Args:
+        path: The CSV file to create or replace.
+        person: The person's estimated pose over time.
     """
     columns = {}
     for name, values in _collect_joint_arrays(person).items():
@@ -112,24 +132,35 @@ def write_pose_csv(path: File, person: Person) -> None:
 
 
 def write_angles(path: File, person: Person) -> None:
-    """Write `Person.angles` in degrees, and then a column of 0 and 1 for the marks of each."""
+    """Write a person's joint angles in degrees as a CSV table, with one row per frame.
+
+    The first column is the time in s. After the angles, such as "left knee flexion", follows one
+    column for each, such as "left knee flexion uncertain", which is 1 where the angle has a large
+    expected error, and 0 elsewhere.
+
+    Args:
+        path: The CSV file to create or replace.
+        person: The person's estimated pose over time.
+    """
     marks = person.uncertain.astype(int).add_suffix(" uncertain")
     table = person.angles.round(2).join(marks).rename(index=lambda time: round(time, 6))
     write_text(path, table.to_csv(lineterminator="\n"))
 
 
 def write_openpose(path: File, person: Person) -> None:
-    """Write the refined 2D joints as OpenPose's BODY_25 in px of the video.
+    """Write a person's refined 2D joints as a folder of OpenPose JSON files (BODY_25).
 
-    Like OpenPose, this writes a file for every frame of the shot, because tools such as Pose2Sim
-    count the files. Skipped frames are interpolated, and frames without a pose have no people.
-    Joints that are seen get the confidence 1, and all others 0.
+    Like OpenPose, this writes one file for every frame of the person's shot, because tools such as
+    Pose2Sim count the files. Frames that were skipped in processing are interpolated, and frames
+    without a pose have an empty list of people. Positions are in pixels of the original video.
+    Visible joints get the confidence 1, and all others 0.
 
     The files have OpenPose's names: `pose_000000000012_keypoints.json` for frame 12 of a video
     file, and `f012_keypoints.json` for the image `f012.jpg` of a folder.
 
     Args:
         path: The folder to create or replace.
+        person: The person's estimated pose over time.
     """
     header = person.header
     first, last = map(header.video.find_shot, header.index[[0, -1]].tolist())
@@ -157,20 +188,24 @@ def write_openpose(path: File, person: Person) -> None:
 
 
 def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> None:
-    """Write the refined 2D joints as COCO keypoint annotations, in px of the images that it names.
+    """Write the refined 2D joints of one or more people as a COCO keypoint annotation file.
 
-    A folder of images keeps its names, such as `f012.jpg`. A video file has no images, so its frame
-    12 is called `000012.png`, unless `rgb` is given.
+    Only frames in which a person was processed are listed, because COCO treats an image without
+    annotations as showing nobody. The image ids are the frame numbers, and positions are in pixels
+    of the listed images. Keypoints that are not visible are marked as not labelled. People from
+    flowpose's own tracker also get the fields `score` and `sure`, which is false if the track may
+    be an animal or an object.
 
-    It lists only the frames that were used, because an image without an annotation counts as
-    empty. Image ids are frame numbers. Keypoints that are not visible are not labelled. People
-    whom flowpose has tracked also have `score` and `sure`.
+    If the video is a folder of images, these keep their names, such as `f012.jpg`. Frame 12 of a
+    video file is called `000012.png`, unless `rgb` is given.
 
     Args:
-        *people: Those of one video. `track_id` is their number in people.png, or else counts
-            them from 1.
-        rgb: Describes the frames that `export_frames` writes into the folder `denseflow` beside
-            `path`. The annotations of a video file are then of these images, which may be scaled.
+        path: The JSON file to create or replace.
+        *people: The people of one video. An annotation's `track_id` is the person's number as in
+            people.png, or else their position in this list, from 1.
+        rgb: The frame numbers and the size of JPEG frames that were exported to the folder
+            `denseflow` beside `path`. The annotations of a video file then refer to these images,
+            which may be scaled.
     """
     video = people[0].header.video
     frames = sorted({frame for person in people for frame in person.frames.tolist()})
@@ -214,7 +249,10 @@ def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> 
 def _make_coco_annotation(
     points: Float[np.ndarray, "17 2"], annotation_id: int, image_id: int
 ) -> dict[str, Any]:
-    """Describe one person, with the bounding box of the finite keypoints."""
+    """Build the COCO annotation of one person in one image.
+
+    The bounding box encloses the keypoints that are not NaN.
+    """
     labelled = points[is_finite(points)]
     box_size = np.ptp(labelled, axis=0)
     return {
@@ -230,6 +268,9 @@ def _make_coco_annotation(
 
 
 def _flatten_keypoints(points: Float[np.ndarray, "K 2"], valid_flag: int) -> list[float]:
-    """List x, y and a flag for each keypoint. Keypoints that are NaN become 0, 0, 0."""
+    """Flatten keypoints to the list [x, y, flag, x, y, flag, ...] that COCO and OpenPose use.
+
+    Known keypoints get `valid_flag`, and NaN keypoints become 0, 0, 0.
+    """
     flags = np.where(is_finite(points), valid_flag, 0)
     return np.column_stack([np.nan_to_num(points), flags]).round(_JSON_DECIMALS).ravel().tolist()

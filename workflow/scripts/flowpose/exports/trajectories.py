@@ -1,4 +1,9 @@
-"""The refined joints as motion capture has them: in the world, and at a constant frame rate."""
+"""Preparation of 3D joint trajectories for the motion capture formats BVH, TRC and C3D.
+
+These formats need world coordinates and a constant frame rate. But a video's frame rate may vary,
+and the pose may have been estimated only in every n-th frame. So the joints are resampled to
+uniform timestamps, which are the same in all three formats.
+"""
 
 from collections.abc import Sequence
 
@@ -14,65 +19,93 @@ from flowpose.people.person import Person
 
 
 def measure_fps(header: FramesHeader) -> float:
-    """Measure the video's frame rate in Hz, from the first frame that is used to the last."""
+    """Measure the video's mean frame rate in Hz, between the first and the last processed frame.
+
+    Frames that were skipped in processing count, too, so this is the rate of the video itself.
+    """
     return float(np.ptp(header.index) / np.ptp(header.time))
 
 
 def uniform_frames(header: FramesHeader) -> Indices:
-    """Number the frames from the first to the last, as if frame k were at k / `measure_fps` s.
+    """Return the frame numbers of a constant-rate timeline that spans the processed frames.
 
-    These are the numbers of the video, unless its rate varies: phones film slower in the dark.
+    Frame k of this timeline is at the time k / fps, where fps is the video's mean frame rate. The
+    numbers equal the video's own, unless its frame rate varies, as when a phone films in the dark.
+
+    Args:
+        header: The frame numbers and timestamps of the processed frames.
+
+    Returns:
+        Consecutive integers, one for each video frame from the first processed one to the last.
     """
     first = round(header.time[0] * measure_fps(header))
     return first + np.arange(np.ptp(header.index) + 1)
 
 
 def uniform_times(header: FramesHeader) -> Values:
-    """Make the times in s that all formats share. C3D can only begin at a whole frame."""
+    """Return the evenly spaced timestamps in s at which BVH, TRC and C3D files sample the pose.
+
+    They are whole multiples of the frame interval, because C3D can only begin at a whole frame.
+    """
     return uniform_frames(header) / measure_fps(header)
 
 
 def ground_aligned_joints(
     person: Person, path: File, required: Sequence[int] = (*HIPS, *ANKLES)
 ) -> Points3D:
-    """Convert the refined joints to world coordinates at a constant frame rate.
+    """Resample a person's refined 3D joints, in world coordinates, to a constant frame rate.
 
     Args:
-        path: The name of the export, for the error message.
-        required: The METRO_14 joints that must be finite in every frame.
+        person: The person's estimated pose over time.
+        path: The file that is being exported, for the error message.
+        required: The indices of the METRO_14 joints that must be known in every frame.
 
     Returns:
-        The joints at `uniform_times` in m, with the axes of `joints_world`, shape (n, J, 3).
+        The joints in m, with y up and the ground at y = 0, shape (n, J, 3). They are interpolated
+        cubically at the n timestamps of `uniform_times`.
 
     Raises:
         InputError: A required joint has no 3D position.
     """
     joints = person.joints_world
     missing = [METRO_14.joints[j] for j in required if not is_finite(joints[:, j]).all()]
-    problem = f"the 3D positions of {', '.join(missing)} are required but missing"
+    problem = f"this format needs the 3D positions of {', '.join(missing)}, but they are missing"
     check(not missing, path, problem, "export pose.csv, pose.npz, pose.coco.json or openpose")
     return resample_cubic(joints, person.time, uniform_times(person.header))
 
 
 def find_seen_joints(person: Person, frames: Values) -> JointMask:
-    """Find the joints that are seen in any frames of the video, also in those that the pose skips.
+    """Find which joints are visible in given video frames, including frames that were skipped.
 
-    For example, a pose has the frames 10, 12 and 14, and a wrist is unseen in frame 12. The wrist
-    is then unseen in the frames 11 to 13, because an interpolation would use the guess of frame 12.
-    All exports share this rule, so that they have the same gaps.
+    A joint counts as visible in a skipped frame only if it is visible in both neighbouring
+    processed frames. For example, if the frames 10, 12 and 14 were processed and a wrist is hidden
+    in frame 12, the wrist counts as hidden in the frames 11 to 13, whose interpolation would rely
+    on frame 12. All exports use this rule, so that they have the same gaps.
 
     Args:
-        frames: Numbers of frames in the video, shape (n,).
+        person: The person's estimated pose over time.
+        frames: Frame numbers in the video, shape (n,).
 
     Returns:
-        A mask of shape (n, J). It is false before the pose begins, and after it ends.
+        A boolean mask of shape (n, J). It is false before the pose begins and after it ends.
     """
     return resample_linear(person.seen.astype(float), person.frames.astype(float), frames, 0) == 1
 
 
 def make_markers(person: Person, path: File) -> Points3D:
-    """Make the joints of `ground_aligned_joints`, with NaN for the joints that are not seen."""
+    """Compute the marker trajectories for TRC and C3D: world joints at a constant frame rate.
+
+    Args:
+        person: The person's estimated pose over time.
+        path: The file that is being exported, for the error message.
+
+    Returns:
+        The joints in m with y up, shape (n, J, 3); NaN where a joint is not visible.
+
+    Raises:
+        InputError: A hip or an ankle has no 3D position.
+    """
     header = person.header
-    # Containers round their times, so a marker's time is only near that of its frame.
+    # Video files round their timestamps, so take the frame nearest to each marker's time.
     frames = np.interp(uniform_times(header), header.time, header.index).round()
     return mask_points(ground_aligned_joints(person, path), find_seen_joints(person, frames))

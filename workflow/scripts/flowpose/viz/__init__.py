@@ -1,1 +1,17 @@
-"""Figures, videos and pages."""
+"""Visualisation of the results as figures, videos and web pages.
+
+For one video:
+
+* `page` writes the interactive web page. `summary` writes its sentences, `peaks` finds the peaks of
+  its angle curves, and `evaluation` adds the ground truth and the errors.
+* `overlay` draws the skeletons onto the video, with the text boxes of `labels`.
+* `flow_panels` colour-codes the optical flow for the page and the overlay.
+* `overview` draws people.png, from which the user picks a person.
+
+For an experiment with several methods:
+
+* `methods_figure` draws figure.png, and `cycles_figure` draws cycles.png. Both are built from the
+  Matplotlib panels in `panels`.
+
+`palette` has the colours and the drawing functions that all of these share.
+"""

@@ -1,4 +1,8 @@
-"""The figure of the paper's cycles: a flow before and after them, and its error in each cycle."""
+"""The figure cycles.png, which shows what the paper's method does to the optical flow.
+
+That method alternates between finetuning the flow network and refining the pose; one such round is
+a *cycle*. The figure shows one flow before and after all cycles, and the flow's error after each.
+"""
 
 import re
 from collections import defaultdict
@@ -16,26 +20,30 @@ from flowpose.settings.parts import NONE
 from flowpose.viz.methods_figure import Example
 from flowpose.viz.panels import create_figure, draw_flows, draw_image, draw_maps, find_person_crop
 
-# The curves show the first of these that has values. The last one needs no ground truth, and is no
-# error: it only says how well the flow agrees with the pose.
+# The curves show the first of these metrics that has values. The last one is the fallback without
+# ground truth: it measures only how well the flow agrees with the pose, and not its accuracy.
 _METRICS = "epe_px", "epe_person_px", "pose_flow_px"
 
 
 def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, path: File) -> None:
-    """Draw a frame, its flow before and after the finetuning, and the flow's error by cycle.
+    """Draw a flow before and after finetuning, and plot the flow's error after each cycle.
+
+    A cycle is one round of the paper's method, which finetunes the flow network and refines the
+    pose. The five panels show a frame, its initial flow, its final flow, the magnitude of the
+    change, and the error curves.
 
     Args:
-        example: A pair of frames with two methods: the initial estimate, and the paper's method.
-        study: The rows of the table. Each finetuned flow among them is a point of a curve.
-        means: The result of `flowpose.evaluation.tables.study.read_means`.
+        example: One pair of frames with the results of exactly two methods: first the initial
+            estimate, and then the paper's method.
+        study: The methods of the experiment. Each method with a finetuned flow gives one point of a
+            curve.
+        means: The mean of each metric for each method and sequence, from `read_means`.
         path: The image file to write.
     """
     (_, before), (name, after) = example.methods.items()
     assert before.flow is not None and after.flow is not None
     crop = find_person_crop(example.image, [before.joints_2d, after.joints_2d])
-    title = (
-        f"{study.dataset}: {name}. The pictures show {means.index[0][1]} at {example.time:.2f} s."
-    )
+    title = f"{study.dataset}: {name}. The images show {means.index[0][1]} at {example.time:.2f} s."
     with create_figure([path], title, (16, 4.6)) as figure:
         frame, *flows, change, errors = figure.subplots(1, 5, width_ratios=[1, 1, 1, 1, 1.6])
         draw_image(frame, "frame", example.image[crop])
@@ -48,7 +56,11 @@ def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, 
 
 
 def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> None:
-    """Draw one curve for the rows that differ only in their cycles. Cycle 0 is the initial flow."""
+    """Plot the mean flow error over the number of cycles of the paper's method.
+
+    Methods that differ only in their number of cycles form one curve, which begins with the initial
+    flow at cycle 0. The curve of a control without training is dashed.
+    """
     metric = METRICS_BY_NAME[next(name for name in _METRICS if name in means)]
     errors = average_sequences(means, metric.name)
     curves: dict[tuple[str | int, ...], list[MethodRow]] = defaultdict(list)
@@ -68,6 +80,7 @@ def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> No
 
 
 def _find_initial_estimate(study: StudyDescription, method: MethodRow) -> MethodRow:
+    """Find the table row of the unrefined estimate from which a method starts."""
     return next(
         row
         for row in study.methods.values()

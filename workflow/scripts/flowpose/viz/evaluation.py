@@ -1,4 +1,7 @@
-"""What the page and the overlay show of the ground truth and the errors."""
+"""The ground truth and the per-frame errors that a video's web page and overlay display.
+
+Only the workflow provides these. The pages of the command `flowpose` have no section on errors.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -35,12 +38,14 @@ JointCurves = Float[np.ndarray, "15 T"]
 
 @dataclass(frozen=True)
 class Evaluation:
-    """The ground truth and the scores of a sequence.
+    """The ground truth and the errors of one method in one video, for display on its web page.
 
     Attributes:
-        truth: The true joints; NaN where they are not known.
-        scores: Those of the initial estimate, and those of the method if it is another one.
-        repairs: What the last refinement has repaired or ignored.
+        truth: The ground-truth joints; NaN where they are unknown.
+        scores: The metric values of the initial estimate, followed by those of the method. There is
+            only one entry if the method is the initial estimate itself.
+        repairs: The left/right swaps, outliers and flow-tracked keypoints that the last pose
+            refinement has dealt with. None if the method does not look for them.
     """
 
     truth: GroundTruth
@@ -48,39 +53,65 @@ class Evaluation:
     repairs: Repairs | None
 
     def compute_true_angles(self, person: Person) -> dict[str, Angle]:
-        """Compute the `name_angles` of the truth in degrees, with the vertical of a person."""
-        # The vertical is known in the axes of the first frame.
+        """Compute the joint angles of the ground truth, to plot beside the estimated ones.
+
+        Args:
+            person: The estimated person, who provides the vertical direction and the camera's
+                rotation. So the true and the estimated angles refer to the same vertical.
+
+        Returns:
+            The angles in degrees, each of shape (T,), by names such as "left knee flexion". Jumps
+            of 360 degrees are unwrapped.
+        """
+        # The vertical is given in the camera coordinates of the first frame.
         joints = self.truth.in_first_camera(person.pose.camera_estimate.rotation)
         angles = name_angles(joint_angles(joints, person.up))
         return {name: unwrap_degrees(angle) for name, angle in angles.items()}
 
     def compute_errors(self) -> Iterator[tuple[Metric, dict[str, JointCurves]]]:
-        """Yield each metric that has values, with its curves "before" and, if any, "after"."""
+        """Yield the per-frame error curves for the charts of the web page.
+
+        Yields:
+            Each charted metric that has values, with its curves: "before" for the initial estimate
+            and, if the method differs from that, "after". Both have the shape (15, T), for the 14
+            joints and their mean.
+        """
         for metric in (METRICS_BY_NAME[name] for name in _CHART_METRICS):
             if all(item.has_values(metric.name) for item in self.scores):
                 curves = [self._to_curves(metric, item) for item in self.scores]
                 yield metric, dict(zip(("before", "after"), curves, strict=False))
 
     def _to_curves(self, metric: Metric, scores: Scores) -> JointCurves:
-        """Convert values to METRO_14's joints, append their mean, and pad them to all frames."""
+        """Arrange a metric's values as one curve per METRO_14 joint, and a last one for the mean.
+
+        Metrics that need several consecutive frames are padded with NaN to the full T frames.
+        """
         values = scores.metrics[metric.name]
         skeleton = Skeleton(self.truth.names_2d) if metric.at_true_joints else METRO_14
         per_joint = convert_joints(values.values[..., None], skeleton, METRO_14)[..., 0]
         curves = np.c_[per_joint, values.frame_means()]
-        # A value of two frames goes to the first one, and a value of three to the middle one.
+        # A value that spans two frames is shown at the first, and one of three at the middle frame.
         n_missing = len(self.truth.time) - len(curves)
         padding = n_missing // 2, (n_missing + 1) // 2
         return np.pad(curves, (padding, (0, 0)), constant_values=np.nan).T
 
     def describe_frames(self, estimated: FrameMask) -> list[str]:
-        """Say what was interpolated, repaired or ignored in each frame. Most texts are empty."""
+        """Write a remark for each frame on what was missing, repaired or ignored in its inputs.
+
+        Args:
+            estimated: A mask of shape (T,), true for the frames that have a usable estimate.
+
+        Returns:
+            T texts, such as "keypoints ignored as outliers: r_wrist". Most of them are empty.
+        """
         remarks = [[] if found else ["no usable estimate"] for found in estimated]
         if repairs := self.repairs:
+            groups = list(LIMB_GROUPS)
             for repair, names, flags in (
-                ("left and right keypoints repaired", [*LIMB_GROUPS], repairs.keypoints_swapped),
-                ("left and right of the pose repaired", [*LIMB_GROUPS], repairs.pose_swapped),
-                ("keypoints ignored", METRO_14.joints, repairs.outliers),
-                ("carried by the flow", METRO_14.joints, repairs.carried),
+                ("left/right swap corrected in the keypoints", groups, repairs.keypoints_swapped),
+                ("left/right swap corrected in the pose", groups, repairs.pose_swapped),
+                ("keypoints ignored as outliers", METRO_14.joints, repairs.outliers),
+                ("tracked by optical flow", METRO_14.joints, repairs.carried),
             ):
                 for t in np.flatnonzero(flags.any(1)):
                     remarks[t].append(f"{repair}: {', '.join(np.array(names)[flags[t]])}")
@@ -88,9 +119,16 @@ class Evaluation:
 
 
 def read_evaluation(pose: File, truth: File, scores: Sequence[File]) -> Evaluation:
-    """Read the evaluation of a method's pose.
+    """Read the ground truth and the errors of a method in one video from their HDF5 files.
 
-    `scores` has the file of the initial estimate and that of the method, which may be the same.
+    Args:
+        pose: The file of the method's final pose, which records the repairs of its inputs.
+        truth: The file of the ground-truth joints.
+        scores: The score files of the initial estimate and of the method, in this order. Both may
+            be the same file.
+
+    Returns:
+        The data for the error charts and the ground-truth curves of the video's web page.
 
     Raises:
         InputError: A file is missing or damaged.

@@ -1,4 +1,8 @@
-"""Flows in colours: as panels beside the video of a page, or as a video of their own."""
+"""Colour-coded images of optical flow, as panels beside a video or as a video of their own.
+
+The hue shows the direction of the flow, and the saturation its magnitude, as in the Middlebury
+benchmark. Each shot (the frames between two cuts) has its own magnitude scale.
+"""
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache, lru_cache
@@ -14,27 +18,38 @@ from flowpose.guided.adaptation.candidates import take_pixels
 from flowpose.io.video.encoding import create_video
 from flowpose.viz.palette import encode_png, estimate_max_magnitude, flow_to_rgb
 
-# A shot's scale of colours is chosen from at most this many pairs. Lazy flows have to compute them.
+# A shot's colour scale is chosen from at most this many frame pairs. The number is smaller for
+# flows that are computed on demand, because each sample then costs a run of the flow estimator.
 _N_STORED_SAMPLES, _N_LAZY_SAMPLES = 30, 5
-# Two panels have half the size of the video, unless the flow has more than this fraction of it.
+# Two panels are drawn at half the video's size, unless the flow's resolution is above this fraction
+# of the video's.
 _MAX_HALVED_FRACTION = 0.85
-# The table of colours has this many steps up to the full saturation, and reaches this many times
-# as far.
+# The colour lookup table has `_TABLE_STEPS` entries from zero flow to full saturation, and extends
+# to `_TABLE_REACH` times that magnitude.
 _TABLE_STEPS, _TABLE_REACH = 100, 3
 # A flow that is slower than this fraction of the fastest one looks white.
 _MIN_VISIBLE_FRACTION = 0.01
-# A very short shot may have no flow. White would mean that nothing moves.
+# The grey level for a shot that is too short to have a flow. White would mean that nothing moves.
 _NO_FLOW_GREY = 200
 
 
 class FlowPanels:
-    """Colours flows where they are in the video, without the motion of the camera.
+    """A renderer of colour-coded optical flow, as panels that play beside the video.
+
+    Each panel is aligned with the whole video frame, even if the flow covers only a crop. The
+    motion of the camera is subtracted, so that a static background looks white.
 
     Args:
-        header: The frames of the flows.
-        versions: The flows in px of the frames, by the titles of their panels. The best comes last.
-        step: They have only every n-th pair. Each other pair gets the nearest flow of its shot,
-            moved along with the things that it shows.
+        header: The frame numbers, cuts and crop of the frames between which the flow was computed.
+        versions: The flows to show side by side, by the titles of their panels, in pixels of the
+            cropped and scaled frames. The camera's motion is estimated from the last one, which
+            should be the most accurate.
+        step: If above 1, the flows exist only for every `step`-th pair of frames. Each other pair
+            shows the nearest flow of its shot, shifted along with the moving objects.
+
+    Attributes:
+        titles: The title of each panel.
+        step: The interval between the frame pairs that have a flow of their own.
     """
 
     def __init__(self, header: FramesHeader, versions: Mapping[str, Flows], step: int = 1) -> None:
@@ -45,12 +60,28 @@ class FlowPanels:
         )
 
     def get_magnitude(self, frame: int) -> float:
-        """Get the flow that has the full saturation in a frame's shot, in px of the video."""
+        """Return the flow magnitude that is drawn with full saturation, for the colour legend.
+
+        Args:
+            frame: A frame number in the video. The scale is constant within that frame's shot.
+
+        Returns:
+            The magnitude in pixels of the original video.
+        """
         row = np.searchsorted(self._header.index[:-1], frame)
         return self._magnitudes_px[row]
 
     def arrange(self, size: Size) -> list[Box]:
-        """Place the panels below a wide video of this size, or beside a tall one, px."""
+        """Lay out the flow panels below a landscape video, or to the right of a portrait one.
+
+        Two panels get half the video's size each, unless that would hide detail of the flow.
+
+        Args:
+            size: The width and height in pixels at which the video is drawn, at the top left.
+
+        Returns:
+            The left, top, width and height of each panel, in pixels.
+        """
         (width, height), slots = size, range(len(self.titles))
         flow_side = np.median(self._header.scales) * max(self._header.video.size)
         if len(slots) == 1 or flow_side > _MAX_HALVED_FRACTION * max(size):
@@ -63,7 +94,16 @@ class FlowPanels:
         return [(width, n * half[1], *half) for n in slots]
 
     def colour(self, frames: range, size: Size) -> Iterator[list[RgbImage]]:
-        """Yield panels of a size in px for some frames of the video, white beyond a crop."""
+        """Render the colour-coded flow panels for a range of video frames.
+
+        Args:
+            frames: The frame numbers in the video.
+            size: The width and height of a panel in pixels.
+
+        Yields:
+            For each frame, one RGB image per panel. Areas outside the flow's crop are white. The
+            whole image is grey if the frame's shot has no flow nearby.
+        """
         video, starts = self._header.video, self._header.index[:-1]
         whole = CropTransform((0, 0, *video.size), tuple(np.divide(size, video.size).tolist()))
         read = lru_cache(maxsize=1)(self._read)
@@ -79,16 +119,22 @@ class FlowPanels:
             yield [cv2.warpAffine(item, to_panel, size, borderValue=[255] * 3) for item in images]
 
     def _find_nearest(self, t: int) -> int | None:
-        """Find the nearest pair that has a flow, and is in the shot in which this one begins."""
+        """Find the frame pair closest to pair t that has a computed flow within the same shot.
+
+        Returns:
+            The index of that pair, or None if there is none nearby.
+        """
         shot, before = self._shots, t - t % self.step
         nearby = before - self.step, before, before + self.step
         pairs = [u for u in nearby if 0 <= u < len(shot) - 1 and shot[u] == shot[u + 1] == shot[t]]
         return min(pairs, key=lambda u: abs(u - t), default=None)
 
     def _read(self, t: int) -> tuple[list[Flow], Flow]:
-        """Read a pair's flows in px of the video, without the motions of camera and crop.
+        """Read the flows of frame pair t, and subtract the motion of the camera and the crop.
 
-        The second result is the best flow as it is.
+        Returns:
+            The corrected flow of each panel, in pixels of the original video; and the last panel's
+            flow without any correction, in pixels of the cropped and scaled frames.
         """
         flows = [version[t // self.step] for version in self._versions]
         camera = estimate_camera_flow(flows[-1], perspective=True)
@@ -97,14 +143,31 @@ class FlowPanels:
 
 
 def draw_flow(flow: Flow, max_side: int) -> bytes:
-    """Colour one flow, as a PNG whose longer side has at most this many px."""
+    """Render one optical flow field as a colour-coded PNG image.
+
+    Args:
+        flow: The flow in pixels, shape (H, W, 2). The colour scale adapts to its magnitude.
+        max_side: The maximum length of the image's longer side in pixels. A larger flow is scaled
+            down.
+
+    Returns:
+        The content of the PNG file.
+    """
     image = _colour(flow, estimate_max_magnitude([flow]))
     scale = min(1, max_side / max(flow.shape))
     return encode_png(cv2.resize(image, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA))
 
 
 def write_flow_video(path: File, flows: Flows, header: FramesHeader) -> None:
-    """Write flows in px of the frames as an MP4. Each shot has its own scale of colours."""
+    """Write a sequence of optical flow fields as a colour-coded MP4 video.
+
+    Each shot (the frames between two cuts) gets its own magnitude scale.
+
+    Args:
+        path: The video file to create or replace.
+        flows: The T-1 flows, each of shape (H, W, 2), in pixels of the cropped and scaled frames.
+        header: The size, timestamps and cuts of the T frames.
+    """
     magnitudes_px = _choose_magnitudes(header, lambda t: [flows[t]], _N_LAZY_SAMPLES)
     # H.264 needs even sides.
     width, height = (side + side % 2 for side in header.crop.size)
@@ -118,7 +181,17 @@ def write_flow_video(path: File, flows: Flows, header: FramesHeader) -> None:
 def _choose_magnitudes(
     header: FramesHeader, read: Callable[[int], list[Flow]], n_samples: int, step: int = 1
 ) -> list[float]:
-    """Choose the flow with the full saturation for each frame, from some pairs of its shot, px."""
+    """Choose the colour scale of the flow for each shot, from a sample of its frame pairs.
+
+    Args:
+        header: The T frames, with the cuts that divide them into shots.
+        read: A function that returns the flows of the pair with a given index.
+        n_samples: The maximum number of pairs to read in each shot.
+        step: Only every `step`-th pair has a flow.
+
+    Returns:
+        For each of the T frames, the magnitude in pixels that is drawn with full saturation.
+    """
     magnitudes = []
     for rows in header.split_at_cuts():
         pairs = rows[-rows.start % step : -1 : step]
@@ -129,7 +202,10 @@ def _choose_magnitudes(
 
 
 def _move(flow: Flow, offsets: Flow) -> Flow:
-    """Move each pixel of a flow by its offset in px. Faster ones cover slower ones."""
+    """Forward-warp a flow field by per-pixel offsets, to approximate the flow of a nearby frame.
+
+    Where several pixels land on one place, the one with the largest flow wins.
+    """
     height, width = flow.shape[:2]
     speed = cv2.add(*cv2.split(np.abs(flow))).ravel()
     # Pixels that look white can be left out, which saves most of the time.
@@ -146,7 +222,10 @@ def _move(flow: Flow, offsets: Flow) -> Flow:
 
 
 def _colour(flow: Flow, magnitude_px: float) -> RgbImage:
-    """Take colours from a table. That is much faster than `flow_to_rgb`."""
+    """Colour-code a flow with a lookup table, which is much faster than `flow_to_rgb`.
+
+    A flow vector of the length `magnitude_px` gets the full saturation.
+    """
     relative_flow = flow.astype(np.float32) / magnitude_px
     x, y = cv2.split(np.float32(_TABLE_STEPS) * (relative_flow + _TABLE_REACH))
     return cv2.remap(_make_table(), x, y, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
@@ -154,6 +233,7 @@ def _colour(flow: Flow, magnitude_px: float) -> RgbImage:
 
 @cache
 def _make_table() -> RgbImage:
+    """Build the lookup table of flow colours: an RGB image indexed by the y and x flow."""
     reach = _TABLE_STEPS * _TABLE_REACH
     axis = np.arange(-reach, reach + 1) / _TABLE_STEPS
     return flow_to_rgb(np.dstack(np.meshgrid(axis, axis)))

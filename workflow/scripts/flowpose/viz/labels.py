@@ -1,4 +1,7 @@
-"""The labels of a video, placed so that none covers another."""
+"""Placement of text labels on video frames, so that no label covers another.
+
+The overlay video uses this for the people's numbers and the values of the joint angles.
+"""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -8,21 +11,25 @@ import numpy as np
 from flowpose.arrays import Pixels, RgbImage
 from flowpose.viz.palette import BLACK, draw_label, draw_lines, measure_label
 
-# The least gap between two labels.
+# The minimum gap between two labels.
 _GAP_PX = 2
-# A label that has given way keeps its side of the obstacle, until the other side is much nearer.
-# The distance from its last place counts this much, relative to that from its wanted place. With a
-# weight of 1 or more, the label would never return.
+# A position's cost is its distance from the preferred position, plus this weight times its distance
+# from the previous frame's position. So a displaced label stays on its side of an obstacle until
+# the other side is much nearer. With a weight of 1 or more, the label would never move back.
 _WEIGHT_OF_LAST_PLACE = 0.8
 
 
 class Label(NamedTuple):
-    """A text in a coloured box.
+    """A text in a coloured box, to be drawn onto a video frame.
 
     Attributes:
-        centre: Where the box should be, px.
-        target: A line joins the box to this point, px.
-        widest: The box has room for this text, so that a changing number does not move it.
+        text: The text to show.
+        centre: The preferred (x, y) position of the box's centre, in pixels.
+        text_px: The font size in pixels.
+        colour: The colour of the box, as "#RRGGBB".
+        target: An (x, y) point in pixels to which a leader line is drawn, or None for no line.
+        widest: The widest text that the label may show over time. The box is sized for it, so that
+            a changing number does not make the box jitter.
     """
 
     text: str
@@ -34,16 +41,23 @@ class Label(NamedTuple):
 
 
 class LabelLayout:
-    """Draws the labels of one frame after another, each at the nearest place that is free."""
+    """A painter of text labels on consecutive video frames, which avoids overlaps between labels.
+
+    It remembers how each label was displaced in the previous frame, so that labels do not jump back
+    and forth. Use one instance per video, and draw the frames in order.
+    """
 
     def __init__(self) -> None:
-        # How far each label of the last frame was from its wanted place, px.
+        # How far each label of the previous frame was displaced from its preferred position, px.
         self._shifts: dict[tuple[str, str], np.ndarray] = {}
 
     def draw(self, image: RgbImage, labels: Iterable[Label]) -> None:
-        """Draw the labels of the next frame into its image.
+        """Draw the next frame's labels, each at the free position nearest to its preferred one.
 
-        A label gives way to the labels before it. If the image is full, the label is left out.
+        Args:
+            image: The RGB frame, which is modified in place.
+            labels: The labels in order of priority: a later label moves out of the way of earlier
+                ones. A label for which no room is left is omitted.
         """
         last_shifts, self._shifts, placed = self._shifts, {}, []
         # Each row has the left, top, right and bottom of a box, with the gap around it.
@@ -54,9 +68,9 @@ class LabelLayout:
             wanted = np.clip(label.centre - np.divide(size, 2), 0, limits).round()
             key = label.widest or label.text, label.colour
             last = wanted + last_shifts.get(key, 0)
-            # A corner inside one of these rectangles would make two boxes overlap.
+            # If the box's top left corner is inside one of these rectangles, two boxes overlap.
             starts, ends = taken[:, :2] - size, taken[:, 2:]
-            # So the nearest free corner is on their edges, or level with the wanted one.
+            # So each coordinate of the best corner is that of an edge, or the preferred one.
             x, y = np.vstack([wanted, starts, ends]).clip(0, limits).T
             grid = np.stack(np.meshgrid(x, y), -1).reshape(-1, 1, 2)
             is_inside: np.ndarray = np.all((starts < grid) & (grid < ends), axis=2)

@@ -1,4 +1,8 @@
-"""The figure of a dataset: an example of some methods, and the mean errors of all."""
+"""The figure figure.png, which compares the methods of an experiment.
+
+Its upper half shows the poses and flows of a few methods in one example frame. Its lower half shows
+the mean errors of all methods as bar charts, and the loss of any finetuning.
+"""
 
 import textwrap
 from collections.abc import Mapping, Sequence
@@ -43,7 +47,7 @@ _PANEL_METRICS = (
     ("mpjpe_mm", "error_2d_px", "pose_detections_px"),
     ("accel_mm", "pose_accel_m_s2"),
 )
-# The bars of each kind of row, by its name in the legend.
+# The bar style of each kind of table row, by its name in the legend.
 _BARS: dict[str, dict[str, Any]] = {
     "ground truth": {"facecolor": COLOURS["truth"]},
     "initial estimate": {"facecolor": COLOURS["before"]},
@@ -57,12 +61,14 @@ _TITLE_WIDTH = 20
 
 @dataclass(frozen=True)
 class Estimate:
-    """The result of a method, or the ground truth, in one pair of frames.
+    """The pose and the flow of one method, or of the ground truth, in one pair of frames.
 
     Attributes:
-        joints_2d: The joints in the first frame, px; NaN if they are not known.
-        joints_3d: The same in camera coordinates, m.
-        flow: In px of the video, without the crop's motion. None if it is not known.
+        joints_2d: The joints in the pair's first frame, in pixels of that frame, shape (14, 2); NaN
+            where unknown.
+        joints_3d: The joints in the first frame in camera coordinates, m, shape (14, 3).
+        flow: The flow to the second frame, shape (H, W, 2), in pixels of the original video and
+            without the motion of the crop. None if it is unknown.
     """
 
     joints_2d: Pixels
@@ -72,12 +78,14 @@ class Estimate:
 
 @dataclass(frozen=True)
 class Example:
-    """One pair of frames with the results of some methods.
+    """One pair of frames with the results of several methods, to be shown in a figure.
 
     Attributes:
-        time: The time of its first frame, s.
-        image: That frame.
-        methods: The initial estimate and up to three methods, by their names. All have a flow.
+        time: The timestamp of the pair's first frame, s.
+        image: The first frame as an RGB image, shape (H, W, 3).
+        truth: The ground-truth pose and flow, as far as the dataset has them.
+        methods: The results by method name: first the initial estimate, and then up to three
+            methods. Each of them has a flow.
     """
 
     time: float
@@ -89,9 +97,18 @@ class Example:
 def read_example(
     frames: File, truth: File, true_flow: File | None, methods: Mapping[str, tuple[File, File]]
 ) -> Example:
-    """Read the pair in the middle of a sequence, which favours no method.
+    """Read the middle frame pair of a sequence, with each method's pose and flow, for a figure.
 
-    `methods` has the files of each method's pose and flow, by its name.
+    The pair is always the middle one, so that its choice favours no method.
+
+    Args:
+        frames: The HDF5 file of the sequence's frames.
+        truth: The HDF5 file of its ground-truth joints.
+        true_flow: The HDF5 file of its ground-truth flow, or None.
+        methods: The pose file and the flow file of each method, by the method's name.
+
+    Returns:
+        The pair's first frame, with the ground truth and the result of each method.
     """
     header, true = read_header(frames), read_truth(truth)
     t = (len(header.time) - 1) // 2
@@ -115,12 +132,15 @@ def draw_methods(
     losses: Sequence[Losses],
     *paths: File,
 ) -> None:
-    """Draw the poses and flows of an example, and below them the mean errors and the loss.
+    """Draw the figure that compares methods: example poses and flows, and charts of the errors.
 
     Args:
-        example: A pair of frames of the first sequence.
-        means: The result of `flowpose.evaluation.tables.study.read_means`.
-        losses: The losses of the finetunings in the first sequence, if it has any.
+        example: The pair of frames for the upper half, from the first sequence.
+        study: The methods of the experiment. Each gets a bar in the charts of the lower half.
+        means: The mean of each metric for each method and sequence, from `read_means`.
+        losses: The training losses of each finetuning cycle in the first sequence, each of shape
+            (epochs, steps). If the list is empty, the figure has no loss panel.
+        *paths: The files to write. Their suffixes choose the formats, such as PNG and PDF.
     """
     title = f"{study.dataset}: {means.index[0][1]} at {example.time:.2f} s"
     kinds = {name: _classify(study, name) for name in means.index.unique("method")}
@@ -145,7 +165,11 @@ def draw_methods(
 
 
 def _classify(study: StudyDescription, name: str) -> str:
-    """Return the key of `_BARS` for a row. A control is compared with another method."""
+    """Classify a table row as ground truth, initial estimate, method or control, for its bar style.
+
+    A row is a control if its baseline is another method, and not an initial estimate. The result is
+    a key of `_BARS`.
+    """
     row = study.methods[name]
     if row.algorithm in (INITIAL, TRUTH):
         return "initial estimate" if row.algorithm == INITIAL else "ground truth"
@@ -154,7 +178,11 @@ def _classify(study: StudyDescription, name: str) -> str:
 
 
 def _draw_example(area: SubFigure, example: Example) -> None:
-    """Draw four panels for each method: its pose from two sides, its flow, and a map."""
+    """Draw four panels per method: the 2D pose, the 3D pose from the side, the flow, and a map.
+
+    The map shows the flow's error if there is a ground-truth flow, and otherwise its change from
+    the initial flow.
+    """
     truth, estimates = example.truth, list(example.methods.values())
     crop = find_person_crop(example.image, [item.joints_2d for item in (truth, *estimates)])
     # A row for each method, with its panels in the order of reading.
@@ -173,21 +201,28 @@ def _draw_example(area: SubFigure, example: Example) -> None:
     draw_flows(list(panels[:, 2]), flows)
     if truth.flow is not None:
         errors = [norm(flow - truth.flow[crop]) for flow in flows]
-        draw_maps(list(panels[:, 3]), "its error", errors)
+        draw_maps(list(panels[:, 3]), "flow error", errors)
     else:
         panels[0, 3].set_axis_off()
         changes = [norm(flow - flows[0]) for flow in flows[1:]]
-        draw_maps(list(panels[1:, 3]), "its change", changes)
+        draw_maps(list(panels[1:, 3]), "flow change", changes)
 
 
 def _draw_means(
     axes: Axes, candidates: Sequence[str], means: pd.DataFrame, kinds: Mapping[str, str]
 ) -> None:
-    """Draw the first candidate that has values, with bars for methods and dots for sequences."""
+    """Draw a bar chart of one metric, with a bar for each method and a dot for each sequence.
+
+    Args:
+        axes: The panel to draw into.
+        candidates: Metric names in order of preference. The first that has values is drawn.
+        means: The mean of each metric for each method and sequence.
+        kinds: The bar style of each method, as a key of `_BARS`, by the method's name.
+    """
     metric = METRICS_BY_NAME[next((name for name in candidates if name in means), candidates[0])]
     axes.set(title=metric.title, xlabel=metric.unit, yticks=[], ylim=(len(kinds) - 0.5, -0.5))
     if metric.name not in means:
-        axes.text(0.5, 0.5, "not known", ha="center", transform=axes.transAxes)
+        axes.text(0.5, 0.5, "no values", ha="center", transform=axes.transAxes)
         axes.set(xticks=[], xlabel="")
         return
     box = {"facecolor": WHITE, "edgecolor": "none", "pad": 1.5}

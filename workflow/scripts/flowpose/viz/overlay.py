@@ -1,4 +1,9 @@
-"""The video with the poses, and perhaps with the flows beside it."""
+"""The overlay video, which shows the estimated skeletons on top of the original video.
+
+`write_overlay` writes it as an MP4, optionally with panels of the optical flow beside it. It also
+writes the plain video that the web page plays. `draw_moments` draws a few still frames for
+notebooks.
+"""
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping
@@ -34,16 +39,16 @@ if TYPE_CHECKING:
 # The longer side of the overlay, of the video in a page, and of a frame in a notebook.
 _OVERLAY_SIDE_PX, _PAGE_SIDE_PX, _MOMENT_SIDE_PX = 1920, 640, 480
 _N_MOMENTS = 3
-# The height of a text, relative to the longer side of the image, and its minimum.
+# The font size relative to the longer side of the image, and its minimum in pixels.
 _TEXT_OF_IMAGE, _MIN_TEXT_PX = 1 / 80, 11
-# That of an angle stays between these fractions of its person's height.
+# The font size of an angle's label stays between these fractions of the person's height.
 _TEXT_OF_PERSON = 1 / 24, 1 / 16
-# The label of an angle is beside the body. The distance from its joint to its centre is this many
-# heights of its text, along x and y. A label is wider than high.
+# The x and y distance from a joint to the centre of its angle's label, in font sizes. x is larger
+# because a label is wider than it is high.
 _LABEL_DISTANCE = np.array([7, 4])
-# A label follows its joint smoothed by this much, so that it can be read while the limb swings.
+# A label's path is smoothed with a Gaussian of this width, so that it stays readable in motion.
 _LABEL_SIGMA_S = 0.25
-# The radius of an angle's arc in heights of its text, and the number of points on the arc.
+# The radius of an angle's arc in font sizes, and the number of points on the arc.
 _ARC_RADIUS, _N_ARC_POINTS = 1.8, 8
 _LEGEND = {"truth": "ground truth", "before": "initial estimate"}
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
@@ -54,13 +59,19 @@ _LINE_WIDTH_FRACTION = 1 / 120
 # Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
 BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
-# The flexion is written at these joints. It is the angle between a bone that ends at the joint, and
-# one that begins there. Each entry has the first bone's start, and the second bone's end.
+# The joints whose flexion is shown, each with its proximal and its distal neighbour.
 _FLEXIONS = {"hip": ("shoulder", "knee"), "knee": ("hip", "ankle"), "elbow": ("shoulder", "wrist")}
 
 
 def list_bones(person: Person) -> list[tuple[int, int, str]]:
-    """List the two joints and the colour of each bone. Not every pose has feet."""
+    """List the bones to draw for a person, with their colours.
+
+    Args:
+        person: The person's pose. The bones of the feet are included only if it has foot joints.
+
+    Returns:
+        For each bone, the indices of its two joints, and the "#RRGGBB" colour of its body side.
+    """
     # The names of the joints begin with "r_" or "l_".
     sides = [{"r_": "right", "l_": "left"}.get(joint[:2], "") for joint in person.joints]
     bones = BONES[BONES.max(1) < len(sides)].tolist()
@@ -68,14 +79,31 @@ def list_bones(person: Person) -> list[tuple[int, int, str]]:
 
 
 def choose_overlay_frames(header: FramesHeader) -> range:
-    """Choose the frames of the video that are shown. There may be more than have a pose."""
+    """Choose which frames of the video the overlay and the web page play.
+
+    The frames run from the first processed frame to the last, and may include frames that were
+    skipped in processing. Frames are dropped only as far as the playback keeps 24 frames per
+    second.
+
+    Args:
+        header: The frame numbers of the processed frames, and the video's frame rate.
+
+    Returns:
+        The frame numbers in the video.
+    """
     fps = header.video.fps
     step = max(1, int(fps / compute_slowdown(fps) / _MIN_PLAYBACK_HZ))
     return range(int(header.index[0]), int(header.index[-1]) + 1, step)
 
 
 def format_label(number: int, person: Person) -> str:
-    """Write a person's number, with a question mark if their track is unsure."""
+    """Return the text that labels a person in the video, such as "2" or "2?".
+
+    Args:
+        number: The person's number in the video, from 1.
+        person: The person's pose. The question mark is added if the track is "unsure", which means
+            that it may be an animal or an object.
+    """
     return str(number) if person.sure else f"{number}?"
 
 
@@ -90,19 +118,23 @@ def write_overlay(
     evaluation: "Evaluation | None" = None,
     is_plain: bool = False,
 ) -> list[Box]:
-    """Write overlay.mp4: the video with everybody's visible joints, and the main person's angles.
+    """Write an MP4 of the video with each person's skeleton and the main person's joint angles.
 
-    A video with a high frame rate is played in slow motion. An evaluation adds the ground truth,
-    and the initial estimate to compare with it.
+    Only visible joints are drawn. A video with a high frame rate is played in slow motion.
 
     Args:
-        people: By their numbers. Each has their own frames.
-        header: Frames that cover all of these.
-        is_plain: Whether to leave out the skeletons and the labels, and to make the video small.
-            A page draws these itself.
+        path: The video file to create or replace.
+        video: The reader of the original video.
+        people: The people to draw, by their numbers. Each may cover a different range of frames.
+        header: The frame numbers and timestamps of a range that covers all these people.
+        title: The title for the file's metadata.
+        flows: Colour-coded flow panels to show beside or below the video, if any.
+        evaluation: If given, the ground-truth skeleton and the initial estimate are drawn, too.
+        is_plain: Whether to write a small video without skeletons and labels. The web page uses
+            this, because it draws them itself.
 
     Returns:
-        Where the video and each of the flows are in the overlay, px.
+        The left, top, width and height in pixels of the video and of each flow panel in the output.
 
     Raises:
         InputError: The video is missing, or is not the one that the poses were estimated from.
@@ -142,7 +174,18 @@ def write_overlay(
 
 
 def draw_moments(video: VideoSource, people: Mapping[int, Person], header: FramesHeader) -> bytes:
-    """Draw a few frames of the overlay side by side, as a PNG.
+    """Draw up to three frames of a video with the people's skeletons, side by side in one PNG.
+
+    The frames are spread evenly over the time in which there are people. Notebooks show this image
+    as the preview of a result.
+
+    Args:
+        video: The reader of the original video.
+        people: The people to draw, by their numbers.
+        header: The processed frames, from which the images are taken if there are no people.
+
+    Returns:
+        The content of the PNG file.
 
     Raises:
         InputError: The video is missing, or is not the one that the poses were estimated from.
@@ -158,14 +201,21 @@ def draw_moments(video: VideoSource, people: Mapping[int, Person], header: Frame
 
 
 class Skeletons:
-    """One person's joints in some frames of the video, in px of an image with this size.
+    """One person's 2D joints, resampled to the frames and the image size of the overlay video.
+
+    Args:
+        person: The person's estimated pose over time.
+        frames: The numbers of the video frames that the overlay plays.
+        size: The width and height in pixels at which the video is drawn.
+        evaluation: The ground truth to draw beside the pose, or None.
 
     Attributes:
-        rows: The indices of the n frames among these from the person's first one to their last.
-        time: The time of these, s.
-        joints: The refined ones, shape (n, J, 2).
-        visible: Which of these are drawn, shape (n, J).
-        thin: The joints of "truth" and "before", if there are any, shape (n, 14, 2).
+        rows: The indices into `frames` of the n frames from the person's first to their last.
+        time: The timestamps of these n frames, s.
+        joints: The refined joints in pixels of the drawn image, shape (n, J, 2).
+        visible: The mask of the joints to draw, shape (n, J).
+        thin: Further skeletons that are drawn with thin lines, each of shape (n, 14, 2): "truth"
+            for the ground truth, and "before" for the initial estimate. Either may be absent.
     """
 
     def __init__(
@@ -195,7 +245,14 @@ class Skeletons:
 
 
 class _PeoplePainter:
-    """Draws everybody into some frames of the video, in an image with this size."""
+    """Draws the skeletons, numbers and joint angles of all people onto the overlay's frames.
+
+    Args:
+        people: The people to draw, by their numbers.
+        frames: The numbers of the video frames that the overlay plays.
+        size: The width and height of the images in pixels.
+        evaluation: The ground truth to draw, or None.
+    """
 
     def __init__(
         self,
@@ -216,7 +273,14 @@ class _PeoplePainter:
                 self._present[t].append(number)
 
     def draw(self, image: RgbImage, t: int) -> None:
-        """Draw the t-th frame. The person with the lowest number is on top, and has angles."""
+        """Draw all people who are present in one frame of the overlay.
+
+        The person with the lowest number is drawn on top, and is the only one with joint angles.
+
+        Args:
+            image: The RGB frame, which is modified in place.
+            t: The index of the frame among those that the overlay plays.
+        """
         labels: list[Label] = []
         for number in self._present[t]:
             person, own = self._people[number], self._skeletons[number]
@@ -239,7 +303,10 @@ class _PeoplePainter:
 
 
 class _AnglePainter:
-    """Shows a person's flexions, each by an arc at its joint and a label beside the body."""
+    """Draws one person's hip, knee and elbow flexion angles onto the overlay's frames.
+
+    Each angle gets an arc at its joint, and a label with its value beside the body.
+    """
 
     def __init__(self, person: Person, skeletons: Skeletons, text_px: int) -> None:
         self._time, self._skeletons = person.time, skeletons
@@ -259,7 +326,16 @@ class _AnglePainter:
         self._to_right = sign * across * _LABEL_DISTANCE * self._text_px
 
     def draw_arcs(self, image: RgbImage, row: int) -> list[Label]:
-        """Draw the arcs of a frame, and return their labels. An uncertain angle gets a "?"."""
+        """Draw the arcs of the visible flexion angles in one frame, and return their text labels.
+
+        Args:
+            image: The RGB frame, which is modified in place.
+            row: The index of the frame among the person's own frames in the overlay.
+
+        Returns:
+            Labels such as "knee 45°", which the caller places and draws. An angle with a large
+            expected error gets a question mark.
+        """
         own, text_px, labels = self._skeletons, self._text_px, []
         t = np.abs(self._time - own.time[row]).argmin()
         joints = mask_points(own.joints[row], own.visible[row])
@@ -275,9 +351,10 @@ class _AnglePainter:
 
 
 def _draw_arc(image: RgbImage, joints: Pixels, radius: float, colour: str) -> None:
-    """Draw the flexion at the middle one of three joints. Nothing is drawn if a joint is NaN.
+    """Draw an arc that marks the flexion angle at the middle one of three 2D joints.
 
-    As on a goniometer, a line continues the first bone, and the arc goes from there to the second.
+    As on a goniometer, a line extends the first bone, and the arc runs from that line to the second
+    bone. Nothing is drawn if a joint is NaN.
     """
     x, y = np.diff(joints, axis=0).T
     first, last = np.unwrap(np.arctan2(y, x))
@@ -292,14 +369,17 @@ def _draw_arc(image: RgbImage, joints: Pixels, radius: float, colour: str) -> No
 def _resample_joints(
     joints: Points2D, header: FramesHeader, frames: range
 ) -> Float[np.ndarray, "n J 2"]:
-    """Return the joints in some frames of the video, interpolated between those that were used."""
+    """Return the 2D joints at given video frames, interpolating frames that were not processed."""
     if np.isin(frames, header.index).all():
         return joints[np.searchsorted(header.index, frames)]
     return resample_cubic(joints, header.time, np.interp(frames, header.index, header.time))
 
 
 def _choose_size(info: VideoInfo, max_side: int) -> Size:
-    """Choose the width and the height of the video in the overlay, px."""
+    """Choose the width and height in pixels at which the overlay shows the video.
+
+    Both are even, and the longer side is at most `max_side`.
+    """
     scaled = CropTransform.from_video_size(info.size, None, None, max_side, info.aspect)
     width, height = scaled.size
     # H.264 needs even sides.
@@ -307,7 +387,10 @@ def _choose_size(info: VideoInfo, max_side: int) -> Size:
 
 
 def _draw_skeleton(image: RgbImage, joints: Pixels, bones: list[tuple[int, int, str]]) -> None:
-    """Draw the joints that are not NaN, and the bones between them."""
+    """Draw a 2D skeleton onto an image in place, skipping joints that are NaN.
+
+    Each entry of `bones` has the indices of two joints, and the colour of the line between them.
+    """
     extent = np.nanmax(joints, 0) - np.nanmin(joints, 0)
     width = max(2, round(_LINE_WIDTH_FRACTION * extent.max()))
     # Without an outline, blue is hard to see on dark clothes.

@@ -1,4 +1,7 @@
-"""The picture from which a user chooses one of the people in a video."""
+"""The overview image people.png, which shows everybody who was found in a video.
+
+Each person is labelled with their number, so that the user can pick one with the key `person`.
+"""
 
 import numpy as np
 
@@ -19,7 +22,17 @@ _TEXT_PX, _LINE_PX = 18, 2
 
 
 def draw_people(path: File, people: People, video: VideoInput, fps: float | None) -> None:
-    """Write people.png: up to 24 frames that show the people with their skeletons and numbers."""
+    """Write a contact sheet of up to 24 video frames that shows each tracked person's number.
+
+    Each thumbnail has its timestamp, and the skeletons and numbers of its people. A track that may
+    not be a person gets a question mark. Spectators (small people who hardly move) are grey.
+
+    Args:
+        path: The PNG file to create or replace, usually people.png.
+        people: The tracked 2D keypoints of everybody in the video.
+        video: The video from which the thumbnails are read.
+        fps: The frame rate that the user has set for the video, or None.
+    """
     with open_video(video, fps=fps) as source:
         times, frames = source.probe().time, _select_thumbnails(people)
         source.skip_to(min(frames))
@@ -33,7 +46,10 @@ def draw_people(path: File, people: People, video: VideoInput, fps: float | None
 
 
 def _select_thumbnails(people: People) -> list[int]:
-    """Select a frame from the middle of each person's time, unless an earlier one shows them."""
+    """Select up to 24 frame numbers, so that each person appears in at least one if possible.
+
+    A person who is in none of the frames selected so far adds the middle frame of their track.
+    """
     selected: list[int] = []
     for number in np.unique(people.numbers).tolist():
         frames = people.frames[people.numbers == number]
@@ -43,7 +59,7 @@ def _select_thumbnails(people: People) -> list[int]:
 
 
 def _draw_thumbnail(people: People, frame: int, time: float, image: RgbImage) -> np.ndarray:
-    """Scale a frame down, and draw its time and its people into it."""
+    """Scale one video frame down, and draw its timestamp and its people's skeletons and numbers."""
     video = people.header.video
     transform = CropTransform.from_video_size(video.size, None, None, _THUMBNAIL_PX, video.aspect)
     thumbnail = transform.apply(image).copy()

@@ -1,4 +1,9 @@
-"""A page for the browser: the video, the flows, the 3D poses and the curves, on one timeline."""
+"""The interactive web page of a video's results.
+
+The page plays the video, the optical flow, a 3D view of the poses and the joint angle curves on one
+timeline. This module collects the data as JSON, and inserts it into the template page.html, whose
+JavaScript does the drawing.
+"""
 
 import base64
 import html
@@ -44,7 +49,7 @@ if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
     from flowpose.viz.flow_panels import FlowPanels
 
-# A larger video is not copied into the page, and has to stay beside it. This is about two minutes.
+# A larger video is not embedded in the page, and has to stay beside it. 20 MB last about 2 minutes.
 _MAX_EMBEDDED_BYTES = 20_000_000
 _WHEEL_PX = 72
 
@@ -63,20 +68,28 @@ def draw_page(
     links: Sequence[str] = (),
     warnings: Sequence[str] = (),
 ) -> None:
-    """Write page.mp4 with the plain video and the flows, and then page.html, which works offline.
+    """Write the interactive HTML page that shows a video with its poses, flow and joint angles.
 
-    Both must be in the same folder.
+    The page works offline. It plays a small copy of the video with the flow panels, which is
+    written first. A copy of up to 20 MB is embedded in the page; a larger one must stay in the same
+    folder.
 
     Args:
-        people: By their numbers. Each has their own frames.
-        header: Frames that cover all of these.
-        method: A sentence that says how the pose was computed.
-        evaluation: It adds the first person's ground truth and errors.
-        links: Paths from the page's folder.
-        warnings: Those of the steps before.
+        page: The HTML file to create or replace.
+        video_file: The MP4 file to create or replace, in the same folder as the page.
+        people: The people to show, by their numbers. Each may cover a different range of frames.
+        header: The frame numbers, timestamps and cuts of a range that covers all these people.
+        video: The reader of the original video.
+        title: The heading of the page.
+        method: A sentence for the footer that says how the poses were computed.
+        flows: The colour-coded flow panels to show, if any.
+        evaluation: The ground truth and the errors of the person with the lowest number. If given,
+            the page gets a section with error charts.
+        links: Further result files to link to, as paths relative to the page's folder.
+        warnings: Warning messages from the processing, which the page lists at its top.
 
     Raises:
-        InputError: The video is missing, or is not the one that the pose was estimated from.
+        InputError: The video is missing, or is not the one that the poses were estimated from.
     """
     panels = write_overlay(
         video_file,
@@ -125,7 +138,11 @@ def draw_page(
 
 
 def _encode(value: object) -> Iterator[str]:
-    """Yield pieces of JSON. Iterators become lists, so a long video is never in memory as text."""
+    """Serialise a value as JSON, and yield the text piece by piece.
+
+    Iterators are written as JSON lists, one item at a time. So the data of a long video never has
+    to be in memory as one string.
+    """
     if isinstance(value, dict):
         yield "{"
         for n, (key, item) in enumerate(value.items()):
@@ -142,21 +159,29 @@ def _encode(value: object) -> Iterator[str]:
 
 
 def _link_video(path: Path) -> str:
-    """Return a URL that contains the video, or only its name if it is large."""
+    """Return the `src` of the page's video: a data URL, or the file's name if it is too large."""
     if path.stat().st_size > _MAX_EMBEDDED_BYTES:
         return quote(path.name)
     return "data:video/mp4;base64," + base64.b64encode(path.read_bytes()).decode()
 
 
 def _collect_shot(rows: range, header: FramesHeader, flows: "FlowPanels | None") -> dict:
-    """Collect a shot's place on the timeline, and the flow that has the full colour in it."""
+    """Collect the page's data on one shot, which is a run of frames between two cuts.
+
+    The result has the shot's number, its first and last index on the timeline, and the flow
+    magnitude that is drawn with full saturation.
+    """
     number = int(header.shot[rows[0]])
     magnitude = f"{flows.get_magnitude(int(header.index[rows[0]])):.3g}" if flows else ""
     return {"number": number, "first": rows[0], "last": rows[-1], "magnitude": magnitude}
 
 
 def _collect_skeletons(skeletons: Skeletons) -> dict:
-    """Collect the joints of each series as x, y, x, y, ... in the px and frames of page.mp4."""
+    """Collect one person's 2D skeletons for the page, in the pixels and frames of page.mp4.
+
+    Each frame is a flat list x, y, x, y, ..., or an empty list if no joint is visible. The refined
+    pose is called "after", the initial estimate "before", and the ground truth "truth".
+    """
     series = {"after": mask_points(skeletons.joints, skeletons.visible), **skeletons.thin}
     rows = {
         name: (_to_list(row.ravel(), 1) if np.isfinite(row).any() else [] for row in joints)
@@ -168,7 +193,11 @@ def _collect_skeletons(skeletons: Skeletons) -> dict:
 def _collect_person(
     number: int, person: Person, header: FramesHeader, evaluation: "Evaluation | None"
 ) -> dict:
-    """Collect the joints and the angles in a person's own frames. They begin at `first`."""
+    """Collect the page's data on one person: label, 3D joints in cm, visibility and angle curves.
+
+    The per-frame lists cover only this person's frames. The entry "first" is the index on the
+    page's timeline at which they begin.
+    """
     angles = {"truth": evaluation.compute_true_angles(person)} if evaluation else {}
     if person.is_refined:
         angles["before"] = name_angles(person.compute_angles(person.initial_joints_camera))
@@ -183,7 +212,7 @@ def _collect_person(
         "colour": get_person_colour(number),
         "first": int(np.searchsorted(header.index, person.frames[0])),
         "caveats": " ".join(list_caveats(person)),
-        # Whole centimetres would make a resting person tremble.
+        # Keep one decimal: rounding to whole centimetres would make a still person tremble.
         "joints": (_to_list(row, 1) for row in joints_cm),
         "camera": (100 * person.camera_to_world[:3, 3]).round().tolist(),
         "hidden": [np.flatnonzero(~row).tolist() for row in person.seen],
@@ -194,7 +223,7 @@ def _collect_person(
 
 
 def _collect_errors(person: Person, evaluation: "Evaluation") -> dict:
-    """Collect the charts and the remarks of the section "Errors"."""
+    """Collect the data of the page's section "Errors": a chart per metric, a remark per frame."""
     charts = [
         {
             "title": metric.heading,
@@ -213,7 +242,7 @@ def _collect_errors(person: Person, evaluation: "Evaluation") -> dict:
 
 
 def _to_list(values: np.ndarray, digits: int) -> list:
-    """Round an array for JSON, which has None instead of NaN."""
+    """Convert an array to nested lists for JSON, rounding its values and replacing NaN by None."""
     rounded = values.astype(float).round(digits).astype(object)
     rounded[~np.isfinite(values)] = None
     return rounded.tolist()
@@ -222,9 +251,15 @@ def _to_list(values: np.ndarray, digits: int) -> list:
 def _group_angles(
     angles: Mapping[str, Mapping[str, Angle]], person: Person
 ) -> dict[str, list[dict]]:
-    """Group the curves of all series by chart title. Left and right share a chart.
+    """Group a person's joint angle curves into charts, with left and right in the same chart.
 
-    The refined curves also get their peaks, each as a list of the fields of a `Peak`.
+    Args:
+        angles: The curves in degrees, by series ("truth", "before" or "after") and by angle name.
+        person: The pose, which says where an angle is uncertain or its joints are hidden.
+
+    Returns:
+        The lines of each chart, by its title, such as "Knee flexion". A line of the refined pose
+        ("after") also has its peaks, each as a list of the fields of a `Peak`.
     """
     uncertain, seen = name_angles(person.find_uncertain_angles()), find_seen_angles(person.seen)
     charts: dict[str, list[dict]] = {}

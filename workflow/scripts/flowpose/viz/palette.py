@@ -1,7 +1,8 @@
-"""The colours, lines and labels that all figures, videos and pages share.
+"""The colours and the basic drawing functions that all figures, videos and pages share.
 
-Lines have the palette of Okabe and Ito, for people with any colour vision. Flow has Middlebury's
-colour wheel (Baker et al., A Database and Evaluation Methodology for Optical Flow, IJCV 2011).
+Lines use the palette of Okabe and Ito, which people with colour blindness can tell apart. Optical
+flow uses the Middlebury colour wheel (Baker et al., A Database and Evaluation Methodology for
+Optical Flow, IJCV 2011).
 """
 
 from collections.abc import Iterable, Sequence
@@ -20,10 +21,10 @@ ORANGE = "#E69F00"
 PURPLE = "#CC79A7"
 VERMILION = "#D55E00"
 WHITE = "#FFFFFF"
-# A colour has the same meaning everywhere. These are the series that are compared, in drawing
-# order.
+# The colours of the ground truth, the initial estimate and a method's result, in drawing order.
+# They are the same in all figures.
 COLOURS = {"truth": BLACK, "before": VERMILION, "after": BLUE}
-# The sides of everybody's body, and its middle.
+# The colours of the right and the left side of a body, and of its middle.
 SIDE_COLOURS = {"right": BLUE, "left": ORANGE, "": GREEN}
 # The people of a video get these colours in turn.
 _PERSON_COLOURS = (BLUE, GREEN, PURPLE, ORANGE, "#56B4E9")
@@ -45,27 +46,31 @@ _BOLD = 600
 
 
 def to_rgb(colour: str) -> tuple[int, ...]:
-    """Convert "#RRGGBB" to red, green and blue from 0 to 255, for OpenCV."""
+    """Convert a colour "#RRGGBB" to a tuple of red, green and blue values from 0 to 255."""
     return tuple(bytes.fromhex(colour[1:]))
 
 
 def encode_png(image: RgbImage) -> bytes:
-    """Return the content of a PNG file."""
+    """Encode an RGB image of shape (H, W, 3) as the bytes of a PNG file."""
     return cv2.imencode(".png", cv2.cvtColor(image, cv2.COLOR_RGB2BGR))[1].tobytes()
 
 
 def get_person_colour(number: int) -> str:
-    """Get the colour of a person's number, from 1."""
+    """Return the "#RRGGBB" colour of the person with this number (from 1); five colours repeat."""
     return _PERSON_COLOURS[(number - 1) % len(_PERSON_COLOURS)]
 
 
 def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> None:
-    """Draw anti-aliased lines or dots in place. Those with NaN or huge coordinates are skipped.
+    """Draw anti-aliased line segments or dots onto an image, in place.
+
+    Items with NaN or extremely large coordinates are skipped.
 
     Args:
-        lines: The ends of lines in px, shape (n, 2, 2); or dots, shape (n, 1, 2).
-        colour: "#RRGGBB".
-        width: The width of a line or the diameter of a dot, px.
+        image: The RGB image to draw on.
+        lines: The (x, y) end points of the segments in pixels, shape (n, 2, 2); or the centres of
+            dots, shape (n, 1, 2).
+        colour: The colour as "#RRGGBB".
+        width: The width of a line or the diameter of a dot, in pixels.
     """
     drawable = lines[(np.abs(lines) < _MAX_COORDINATE_PX).all((1, 2))]
     rgb, thickness = to_rgb(colour), max(1, round(width))
@@ -74,7 +79,15 @@ def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> Non
 
 
 def measure_label(text: str, text_px: int) -> Size:
-    """Measure the width and the height of the box that `draw_label` needs for a text, px."""
+    """Measure the box that `draw_label` needs around a text.
+
+    Args:
+        text: One line of text.
+        text_px: The font size in pixels.
+
+    Returns:
+        The width and height of the box in pixels, including its padding.
+    """
     width = cv2.getTextSize((0, 0), text, (0, 0), cv2.FontFace("sans"), text_px, _BOLD)[2]
     return width + text_px // 2, round(1.5 * text_px)
 
@@ -87,11 +100,16 @@ def draw_label(
     colour: str = BLACK,
     size: Size | None = None,
 ) -> None:
-    """Write a text into a coloured box, which stays in the image.
+    """Draw a text in a filled box onto an image, in place.
 
     Args:
-        corner: The upper left corner of the box, px.
-        size: The size of the box, px. By default, the box fits the text.
+        image: The RGB image to draw on.
+        text: One line of text. It is white, or black on an orange box.
+        corner: The (x, y) position of the box's top left corner in pixels. The box is moved if it
+            would reach outside the image.
+        text_px: The font size in pixels.
+        colour: The colour of the box as "#RRGGBB".
+        size: The width and height of the box in pixels. By default, the box fits the text.
     """
     font, size = (cv2.FontFace("sans"), text_px, _BOLD), size or measure_label(text, text_px)
     x, y = np.clip(corner, 0, np.subtract(image.shape[1::-1], size).clip(0)).astype(int).tolist()
@@ -101,18 +119,22 @@ def draw_label(
 
 
 def format_joint(joint: str) -> str:
-    """Name a joint for readers, such as "left knee" for "l_knee"."""
+    """Spell out a joint's name for display, such as "left knee" for "l_knee"."""
     return joint.replace("l_", "left ").replace("r_", "right ")
 
 
 def flow_to_rgb(flow: Pixels) -> UInt8[np.ndarray, "*n 3"]:
-    """Colour a flow: the hue shows its direction, and the saturation its magnitude.
+    """Colour-code optical flow with the Middlebury colour wheel.
+
+    The hue shows the direction, and the saturation the magnitude. No motion is white, and motion to
+    the right is red.
 
     Args:
-        flow: Shape (..., 2), divided by the magnitude that gets the full saturation.
+        flow: Normalised flow vectors, shape (..., 2). The length 1 gets the full saturation, and
+            longer vectors are darkened.
 
     Returns:
-        The colours, shape (..., 3). Motion to the right is red.
+        The RGB colours as uint8, shape (..., 3).
     """
     magnitude = np.hypot(flow[..., 0], flow[..., 1])
     angle = np.arctan2(-flow[..., 1], -flow[..., 0])
@@ -127,7 +149,7 @@ def flow_to_rgb(flow: Pixels) -> UInt8[np.ndarray, "*n 3"]:
 
 
 def render_colour_wheel(side: int) -> RgbImage:
-    """Render the legend of `flow_to_rgb`: the colour wheel on a white square of `side` px."""
+    """Render the legend of the flow colours: a colour wheel on a white square of `side` pixels."""
     axis = np.linspace(-1, 1, side)
     flow = np.dstack(np.meshgrid(axis, axis))
     is_inside = np.linalg.norm(flow, axis=-1, keepdims=True) <= 1
@@ -135,9 +157,14 @@ def render_colour_wheel(side: int) -> RgbImage:
 
 
 def estimate_max_magnitude(flows: Iterable[Flow]) -> float:
-    """Choose one colour scale for many flows, which are read one at a time.
+    """Choose the flow magnitude to draw with full saturation, as one colour scale for many flows.
 
-    The result is the magnitude in px that 2 % of the moving pixels exceed.
+    Args:
+        flows: The flow fields in pixels, each of shape (H, W, 2). They are read one at a time.
+
+    Returns:
+        Approximately the 98th percentile of the magnitude in pixels, among the pixels that move by
+        at least 0.5 px. The result is at least 0.5.
     """
     counts = np.zeros(len(_MAGNITUDE_BINS_PX), int)
     for flow in flows:

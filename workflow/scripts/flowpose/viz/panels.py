@@ -1,4 +1,8 @@
-"""The style of Matplotlib's figures, and the panels that they share."""
+"""The Matplotlib style and the panels from which figure.png and cycles.png are built.
+
+`create_figure` opens and saves a figure. Each `draw_` function fills one or more of its axes with
+images, poses, flows or training losses.
+"""
 
 import itertools
 from collections.abc import Iterator, Mapping, Sequence
@@ -24,7 +28,7 @@ from flowpose.viz.palette import COLOURS, PURPLE
 Joints = Float[np.ndarray, "14 3"]
 ScalarImage = Float[np.ndarray, "H W"]
 
-# The side of the square that is shown of a frame, relative to the extent of the person.
+# The side of the square close-up of a frame, relative to the extent of the person.
 _CROP_MARGIN = 1.35
 # The colour scale of a map covers this fraction of the pixels. The others are outliers.
 _MAP_QUANTILE = 0.995
@@ -40,7 +44,7 @@ _STYLE: dict[Any, Any] = {
     "legend.frameon": False,
     "figure.constrained_layout.h_pad": 0.1,
     "figure.constrained_layout.w_pad": 0.1,
-    # Text in a PDF stays text.
+    # Embed TrueType fonts, so that the text in a PDF can be searched and edited.
     "pdf.fonttype": 42,
 }
 
@@ -49,9 +53,15 @@ _STYLE: dict[Any, Any] = {
 def create_figure(
     paths: Sequence[File], title: str, size_inches: tuple[float, float]
 ) -> Iterator[Figure]:
-    """Make a figure within a `with`, and save it afterwards in the formats of the paths' suffixes.
+    """Create a Matplotlib figure in flowpose's style, and save it when the `with` block ends.
 
-    `size_inches` is its width and height. An inch has 100 px.
+    Args:
+        paths: The files to write. Their suffixes choose the formats, such as PNG and PDF.
+        title: The title at the top left of the figure.
+        size_inches: The width and height of the figure, at 100 pixels per inch.
+
+    Yields:
+        The empty figure, with a constrained layout.
     """
     with rc_context(_STYLE):
         figure = Figure(size_inches, dpi=100, layout="constrained")
@@ -61,9 +71,15 @@ def create_figure(
 
 
 def find_person_crop(image: Frame, poses: Sequence[Pixels]) -> tuple[slice, slice]:
-    """Find the rows and columns of a square around poses in px, clipped to the image.
+    """Find a square image region around a person, with a margin, for a close-up in a figure.
 
-    Joints may be NaN.
+    Args:
+        image: The image, shape (H, W, 3). The region is limited to it.
+        poses: One or more sets of 2D joints in pixels, each of shape (J, 2), that the region should
+            contain. Joints may be NaN.
+
+    Returns:
+        The slices of the rows and the columns. They cover the whole image if no joint is known.
     """
     points = np.concatenate(poses)
     size = np.array(image.shape[1::-1])
@@ -76,7 +92,14 @@ def find_person_crop(image: Frame, poses: Sequence[Pixels]) -> tuple[slice, slic
 
 
 def draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) -> None:
-    """Show an image with a thin frame and no ticks. It is RGB, or has one value for each pixel."""
+    """Show an image in a Matplotlib panel, with a thin border and without ticks.
+
+    Args:
+        axes: The panel to draw into.
+        title: The title above the panel.
+        image: An RGB image of shape (H, W, 3), or a map of shape (H, W).
+        opacity: From 0 to 1. A lower value fades the image, so that lines on top of it stand out.
+    """
     axes.imshow(image, alpha=opacity)
     axes.set(title=title, xticks=[], yticks=[], anchor="N")
     axes.spines[:].set(visible=True, color="0.8")
@@ -85,7 +108,15 @@ def draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) ->
 def draw_pose(
     axes: Axes, image: Frame, poses: Mapping[str, Pixels], crop: tuple[slice, slice]
 ) -> None:
-    """Draw METRO_14 poses in px on a part of an image. The keys are series, such as "truth"."""
+    """Draw 2D skeletons on top of a faded image, and zoom in on a region of it.
+
+    Args:
+        axes: The panel to draw into.
+        image: The RGB frame, shape (H, W, 3).
+        poses: METRO_14 joints in pixels, each of shape (14, 2). The key chooses the colour:
+            "truth", "before" (the initial estimate) or "after" (a method's result).
+        crop: The slices of the image's rows and columns to show.
+    """
     draw_image(axes, "", image, opacity=0.5)
     _draw_skeletons(axes, poses)
     rows, columns = crop
@@ -93,10 +124,15 @@ def draw_pose(
 
 
 def draw_side_views(panels: Sequence[Axes], poses: Sequence[Mapping[str, Joints]]) -> None:
-    """Draw 3D poses from the side, with their hips at the centre. All panels have one scale.
+    """Draw 3D poses as seen from the side, which reveals their errors in depth.
+
+    The camera is on the left, and the hips are at the centre. All panels have the same scale.
 
     Args:
-        poses: For each panel, METRO_14 poses in camera coordinates, m, by their series.
+        panels: The panels to draw into.
+        poses: For each panel, METRO_14 joints in camera coordinates, m, each of shape (14, 3). The
+            key chooses the colour: "truth", "before" (the initial estimate) or "after" (a method's
+            result).
     """
     views = [{series: _view_from_side(pose) for series, pose in item.items()} for item in poses]
     radius = 1.1 * np.nanmax(np.abs([v for item in views for v in item.values()]), initial=0.1)
@@ -109,11 +145,12 @@ def draw_side_views(panels: Sequence[Axes], poses: Sequence[Mapping[str, Joints]
 
 
 def _view_from_side(joints: Joints) -> Float[np.ndarray, "14 2"]:
-    """Return the depth and the downward coordinate of each joint, relative to the hips, m."""
+    """Project a 3D pose to a side view: each joint's depth (z) and y relative to the hips, in m."""
     return (joints - joints[list(HIPS)].mean(0))[:, [2, 1]]
 
 
 def _draw_skeletons(axes: Axes, poses: Mapping[str, Pixels]) -> None:
+    """Plot the bones of 2D poses, in the colours of their keys "truth", "before" and "after"."""
     for series, joints in poses.items():
         x, y = joints[np.array([HIPS, *FLOW_BONES])].T
         # The ground truth is drawn first. It is wider, so that it stays visible.
@@ -122,16 +159,30 @@ def _draw_skeletons(axes: Axes, poses: Mapping[str, Pixels]) -> None:
 
 
 def draw_flows(panels: Sequence[Axes], flows: Sequence[Flow]) -> None:
-    """Draw flows in px with one colour scale. The first panel has the colour wheel."""
+    """Draw several optical flow fields colour-coded, with one magnitude scale for all.
+
+    The first panel also gets the colour wheel as a legend.
+
+    Args:
+        panels: One panel for each flow.
+        flows: The flows in pixels, all of the same shape (H, W, 2). The longest vector in them gets
+            the full saturation.
+    """
     max_magnitude = float(norm(np.array(flows)).max()) or 1
     for panel, flow in zip(panels, flows, strict=True):
         draw_image(panel, "flow", palette.flow_to_rgb(flow / max_magnitude))
     draw_image(panels[0].inset_axes((0.78, 0, 0.22, 0.22)), "", palette.render_colour_wheel(201))
-    panels[0].set_xlabel(f"rim of the wheel: {max_magnitude:.1f} px", loc="right")
+    panels[0].set_xlabel(f"full colour: {max_magnitude:.1f} px", loc="right")
 
 
 def draw_maps(panels: Sequence[Axes], title: str, maps: Sequence[ScalarImage]) -> None:
-    """Draw lengths in px for each pixel, with one colour scale. NaN is light grey."""
+    """Draw per-pixel magnitudes, such as flow errors, as greyscale heat maps with one scale.
+
+    Args:
+        panels: One panel for each map. Each gets a colour bar.
+        title: The title above every panel.
+        maps: The magnitudes in pixels, all of the same shape (H, W). NaN is drawn light grey.
+    """
     values = np.array(maps)
     # The 0 keeps the array from being empty.
     values = np.concatenate([values[np.isfinite(values)], [0]])
@@ -146,9 +197,14 @@ def draw_maps(panels: Sequence[Axes], title: str, maps: Sequence[ScalarImage]) -
 
 
 def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:
-    """Draw the loss of each step and each epoch, with one cycle after the other.
+    """Plot the training loss of the flow network's finetuning, with the cycles one after another.
 
-    The legend says whether each training has converged.
+    A pale line shows each optimiser step, and markers show the mean of each epoch. The legend says
+    whether each cycle's training has converged.
+
+    Args:
+        axes: The panel to draw into.
+        losses: The losses of each cycle, shape (epochs, steps); NaN for steps that were not run.
     """
     start = 0
     for cycle, (loss, marker) in enumerate(zip(losses, itertools.cycle("os^D")), 1):
@@ -166,13 +222,17 @@ def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:
     axes.set(title="Finetuning loss", xlabel="step (dots: means of epochs)")
     axes.xaxis.set_major_locator(MaxNLocator(5, integer=True))
     if start:
-        # An axis from 0 does not enlarge noise. The room above is for the legend.
+        # Starting at 0 keeps noise from looking like progress. The room above is for the legend.
         axes.set_ylim(0, 1.5 * axes.dataLim.y1 or 1)
         axes.legend(loc="upper left", fontsize=10, handlelength=1, borderaxespad=0.2)
 
 
 def _describe_convergence(means: Sequence[float]) -> str:
-    """Say whether a training has converged, from the mean loss of each epoch."""
+    """Describe a training's convergence for a legend, given the mean loss of each epoch.
+
+    The result is "converged" if the last epoch changed the loss by less than 2 %, and otherwise a
+    text such as "falling 6% per epoch".
+    """
     if len(means) < 2:
         return "only one epoch"
     change = means[-1] / means[-2] - 1 if means[-2] else 0
@@ -182,7 +242,7 @@ def _describe_convergence(means: Sequence[float]) -> str:
 
 
 def _save_figure(figure: Figure, *paths: File) -> None:
-    """Write a figure to files, in the formats of their suffixes."""
+    """Save a figure to each of the paths, in the format that the suffix names."""
     for path in paths:
         file_format = Path(path).suffix[1:]
         # Without a date, the same figure gives identical files.

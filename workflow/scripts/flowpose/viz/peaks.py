@@ -1,6 +1,7 @@
-"""The peaks of a joint angle over time, such as the deepest point of each squat.
+"""Detection of the peaks in a joint angle's curve, such as the deepest point of each squat.
 
-The page marks the peaks on the curve, and has their mean in a table. They are not gait events.
+The web page marks the peaks on the curve, and lists their mean in a table. They are plain maxima of
+the angle, and not gait events such as heel strikes.
 """
 
 from typing import NamedTuple
@@ -25,13 +26,13 @@ _MIN_UNCERTAIN_PROMINENCE_DEG = 40
 
 
 class Peak(NamedTuple):
-    """A maximum of an angle.
+    """A prominent local maximum of a joint angle over time.
 
     Attributes:
-        row: The index of its frame in the curve.
-        angle: Its value, degrees.
-        range: Its height above the lower of the two minima beside it, degrees.
-        uncertain: Whether the angle is uncertain at the peak, or at that minimum.
+        row: The index of the peak's frame in the curve.
+        angle: The angle at the peak, in degrees.
+        range: The height of the peak above the lower of its two neighbouring minima, in degrees.
+        uncertain: Whether the angle has a large expected error at the peak, or at that minimum.
     """
 
     row: int
@@ -41,15 +42,17 @@ class Peak(NamedTuple):
 
 
 def find_seen_angles(seen: JointMask) -> dict[str, FrameMask]:
-    """Find the frames in which an angle's joint and the next joint along the limb are seen.
+    """Find the frames in which each joint angle rests on visible joints.
 
-    In the other frames, the limb is only guessed. It may swing freely, so its peaks can be false.
+    An angle counts as visible if its own joint and the next joint along the limb are both visible,
+    such as the knee and the ankle for knee flexion. In other frames, the limb's position is only
+    inferred, so peaks of the angle may be false.
 
     Args:
-        seen: `Person.seen`, shape (T, J).
+        seen: The mask of the joints that were reliably detected, shape (T, J).
 
     Returns:
-        A mask of shape (T,) for each name of `name_angles`.
+        A boolean mask of shape (T,) for each angle, by names such as "left knee flexion".
     """
     both = seen.copy()
     both[:, LIMBS[:, :-1]] &= seen[:, LIMBS[:, 1:]]
@@ -59,22 +62,24 @@ def find_seen_angles(seen: JointMask) -> dict[str, FrameMask]:
 
 
 def find_peaks(angle: Angle, uncertain: FrameMask) -> list[Peak]:
-    """Find the prominent maxima of an angle.
+    """Find the prominent local maxima of a joint angle over time.
 
-    For example, a knee that bends from 10 to 90 degrees and straightens again has one peak. The
-    knee has none if it stays bent, or if the curve has a gap around 90 degrees.
+    Before and after a peak, the angle must be lower by at least half of the curve's range, and by
+    at least 20 degrees (40 where the angle is uncertain). For example, a knee that bends from 10 to
+    90 degrees and straightens again has one peak. The knee has none if it stays bent, or if the
+    curve has a gap around 90 degrees.
 
     Unlike `scipy.signal.find_peaks`, this search gives one peak for two maxima of the same height
-    with a small dip between them, and it does not wait for a slow import.
+    with a small dip between them. It also avoids that module's slow import.
 
     Args:
-        angle: Degrees, shape (T,). NaN marks a gap, which no rise and no fall may span.
-        uncertain: The frames in which the angle is uncertain, shape (T,).
+        angle: The angle in degrees, shape (T,). NaN marks a gap, which no rise or fall may span.
+        uncertain: The mask of the frames in which the angle has a large expected error, shape (T,).
 
     Returns:
-        The peaks in the order of time.
+        The peaks in chronological order.
 
-    Example:
+    Examples:
         >>> find_peaks(np.array([10.0, 50, 90, 50, 20, 60]), np.zeros(6, bool))
         [Peak(row=2, angle=90.0, range=80.0, uncertain=False)]
     """
@@ -96,9 +101,10 @@ def find_peaks(angle: Angle, uncertain: FrameMask) -> list[Peak]:
 
 
 def _find_extrema(values: list[float], prominence: list[float]) -> list[int]:
-    """List the indices of a minimum, a maximum, a minimum and so on.
+    """Return the indices of a curve's alternating minima and maxima, beginning with a minimum.
 
-    Two neighbours in this list differ by at least the `prominence` of both.
+    Smaller wiggles are skipped: two consecutive extrema must differ by at least the larger of the
+    `prominence` values at their two indices.
     """
     extrema, direction = [0], -1
     for index, value in enumerate(values):

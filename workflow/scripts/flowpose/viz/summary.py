@@ -1,11 +1,15 @@
-"""The sentences of the page: who was found, and what is not visible of each person."""
+"""The plain-language summary on a video's web page.
+
+`summarise_people` says how many people were found, and `list_caveats` says where one person's pose
+should not be trusted.
+"""
 
 from collections.abc import Mapping
 
 import numpy as np
 
 from flowpose.arrays import FrameMask, Values
-from flowpose.errors import advise_key
+from flowpose.errors import advise_key, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import LIMBS
@@ -18,12 +22,23 @@ _MAX_LISTED_GAPS = 2
 
 
 def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> str:
-    """Say who was found in these frames and when, and how many of them have a pose."""
+    """Write a short text that says how many people were found in a video, and when.
+
+    The text also counts the "unsure" tracks, which may be animals or objects, and says if the video
+    has several shots or if some people got no pose.
+
+    Args:
+        people: The people who were processed, by their numbers.
+        header: The processed frames of the video, with its cuts.
+
+    Returns:
+        One or more sentences, such as "flowpose found 2 people between 0.0 and 6.0 s."
+    """
     shown = [person for person in people.values() if person.estimated.any()]
     edges = np.concatenate([_find_edges(own) for own in [p.header for p in shown] or [header]])
     when = f"between {edges.min():.1f} and {edges.max():.1f} s"
     if not shown:
-        return f"Nobody has a pose {when}."
+        return f"flowpose found nobody with a usable pose {when}."
     n_sure = sum(person.sure for person in shown)
     n_found = max(n_sure, shown[0].track.n_other_people + shown[0].sure)
     found = [_count(n_found, "person", "people")] if n_found else []
@@ -31,46 +46,61 @@ def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> str:
         found.append(_count(n_unsure, "unsure track", "unsure tracks"))
     sentences = [f"flowpose found {' and '.join(found)} {when}."]
     if cuts := header.video.cuts:
-        sentences.append(f"The video has {len(cuts) + 1} shots, and each counts its people anew.")
+        sentences.append(f"The video has {len(cuts) + 1} shots. People are counted once per shot.")
     if n_found > n_sure and len(shown) == 1:
         number = shown[0].track.person
         advice = advise_key("person", 2 if number == 1 else 1)
-        sentences.append(f"Only number {number} is shown (to choose, {advice}).")
+        sentences.append(f"Only person {number} is shown (to choose another, {advice}).")
     elif n_found > n_sure:
-        sentences.append(f"{n_found - n_sure} of the people got no pose.")
+        sentences.append(f"No pose was estimated for {n_found - n_sure} of the people.")
     return " ".join(sentences)
 
 
 def list_caveats(person: Person) -> list[str]:
-    """Say in a few sentences where a pose has gaps or doubts. Most poses have none."""
+    """Write sentences that warn the user where a person's estimated pose is unreliable.
+
+    They report a body that is cut off by the image border, a track that may not be a person, times
+    at which the pose or a limb is missing, a track that ends in a possible mix-up with another
+    person, and joints that were tracked by optical flow instead of being detected.
+
+    Args:
+        person: The person's estimated pose over time.
+
+    Returns:
+        The sentences. For most poses, the list is empty.
+    """
     edges, sentences = _find_edges(person.header), []
     if person.is_cut_off[person.estimated].sum() > person.estimated.sum() / 2:
-        sentences.append("The shoulders seem to be outside the picture.")
+        sentences.append("The shoulders seem to be outside the image.")
     elif person.track.doubt:
         sentences.append(f"This may be an animal or an object, because {person.track.doubt}.")
     if gaps := "; ".join(_list_gaps(person, edges)):
         sentences.append(f"{gaps.capitalize()}.")
     if person.track.ends_at_crossing:
-        sentences.append(f"After {edges[-1]:.1f} s, this person cannot be told from another one.")
+        sentences.append(f"After {edges[-1]:.1f} s, this person cannot be told apart from another.")
     if n_carried := person.carried.any(1).sum():
-        sentences.append(
-            f"The flow has carried a lost joint in {n_carried} of {len(edges) - 1} frames."
-        )
+        frames = f"{n_carried} of {format_count(len(edges) - 1, 'frame')}"
+        sentences.append(f"In {frames}, a joint that the detector lost is tracked by optical flow.")
     return sentences
 
 
 def _count(n: int, singular: str, plural: str) -> str:
+    """Write a count with its noun for running text, such as "one person" or "2 people"."""
     return f"one {singular}" if n == 1 else f"{n} {plural}"
 
 
 def _find_edges(header: FramesHeader) -> Values:
-    """Return the start of each frame, and the end of the last one, s."""
+    """Return the T + 1 time boundaries of T frames in s: each start, and the end of the last."""
     duration = max(header.video.n_frames / header.video.fps, header.time[-1])
     return np.append(header.time, min(header.time[-1] + 1 / header.fps, duration))
 
 
 def _list_gaps(person: Person, edges: Values) -> list[str]:
-    """Return a clause for the frames without a pose, and one for each limb that is not visible."""
+    """Write clauses that say when the whole pose is missing, and when a limb is not visible.
+
+    An example is "the left arm is not visible from 1.0 to 2.5 s". `edges` has the T + 1 time
+    boundaries of the frames in s.
+    """
     has_pose = np.any(person.seen, axis=1)
     gaps = {"the pose is missing": _describe_times(~has_pose, edges)}
     for limb, outer_joints in zip(("leg", "arm"), LIMBS[:, 1:], strict=True):
@@ -85,7 +115,11 @@ def _list_gaps(person: Person, edges: Values) -> list[str]:
 
 
 def _describe_times(mask: FrameMask, edges: Values) -> str:
-    """Return words such as "from 1.0 to 2.5 s", or "" if the mask has no long run."""
+    """Describe in words when a per-frame mask is true, such as "from 1.0 to 2.5 s".
+
+    Intervals shorter than 0.25 s are ignored, and the result is "" if none remains. More than two
+    intervals are only counted. `edges` has the T + 1 time boundaries of the frames in s.
+    """
     runs = [(edges[run.start], edges[run.stop]) for run in find_runs(mask)]
     runs = [(start, end) for start, end in runs if end - start >= _MIN_GAP_S]
     if len(runs) > _MAX_LISTED_GAPS:

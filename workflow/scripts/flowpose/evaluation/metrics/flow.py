@@ -1,4 +1,13 @@
-"""Metrics of optical flow. Each is a function of a `FlowCase`. Errors are in px of the video."""
+"""Metrics of an estimated optical flow, with and without ground truth.
+
+The dense metrics compare each pixel with a ground-truth flow. Datasets such as Human3.6M have none,
+so other metrics compare the flow at the joints with the motion of these joints. All distances are
+in pixels of the original video, whatever the size of the processed frames.
+
+The columns of the result tables are the private functions that `FLOW_METRICS.define` registers:
+each takes a `FlowCase`, and its docstring is its definition in docs/results.md. `score_flow`
+computes all of them for one video.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -11,7 +20,7 @@ from jaxtyping import Float
 
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import Flow, Flows, Frames, Joints2D, Mask, Points2D
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.evaluation.metrics.metric import MetricList, MetricValues
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import sample_flow_at_joints
@@ -35,22 +44,27 @@ _ACCURACY_THRESHOLDS_PX = (1, 3, 5)
 
 FLOW_METRICS = MetricList()
 
-# Frame px per video px in x and y: one pair for all frames, or one for each.
+# The x and y factors from pixels of the original video to pixels of the frames: one pair for all
+# frames, or one for each.
 Scale = Float[np.ndarray, "*T 2"] | tuple[float, float]
 
 
 @dataclass(frozen=True)
 class FlowCase:
-    """A flow, and all that it can be compared with. All are in px of the frames.
+    """The input of every flow metric: an estimated flow, and the references to compare it with.
+
+    All positions and flows are in pixels of the cropped and scaled frames. Missing joints are NaN.
 
     Attributes:
-        flows: The T-1 flows, px.
-        true_joints: The ground truth of the joints in px, shape (T, J, 2); NaN where it is missing.
-        pose_joints: The projected pose of the same method, shape (T, 14, 2), in the same form.
-        frames: The T frames.
-        persons: The pixels of the person in each pair. They are the same for all methods.
-        crop: Where the frames are in the video.
-        true_flows: The dense ground truth of each pair, with its occlusions; or None.
+        flows: The T-1 estimated flows, each of shape (H, W, 2).
+        true_joints: The ground-truth 2D joints of any skeleton, shape (T, J, 2).
+        pose_joints: The projected joints of the pose that the same method estimated, shape (T, 14,
+            2).
+        frames: The T RGB frames, each of shape (H, W, 3).
+        persons: The person's mask in the first frame of each pair, shape (H, W). All methods are
+            scored with the same masks.
+        crop: The mapping between the original video and the frames.
+        true_flows: The T-1 dense ground-truth flows with their occlusion masks, or None.
     """
 
     flows: Flows
@@ -63,7 +77,10 @@ class FlowCase:
 
     @cached_property
     def joint_errors(self) -> list[np.ndarray]:
-        """The end-point errors at the pose's joints and at the true ones, px."""
+        """The flow's end-point errors at the estimated joints, and at the ground-truth joints.
+
+        The list has two arrays, of shape (T-1, 14) and (T-1, J), in pixels of the original video.
+        """
         # One call for both sets of joints, so that each flow is read only once.
         joints = np.hstack([self.pose_joints, self.true_joints])
         errors = end_point_errors(self.flows, joints, self.crop.scale)
@@ -71,20 +88,31 @@ class FlowCase:
 
     @cached_property
     def pixel_errors(self) -> dict[str, np.ndarray]:
-        """The result of `summarise_pixel_errors` for all pairs."""
+        """The dense flow errors of the whole sequence, by keys such as "person" and "outliers".
+
+        Each value is a mean of shape (1,), and is NaN without a dense ground truth.
+        """
         return summarise_pixel_errors(map(self._read_in_video, range(len(self.true_flows or ()))))
 
     def _read_in_video(self, t: int) -> tuple[Flow, GroundTruthFlow]:
-        """Read the flow and the true flow of pair t, as motions in px of the video."""
+        """Return the estimated and true flow of frame pair t, in pixels of the original video."""
         assert self.true_flows is not None
         true = self.true_flows[t]
         flow, true_flow = (flow_to_video(item, self.crop, t) for item in (self.flows[t], true.flow))
         return flow, GroundTruthFlow(true_flow, self.persons[t], true.occluded)
 
     def compute_photometric_error(self, t: int) -> float:
-        """Compute the mean error on the person in pair t, in grey levels; NaN without a person."""
+        """Compute the photometric error of the flow on the person, for one pair of frames.
+
+        Args:
+            t: The index of the pair, which consists of the frames t and t + 1.
+
+        Returns:
+            The mean absolute difference between frame t and frame t + 1 warped back by the flow, in
+            grey levels from 0 to 255. NaN if the person's mask is empty.
+        """
         flow = self.flows[t]
-        # A true flow may have holes.
+        # When the ground-truth flow itself is scored, it may be NaN in places.
         person = self.persons[t] & is_finite(flow)
         if not person.any():
             return np.nan
@@ -94,82 +122,104 @@ class FlowCase:
 
 @FLOW_METRICS.define("epe_person_px", "EPE on the person", "px", digits=3, span=None)
 def _epe_on_person(case: FlowCase) -> np.ndarray:
-    """Mean end-point error (EPE) on the person. This and the next metrics need a true flow.
+    """Mean end-point error (EPE) of the flow over the person's pixels.
 
-    All rows have [the same mask](#the-mask-of-the-person). (Baker et al., IJCV 2011)
+    The EPE is the distance between the estimated and the true flow vector (Baker et al., IJCV
+    2011). A dense ground-truth flow is needed. All methods are scored with [the same
+    mask](#the-mask-of-the-person).
     """
     return case.pixel_errors["person"]
 
 
 @FLOW_METRICS.define("epe_border_px", "EPE at the boundary", "px", digits=3, span=None)
 def _epe_at_border(case: FlowCase) -> np.ndarray:
-    """The same within 2 % of the person's size from their outline, on both sides."""
+    """Mean end-point error of the flow in a band around the person's outline.
+
+    The band extends 2 % of the person's size to both sides. A dense ground-truth flow is needed.
+    """
     return case.pixel_errors["border"]
 
 
 @FLOW_METRICS.define("epe_background_px", "EPE on the background", "px", digits=3, span=None)
 def _epe_in_background(case: FlowCase) -> np.ndarray:
-    """The same outside the person."""
+    """Mean end-point error of the flow over all pixels outside the person.
+
+    A dense ground-truth flow is needed.
+    """
     return case.pixel_errors["background"]
 
 
 @FLOW_METRICS.define("epe_everywhere_px", "EPE all", "px", digits=3, span=None)
 def _epe_everywhere(case: FlowCase) -> np.ndarray:
-    """The same for all pixels.
+    """Mean end-point error of the flow over all pixels.
 
-    Sintel's masks of invalid pixels are not used. (MPI-Sintel: Butler et al., ECCV 2012)
+    A dense ground-truth flow is needed. The invalid-pixel masks of MPI-Sintel (Butler et al., ECCV
+    2012) are not applied.
     """
     return case.pixel_errors["everywhere"]
 
 
 @FLOW_METRICS.define("epe_matched_px", "EPE matched", "px", digits=3, span=None)
 def _epe_matched(case: FlowCase) -> np.ndarray:
-    """The same for the pixels that the next frame shows, too."""
+    """Mean end-point error of the flow over the pixels that are still visible in the next frame.
+
+    A dense ground-truth flow with occlusion masks is needed.
+    """
     return case.pixel_errors["matched"]
 
 
 @FLOW_METRICS.define("epe_unmatched_px", "EPE unmatched", "px", digits=3, span=None)
 def _epe_unmatched(case: FlowCase) -> np.ndarray:
-    """The same for the pixels that are hidden in the next frame, or outside it."""
+    """Mean end-point error of the flow over the pixels that become occluded or leave the image.
+
+    A dense ground-truth flow with occlusion masks is needed.
+    """
     return case.pixel_errors["unmatched"]
 
 
 @FLOW_METRICS.define("epe_below_1_percent", "EPE < 1 px", "%", digits=2, span=None, better="higher")
 def _below_1_px(case: FlowCase) -> np.ndarray:
-    """Percentage of all pixels with an end-point error below 1 px.
+    """Percentage of all pixels whose flow has an end-point error below 1 px.
 
-    (Teed and Deng, ECCV 2020)
+    RAFT's evaluation reports it (Teed and Deng, ECCV 2020). A dense ground-truth flow is needed.
     """
     return case.pixel_errors["below_1"]
 
 
 @FLOW_METRICS.define("epe_below_3_percent", "EPE < 3 px", "%", digits=2, span=None, better="higher")
 def _below_3_px(case: FlowCase) -> np.ndarray:
-    """The same for 3 px."""
+    """Percentage of all pixels whose flow has an end-point error below 3 px.
+
+    A dense ground-truth flow is needed.
+    """
     return case.pixel_errors["below_3"]
 
 
 @FLOW_METRICS.define("epe_below_5_percent", "EPE < 5 px", "%", digits=2, span=None, better="higher")
 def _below_5_px(case: FlowCase) -> np.ndarray:
-    """The same for 5 px."""
+    """Percentage of all pixels whose flow has an end-point error below 5 px.
+
+    A dense ground-truth flow is needed.
+    """
     return case.pixel_errors["below_5"]
 
 
 @FLOW_METRICS.define("fl_percent", "Fl-all", "%", digits=2, span=None)
 def _outliers(case: FlowCase) -> np.ndarray:
-    """Percentage of all pixels with an error above 3 px and 5 % of their motion.
+    """Percentage of all pixels whose flow error exceeds both 3 px and 5 % of the true motion.
 
-    (KITTI: Menze and Geiger, CVPR 2015)
+    This is the outlier rate of KITTI (Menze and Geiger, CVPR 2015). A dense ground-truth flow is
+    needed.
     """
     return case.pixel_errors["outliers"]
 
 
 @FLOW_METRICS.define("epe_px", "EPE at the joints", "px", digits=3, span=2, at_true_joints=True)
 def _epe(case: FlowCase) -> np.ndarray:
-    """Mean distance of the flow at the true joints from their motion. It needs no true flow.
+    """Mean distance between the flow at each ground-truth joint and that joint's true motion.
 
-    The flow is interpolated bilinearly. [This metric alone does not show a better
-    flow](#the-epe-at-the-joints).
+    Only 2D joint labels are needed, and no ground-truth flow. The flow is sampled bilinearly. [This
+    metric alone cannot show that a flow is better](#the-epe-at-the-joints).
     """
     return case.joint_errors[1]
 
@@ -178,14 +228,16 @@ def _epe(case: FlowCase) -> np.ndarray:
     "epe_height_percent", "Normalized EPE", "%", digits=2, span=2, at_true_joints=True
 )
 def _relative_epe(case: FlowCase) -> np.ndarray:
-    """The same in percent of the person's size."""
+    """End-point error of the flow at the ground-truth joints, in percent of the person's size."""
     return np.asarray(100 * _epe(case) / person_height(case.crop.to_video(case.true_joints)))
 
 
 @FLOW_METRICS.define("photometric_error", "Photometric error", "grey levels", digits=2, span=2)
 def _photometric_error(case: FlowCase) -> np.ndarray:
-    """Mean difference on the person between a frame and the next one, warped back by the flow.
-    It needs no ground truth. The adaptation itself looks at this error, so a lower one is no proof.
+    """Mean colour difference on the person between a frame and the flow-warped next frame.
+
+    No ground truth is needed. The guided method uses this error to choose between candidate flows,
+    so a lower value does not prove that its flow is more accurate.
     """
     pairs = range(len(case.flows))
     return np.array([case.compute_photometric_error(t) for t in pairs])
@@ -193,15 +245,20 @@ def _photometric_error(case: FlowCase) -> np.ndarray:
 
 @FLOW_METRICS.define("epe_reference", "EPE, authors' protocol", "px", digits=3, span=2)
 def _paper_epe(case: FlowCase) -> np.ndarray:
-    """The end-point error as in the authors' code: the flow is read at the nearest pixel, joints on
-    the same pixel count once, and the sum is divided by 32 joints.
+    """End-point error of the flow at the ground-truth joints, as the paper's code computes it.
+
+    The flow is read at the nearest pixel, joints on the same pixel count once, and the sum of the
+    errors is always divided by 32.
     """
     return paper_end_point_errors(case.flows, case.true_joints, case.crop.scale).values
 
 
 @FLOW_METRICS.define("pose_flow_px", "Flow–pose consistency", "px", digits=3, span=2)
 def _distance_from_pose(case: FlowCase) -> np.ndarray:
-    """Mean distance between the joints' motion and the flow there. It needs no ground truth."""
+    """Mean distance between the flow at each estimated joint and that joint's estimated motion.
+
+    This measures how well a method's flow and pose agree. No ground truth is needed.
+    """
     return case.joint_errors[0]
 
 
@@ -209,7 +266,11 @@ def _distance_from_pose(case: FlowCase) -> np.ndarray:
     "pose_flow_height_percent", "Normalized flow–pose consistency", "%", digits=2, span=2
 )
 def _relative_distance_from_pose(case: FlowCase) -> np.ndarray:
-    """The same in percent of the person's size."""
+    """Disagreement between the flow and the estimated pose, in percent of the person's size.
+
+    The disagreement is the mean distance between the flow at each estimated joint and that joint's
+    estimated motion. No ground truth is needed.
+    """
     height_px = person_height(case.crop.to_video(case.pose_joints))
     return np.asarray(100 * _distance_from_pose(case) / height_px)
 
@@ -223,21 +284,33 @@ def score_flow(
     *,
     true_flows: Stream[GroundTruthFlow] | None = None,
 ) -> dict[str, MetricValues]:
-    """Compute all FLOW_METRICS, by name. `FlowCase` describes the arguments.
+    """Compute all optical flow metrics, such as the end-point error, for one method in one video.
 
-    `pose` is that of the same method. `person` has the crop. The mask of the person is drawn from
-    it, unless the true flows have masks.
+    Args:
+        flows: The T-1 flows to evaluate, each of shape (H, W, 2), in pixels of the cropped and
+            scaled frames.
+        pose: The pose that the same method estimated, for the flow-pose consistency.
+        truth: The ground-truth joints in the T frames. Any or all of them may be missing.
+        frames: The T RGB frames, for the photometric error.
+        person: The initial estimate that provides the crop. The person's mask is drawn around its
+            keypoints, unless `true_flows` has such masks.
+        true_flows: The T-1 dense ground-truth flows. Without them, the dense metrics are NaN.
+
+    Returns:
+        The values of each metric, by its name. Distances are in pixels of the original video.
 
     Raises:
-        InputError: The numbers of frames differ.
+        InputError: The flows, the pose and the ground truth cover different numbers of frames.
     """
     pose_joints = mask_points(pose.joints_2d, pose.estimated[:, None]).astype(float)
     n_frames = len(truth.joints_2d)
-    expected = f"but the ground truth has {n_frames} frames"
+    expected = f"but the ground truth has {format_count(n_frames, 'frame')}"
     for name, stream in (("flow", flows), ("true flow", true_flows)):
         if stream is not None:
-            check(len(stream) == n_frames - 1, name, f"{len(stream)} flow fields, {expected}")
-    check(len(pose_joints) == n_frames, "pose", f"{len(pose_joints)} frames, {expected}")
+            n_flows = format_count(len(stream), "flow field")
+            check(len(stream) == n_frames - 1, name, f"{n_flows}, {expected}")
+    problem = f"{format_count(len(pose_joints), 'frame')}, {expected}"
+    check(len(pose_joints) == n_frames, "pose", problem)
     crop = person.header.crop
     persons = draw_person_masks(person.pose, person.keypoints, crop.size[::-1])
     if true_flows and true_flows[0].person is not None:
@@ -247,37 +320,43 @@ def score_flow(
 
 
 def end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:
-    """Compute the end-point error (EPE): the distance between the flow and a joint's motion.
+    """Compute the end-point error (EPE) of optical flow at joints whose positions are known.
+
+    The error is the distance between the flow, sampled bilinearly at a joint, and the joint's
+    displacement to the next frame.
 
     Args:
-        flows: T-1 flows, px. They are sampled bilinearly.
-        joints: Positions in px, shape (T, J, 2); NaN where they are missing.
-        scale: Their px per px of the video.
+        flows: The T-1 flows in pixels, each of shape (H, W, 2).
+        joints: The joint positions in the same pixels, shape (T, J, 2); NaN where missing.
+        scale: The x and y factors by which the frames were scaled from the original video, either
+            one pair or one pair per frame. The errors are divided by them.
 
     Returns:
-        The errors in px of the video, shape (T-1, J); NaN for joints that are missing or outside
-        the image.
+        The errors in pixels of the original video, shape (T-1, J); NaN for joints that are missing
+        or outside the image.
     """
     residuals = sample_flow_at_joints(joints, flows) - np.diff(joints, axis=0)
-    # A residual is the distance between two points of the next frame.
+    # A residual joins two points of the next frame, so that frame's scale applies.
     return MetricValues(norm(residuals / np.broadcast_to(scale, (len(joints), 2))[1:, None]))
 
 
 def paper_end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:
-    """Compute the end-point error as the authors' code does (docs/paper.md, 9).
+    """Compute the flow's end-point error at the joints exactly as the paper's original code does.
 
-    The flow is read at the nearest pixel. Of several joints at one pixel, only the last counts.
-    The sum over the joints is divided by `PAPER_N_JOINTS`, however many of them count.
-    Negative coordinates wrap around to the opposite border. Other joints outside the image are
-    ignored; the authors' code would fail.
+    That protocol differs from the standard one (docs/paper.md, 9). The flow is read at the nearest
+    pixel. Of several joints on one pixel, only the last counts. The sum over the joints is divided
+    by 32, however many joints count. Negative coordinates wrap around to the opposite border. Other
+    joints outside the image are ignored here; the original code would fail on them.
 
     Args:
-        flows: T-1 flows, px.
-        joints: Positions in px, shape (T, J, 2); NaN where they are missing.
-        scale: Their px per px of the video.
+        flows: The T-1 flows in pixels, each of shape (H, W, 2).
+        joints: The true joint positions in the same pixels, shape (T, J, 2); NaN where missing.
+        scale: The x and y factors by which the frames were scaled from the original video, either
+            one pair or one pair per frame. The errors are divided by them.
 
     Returns:
-        The errors in px of the video, shape (T-1,); NaN for pairs without joints.
+        One error per frame pair in pixels of the original video, shape (T-1,); NaN for pairs
+        without joints.
     """
     height, width = flows[0].shape[:2]
     error_sums, scales = np.full(len(flows), np.nan), np.broadcast_to(scale, (len(joints), 2))
@@ -295,15 +374,19 @@ def paper_end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)
 
 
 def summarise_pixel_errors(pairs: Iterable[tuple[Flow, GroundTruthFlow]]) -> dict[str, np.ndarray]:
-    """Compare flows with a dense ground truth, as the benchmarks MPI-Sintel and KITTI do.
+    """Compute the dense flow metrics of MPI-Sintel and KITTI over all pixels of a sequence.
+
+    Pixels whose ground truth is NaN are ignored.
 
     Args:
-        pairs: For each pair of frames, the flow in px, and the true flow with its masks.
+        pairs: For each pair of frames, the estimated flow and the ground-truth flow with its masks.
+            Both flows are in pixels, with the shape (H, W, 2).
 
     Returns:
-        Means over the pixels of all pairs, each of shape (1,): the end-point error by region, and
-        the percentages `below_1`, `below_3`, `below_5` and `outliers`. A mean is NaN if there are
-        no pairs, or if a mask that it needs is missing.
+        Means of shape (1,), by name. "everywhere", "person", "background", "border", "matched" and
+        "unmatched" are the end-point errors in these regions. "below_1", "below_3", "below_5" and
+        "outliers" are percentages of the pixels. A mean is NaN if there are no pairs, or if the
+        mask of its region is missing or empty.
     """
     totals: dict[str, np.ndarray] = defaultdict(lambda: np.zeros(2))  # sum and count
     for flow, true in pairs:
@@ -321,7 +404,10 @@ def summarise_pixel_errors(pairs: Iterable[tuple[Flow, GroundTruthFlow]]) -> dic
 
 
 def _region_masks(true: GroundTruthFlow) -> dict[str, Mask]:
-    """The regions of the image by name, as far as the ground truth has the masks for them."""
+    """Return the masks of the image regions over which the dense flow error is averaged, by name.
+
+    A region is left out if the ground truth lacks the person or occlusion mask that defines it.
+    """
     masks = {"everywhere": np.ones(true.flow.shape[:2], bool)}
     if (person := true.person) is not None:
         border = _border_mask(person) if person.any() else np.zeros_like(person)
@@ -332,7 +418,7 @@ def _region_masks(true: GroundTruthFlow) -> dict[str, Mask]:
 
 
 def _border_mask(person: Mask) -> Mask:
-    """The pixels near the outline of the person, on both sides of it."""
+    """Return the mask of a band along the person's outline, which extends to both sides of it."""
     height_px = max(int(np.ptp(pixels)) + 1 for pixels in np.nonzero(person))
     max_distance_px = max(1.0, _BORDER_FRACTION * height_px)
     border = np.zeros_like(person)

@@ -1,4 +1,8 @@
-"""The description of a metric, its values, and the scores of a sequence."""
+"""Classes that describe a metric and hold its values.
+
+A `Metric` is a definition, such as MPJPE. `MetricValues` holds its values in one video, and
+`Scores` holds the values of all metrics for one method in one video.
+"""
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -12,16 +16,20 @@ from flowpose.arrays import FrameMask, Values
 
 @dataclass(frozen=True)
 class Metric:
-    """A metric: how it is computed, and how tables and figures show it.
+    """The definition of an evaluation metric, and how tables and figures display it.
 
     Attributes:
-        name: Its column in CSV files, and its dataset in HDF5 files.
-        title: Its name in Markdown, LaTeX and figures.
-        compute: Computes its values; see `MetricValues`. Its docstring is the definition.
-        digits: The number of decimals to show.
-        span: The number of consecutive frames that one value needs. None means all frames.
-        at_true_joints: Whether it is measured at the joints of the 2D ground truth, which may have
-            another skeleton than the pose.
+        name: The identifier, such as "mpjpe_mm". It names the CSV column and the HDF5 dataset.
+        title: The name for readers, such as "MPJPE", used in Markdown, LaTeX and figures.
+        unit: The unit of the values, such as "mm".
+        compute: The function that returns the values for a `PoseCase` or a `FlowCase`, usually per
+            frame and joint. Its docstring is the metric's definition in the documentation.
+        digits: The number of decimals to display.
+        span: The number of consecutive frames that one value needs, such as 3 for an acceleration.
+            None means that the whole sequence gives one value.
+        better: Whether lower or higher values are better.
+        at_true_joints: Whether the metric is measured at the joints of the 2D ground truth, whose
+            skeleton may differ from the 14 joints of the estimated pose.
     """
 
     name: str
@@ -35,24 +43,42 @@ class Metric:
 
     @property
     def heading(self) -> str:
-        """Title and unit, as the heading of a column."""
+        """The column heading with title and unit, such as "MPJPE (mm)"."""
         return f"{self.title} ({self.unit})"
 
     def format(self, value: float, sign: str = "") -> str:
-        """Round a value to `digits`. NaN becomes an empty text. The `sign` "+" is always shown."""
+        """Format a value of this metric as text, with the metric's number of decimals.
+
+        Args:
+            value: The number to format.
+            sign: "+" to show a plus sign before positive values, as differences do.
+
+        Returns:
+            The rounded number with a typographic minus sign, or "" for NaN.
+        """
         return "" if np.isnan(value) else f"{value:{sign}z.{self.digits}f}".replace("-", "−")
 
     @property
     def definition(self) -> str:
-        """Its text for docs/results.md."""
+        """The metric's definition for readers: the docstring of `compute`, on one line."""
         return " ".join((self.compute.__doc__ or "").split())
 
 
 class MetricList(list[Metric]):
-    """Metrics in the order of their definitions, which is that of the table's columns."""
+    """A registry of metrics. Their order of registration is the order of the table columns."""
 
     def define(self, name: str, title: str, unit: str, **options: Any) -> Callable[[Any], Any]:
-        """Return a decorator that adds its function to this list, as a `Metric`."""
+        """Return a decorator that registers a function as a metric in this list.
+
+        Args:
+            name: The metric's identifier and CSV column, such as "mpjpe_mm".
+            title: The metric's name for readers, such as "MPJPE".
+            unit: The unit of the values, such as "mm".
+            **options: Further fields of `Metric`, such as `digits` and `span`.
+
+        Returns:
+            A decorator that appends the metric, and returns the function unchanged.
+        """
 
         def add(compute: Callable[[Any], np.ndarray]) -> Callable[[Any], np.ndarray]:
             self.append(Metric(name, title, unit, compute, **options))
@@ -63,46 +89,61 @@ class MetricList(list[Metric]):
 
 @dataclass(frozen=True)
 class MetricValues:
-    """The values of one metric in one sequence.
+    """The values of one metric in one video sequence, before they are averaged.
 
     Attributes:
-        values: Shape (n,), or (n, J) with a column for each joint or bone; NaN where there is no
-            value. Row t is computed from the frames t to t + `Metric.span` - 1. A metric of the
-            whole sequence has one row.
+        values: An array of shape (n,), or (n, J) with a column for each joint or bone; NaN where
+            there is no value. Row t is computed from the `Metric.span` frames that begin at frame
+            t. A metric of the whole sequence has a single row.
     """
 
     values: Float[np.ndarray, "n *J"]
 
     @property
     def valid(self) -> Bool[np.ndarray, "n *J"]:
-        """The mask of the finite values."""
+        """A boolean mask with the shape of `values`, true where the value is finite."""
         return np.isfinite(self.values)
 
     def mean(self) -> float:
-        """Average the valid values of all frames and joints; NaN if there are none."""
+        """Return the mean over all frames and joints, ignoring NaN; NaN if no value is finite."""
         return float(self.values[self.valid].mean()) if self.valid.any() else float("nan")
 
     def frame_means(self) -> Values:
-        """Average the valid values of each row; NaN if a row has none. The shape is (n,)."""
+        """Average over the joints in each frame. The result has shape (n,), and may have NaN."""
         return np.array([MetricValues(np.ravel(row)).mean() for row in self.values])
 
 
 def pooled_mean(sequences: Iterable[MetricValues]) -> float:
-    """Average the valid values of several sequences, so that a longer one counts more."""
+    """Average one metric over all frames and joints of several sequences.
+
+    Every finite value has the same weight, so a longer sequence counts more than a shorter one.
+
+    Args:
+        sequences: The metric's values in each sequence.
+
+    Returns:
+        The mean, or NaN if no value is finite.
+    """
     return MetricValues(np.concatenate([item.values for item in sequences], axis=None)).mean()
 
 
 @dataclass(frozen=True)
 class Scores:
-    """The metrics of one pose, and of its flow if it has one.
+    """The values of all metrics for one method in one video sequence.
 
     Attributes:
-        metrics: The values of the metrics that were computed, by name.
-        flags: The frames that have each of `flowpose.evaluation.metrics.pose.FRAME_FLAGS`.
-        rate_hz: The rate of the frames that are used.
-        width_px: The width of the flow, or NaN without one.
-        precision: That of the network which computed the flow, such as "int8". Empty without one.
-        method: The id of the method. With `sequence`, it says where a file belongs in the table.
+        metrics: The values of each computed metric, by its name. The flow metrics are absent if the
+            method has no flow.
+        flags: Boolean masks of shape (T,) that mark the "scored", "interpolated", "repaired" and
+            "masked" frames, as defined by `FRAME_FLAGS` in `metrics.pose`.
+        rate_hz: The frame rate of the frames selected for processing, Hz.
+        has_person: False if the initial estimate found no person in any frame.
+        width_px: The width of the flow fields in pixels, or NaN without a flow.
+        method: The method's identifier. Together with `sequence`, it assigns a file of scores to a
+            row of the result tables.
+        sequence: The name of the video sequence.
+        precision: The number format in which the flow network ran, such as "int8". Empty if no
+            network computed the flow.
     """
 
     metrics: dict[str, MetricValues]
@@ -115,5 +156,5 @@ class Scores:
     precision: str = ""
 
     def has_values(self, name: str) -> bool:
-        """Test whether a metric was computed, and has any valid value."""
+        """Return whether the named metric was computed and has at least one finite value."""
         return name in self.metrics and bool(self.metrics[name].valid.any())

@@ -1,4 +1,8 @@
-"""The names of all metrics. Snakemake checks the key `metrics` with them, even without NumPy."""
+"""The names of all metrics, for validating the config key `metrics`.
+
+The list repeats the names that `pose` and `flow` define, because Snakemake validates the config in
+an environment that may lack NumPy, and so cannot import those modules.
+"""
 
 METRIC_NAMES = [
     "mpjpe_mm",

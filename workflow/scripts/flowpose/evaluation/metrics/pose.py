@@ -1,4 +1,9 @@
-"""Metrics of a pose, with and without ground truth. Each is a function of a `PoseCase`."""
+"""Metrics of an estimated human pose, with and without ground truth.
+
+`mpjpe`, `pa_mpjpe` and `n_mpjpe` work on plain arrays. The columns of the result tables are the
+private functions that `POSE_METRICS.define` registers: each takes a `PoseCase`, and its docstring
+is its definition in docs/results.md. `score_pose` computes all of them for one video.
+"""
 
 from dataclasses import dataclass
 
@@ -26,50 +31,52 @@ from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, Pose
 
 POSE_METRICS = MetricList()
-# The kinds of frames that the scores flag, and that the table counts.
+# The per-frame flags of `Scores`, with their definitions for the docs. sequences.csv counts them.
 FRAME_FLAGS = {
-    "scored": "Frames with a score for the 3D pose; the others lack ground truth.",
-    "interpolated": "Frames whose estimate was missing or impossible.",
-    "repaired": "Frames in which left and right were corrected.",
-    "masked": "Frames in which a 2D keypoint was ignored.",
+    "scored": "The number of frames whose 3D pose is scored. The others lack ground truth.",
+    "interpolated": "The number of frames whose initial estimate was missing or implausible.",
+    "repaired": "The number of frames in which a left/right swap was corrected.",
+    "masked": "The number of frames in which a 2D keypoint was ignored as an outlier.",
 }
 
 _MM_PER_M = 1000.0
-# With fewer points, the best rotation is not unique.
+# With fewer joints, the rotation of the Procrustes alignment is not unique.
 _MIN_ALIGNED_JOINTS = 3
 # The threshold of the percentage of correct keypoints (PCK) in Mehta et al. (3DV 2017).
 _PCK_MM = 150
-# Their area under the curve (AUC) is the mean of PCK at thresholds in steps of this size.
+# The area under the curve (AUC) is the mean of the PCK at thresholds that are this far apart.
 _AUC_STEP_MM = 5
 # A 2D joint is correct within this fraction of the person's height (Yang and Ramanan, PAMI 2013).
 _PCK_2D_FRACTION = 0.1
 # If the true and the detected person differ in size by more than this factor, the ground truth is
 # for images of another resolution.
 _MAX_SIZE_RATIO = 1.33
-# True joints that correlate less with the keypoints are in other axes.
+# If the projected 3D ground truth correlates less with the keypoints, its axes are wrong.
 _MIN_CORRELATION = 0.3
 
 Errors = Float[np.ndarray, "T J"]
 
 
 def mpjpe(predicted: Points3D, true: Points3D) -> Errors:
-    """Compute the position error of each joint, relative to the middle of the hips.
+    """Compute the per-joint position errors of a 3D pose, whose mean is the MPJPE.
 
-    The mean of these errors is the mean per-joint position error (MPJPE), protocol 1 of Human3.6M
-    (Ionescu et al., PAMI 2014).
+    The mean per-joint position error (MPJPE) is protocol 1 of Human3.6M (Ionescu et al., PAMI
+    2014). In each frame, both poses are first translated so that the midpoint of their hips is at
+    the origin. The error of a joint is then its Euclidean distance from the true joint.
 
     Args:
-        predicted: Joints in m, shape (T, 14, 3), in the order of `METRO_14`; NaN where missing.
-        true: The ground truth, in the same form.
+        predicted: The estimated joints in m, shape (T, 14, 3), in the order of `METRO_14`; NaN
+            where a joint is missing.
+        true: The ground-truth joints, with the same unit, shape and order.
 
     Returns:
         The errors in mm, shape (T, 14); NaN for missing joints, and in frames that lack a hip.
-        `np.nanmean` gives the MPJPE.
+        Their `np.nanmean` is the MPJPE.
 
     Examples:
         >>> true = np.random.default_rng(0).normal(size=(5, 14, 3))
-        >>> predicted = true + [0, 0, 2]  # a translation is no error
-        >>> predicted[:, 13, 0] += 0.07  # but a head that is 7 cm too far right is
+        >>> predicted = true + [0, 0, 2]  # moving the whole body causes no error
+        >>> predicted[:, 13, 0] += 0.07  # moving only the head by 7 cm does
         >>> errors = mpjpe(predicted, true)
         >>> print(errors.shape, errors[0, 13].round(1), errors.mean().round(1))
         (5, 14) 70.0 5.0
@@ -78,20 +85,22 @@ def mpjpe(predicted: Points3D, true: Points3D) -> Errors:
 
 
 def n_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
-    """Compute the position error of each joint after the least-squares scaling of each frame.
+    """Compute the per-joint position errors after scale alignment, whose mean is the N-MPJPE.
 
-    The mean of these errors is the normalized MPJPE (Rhodin et al., CVPR 2018).
+    In each frame, both poses are centred at the midpoint of their hips, and the estimate is scaled
+    to fit the ground truth in the least-squares sense (Rhodin et al., CVPR 2018).
 
     Args:
-        predicted: Joints in m, shape (T, 14, 3), in the order of `METRO_14`; NaN where missing.
-        true: The ground truth, in the same form.
+        predicted: The estimated joints in m, shape (T, 14, 3), in the order of `METRO_14`; NaN
+            where a joint is missing.
+        true: The ground-truth joints, with the same unit, shape and order.
 
     Returns:
         The errors in mm, shape (T, 14); NaN for missing joints, and in frames that lack a hip.
 
     Examples:
         >>> true = np.random.default_rng(0).normal(size=(5, 14, 3))
-        >>> print(n_mpjpe(1.2 * true, true).mean().round(1))  # a wrong size is no error
+        >>> print(n_mpjpe(1.2 * true, true).mean().round(1))  # a wrong body size causes no error
         0.0
     """
     source = mask_points(root_relative(predicted), is_finite(true))
@@ -102,24 +111,29 @@ def n_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
 
 
 def pa_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
-    """Compute the position error of each joint after the Procrustes alignment of each frame.
+    """Compute the per-joint errors after Procrustes alignment, whose mean is the PA-MPJPE.
 
-    The alignment is the least-squares rotation, scaling and translation (Umeyama, PAMI 1991). The
-    mean of these errors is the PA-MPJPE, protocol 2 of Human3.6M.
+    In each frame, the estimate is rotated, scaled and translated to fit the ground truth in the
+    least-squares sense (Umeyama, PAMI 1991). So only errors in the shape of the pose remain.
+    PA-MPJPE is protocol 2 of Human3.6M.
 
     Args:
-        predicted: Joints of any skeleton in m, shape (T, J, 3); NaN where missing.
-        true: The ground truth, in the same form.
+        predicted: The estimated joints of any skeleton in m, shape (T, J, 3); NaN where a joint is
+            missing.
+        true: The ground-truth joints, with the same unit, shape and order.
 
     Returns:
-        The errors in mm, shape (T, J); NaN for missing joints, and in frames with fewer than three
-        joints.
+        The errors in mm, shape (T, J); NaN for missing joints, and in frames in which fewer than
+        three joints are known in both poses. Their `np.nanmean` is the PA-MPJPE.
 
     Examples:
+        A pose that is only scaled, rotated and moved has no error:
+
         >>> true = np.random.default_rng(0).normal(size=(5, 14, 3))
         >>> rotation = np.array([[0, 0, 1], [0, 1, 0], [-1, 0, 0]])
-        >>> print(pa_mpjpe(1.2 * true @ rotation + [0, 0, 2], true).mean().round(1))
-        0.0
+        >>> errors = pa_mpjpe(1.2 * true @ rotation + [0, 0, 2], true)
+        >>> print(errors.shape, errors.mean().round(1))
+        (5, 14) 0.0
     """
     valid = is_finite(predicted) & is_finite(true)
     valid &= valid.sum(1, keepdims=True) >= _MIN_ALIGNED_JOINTS
@@ -133,16 +147,16 @@ def pa_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
 
 
 def derivative_magnitude(joints: Points3D, time: Times, order: int) -> Float[np.ndarray, "n 14"]:
-    """Compute the magnitude of a time derivative of the joints, relative to the hips.
+    """Compute the speed, acceleration or jerk of each joint, relative to the midpoint of the hips.
 
     Args:
-        joints: Positions in m, shape (T, 14, 3).
-        time: The time of each frame, s. The steps may be uneven.
-        order: 1 for the speed, 2 for the acceleration, 3 for the jerk.
+        joints: The joint positions in m, shape (T, 14, 3).
+        time: The timestamp of each frame in s, shape (T,). The intervals may be uneven.
+        order: The order of the time derivative: 1 for speed, 2 for acceleration, 3 for jerk.
 
     Returns:
-        The magnitudes in m/s^order, shape (T - order, 14). Row t comes from the divided difference
-        of the frames t to t + order.
+        The Euclidean norm of the derivative in m/s^order, shape (T - order, 14). Row t comes from
+        the divided difference of the frames t to t + order.
     """
     derivative = root_relative(joints.astype(np.float64))
     for k in range(1, order + 1):
@@ -152,15 +166,18 @@ def derivative_magnitude(joints: Points3D, time: Times, order: int) -> Float[np.
 
 @dataclass(frozen=True)
 class PoseCase:
-    """A pose, and all that it can be compared with. Missing joints are NaN.
+    """The input of every pose metric: an estimated pose, and the references to compare it with.
+
+    All arrays cover the same T frames. Missing joints are NaN.
 
     Attributes:
-        joints_3d: The pose in camera coordinates, m, shape (T, 14, 3).
-        true_3d: Its ground truth.
-        joints_2d: The projected pose in px of the video, shape (T, 14, 2).
-        true_2d: Its ground truth.
-        keypoints: The detected keypoints.
-        time: The time of each frame, s.
+        joints_3d: The estimated joints in camera coordinates, m, shape (T, 14, 3).
+        true_3d: The ground-truth joints in camera coordinates, m, shape (T, 14, 3).
+        joints_2d: The estimated joints, projected to pixels of the original video, shape (T, 14,
+            2).
+        true_2d: The ground-truth joints in pixels of the original video, shape (T, 14, 2).
+        keypoints: The 2D detector's keypoints in pixels of the original video, shape (T, 14, 2).
+        time: The timestamp of each frame in s, shape (T,).
     """
 
     joints_3d: Points3D
@@ -172,47 +189,47 @@ class PoseCase:
 
     @property
     def residuals_3d(self) -> Points3D:
-        """The pose minus its ground truth, m."""
+        """The estimated minus the true 3D joint positions in m, shape (T, 14, 3)."""
         return self.joints_3d.astype(float) - self.true_3d
 
     @property
     def residuals_2d(self) -> Points2D:
-        """The projected pose minus its ground truth, px."""
+        """The estimated minus the true 2D joint positions in pixels, shape (T, 14, 2)."""
         return self.joints_2d.astype(float) - self.true_2d
 
 
 @POSE_METRICS.define("mpjpe_mm", "MPJPE", "mm")
 def _mpjpe(case: PoseCase) -> np.ndarray:
-    """Mean distance of the joints from the ground truth, relative to the hips.
+    """Mean distance of the 3D joints from the ground truth, after aligning the hips' midpoints.
 
-    (Ionescu et al., PAMI 2014)
+    This is the mean per-joint position error, MPJPE (Ionescu et al., PAMI 2014).
     """
     return mpjpe(case.joints_3d, case.true_3d)
 
 
 @POSE_METRICS.define("pa_mpjpe_mm", "PA-MPJPE", "mm")
 def _pa_mpjpe(case: PoseCase) -> np.ndarray:
-    """MPJPE after the least-squares rotation, translation and scale of each frame.
+    """Mean 3D joint error after Procrustes alignment of each frame to the ground truth.
 
-    (Umeyama, PAMI 1991)
+    The alignment is the least-squares rotation, translation and scaling (Umeyama, PAMI 1991).
     """
     return pa_mpjpe(case.joints_3d, case.true_3d)
 
 
 @POSE_METRICS.define("n_mpjpe_mm", "N-MPJPE", "mm")
 def _n_mpjpe(case: PoseCase) -> np.ndarray:
-    """MPJPE after the least-squares scale of each frame.
+    """Mean 3D joint error after aligning the hips and scaling each frame to the ground truth.
 
-    (Rhodin et al., CVPR 2018)
+    The scale is the least-squares one (Rhodin et al., CVPR 2018).
     """
     return n_mpjpe(case.joints_3d, case.true_3d)
 
 
 @POSE_METRICS.define("accel_mm", "Accel. error", "mm/frame²", span=3)
 def _acceleration_error_per_frame(case: PoseCase) -> np.ndarray:
-    """Mean error of the joints' acceleration.
+    """Mean difference between the estimated and the true 3D joint acceleration, in mm/frame².
 
-    (Kanazawa et al., CVPR 2019)
+    Accelerations are relative to the hips. Jitter raises this error (Kanazawa et al., CVPR 2019).
     """
     time_in_frames = case.time * frame_rate(case.time)
     return _MM_PER_M * derivative_magnitude(case.residuals_3d, time_in_frames, 2)
@@ -220,13 +237,19 @@ def _acceleration_error_per_frame(case: PoseCase) -> np.ndarray:
 
 @POSE_METRICS.define("accel_m_s2", "Accel. error", "m/s²", digits=2, span=3)
 def _acceleration_error(case: PoseCase) -> np.ndarray:
-    """The same in m/s², to compare videos with different frame rates."""
+    """Mean difference between the estimated and the true 3D joint acceleration, in m/s².
+
+    Unlike mm/frame², this unit is comparable between videos with different frame rates.
+    """
     return derivative_magnitude(case.residuals_3d, case.time, 2)
 
 
 @POSE_METRICS.define("path_mm", "Trajectory error", "mm")
 def _path_error(case: PoseCase) -> np.ndarray:
-    """Mean distance of the hips from their true path, if both paths have the same mean."""
+    """Mean distance between the estimated and the true 3D trajectory of the hips' midpoint.
+
+    A constant offset between the two trajectories is removed first.
+    """
     # A constant offset is no error, because the distance from the camera is ambiguous without the
     # person's size.
     root_residuals = subtract_mean(case.residuals_3d[:, HIPS].mean(1, keepdims=True), 0)
@@ -235,74 +258,85 @@ def _path_error(case: PoseCase) -> np.ndarray:
 
 @POSE_METRICS.define("pck_150_percent", "PCK at 150 mm", "%", better="higher")
 def _pck(case: PoseCase) -> np.ndarray:
-    """Percentage of the joints within 150 mm of the truth, relative to the hips.
+    """Percentage of correct keypoints (PCK): the 3D joints within 150 mm of the ground truth.
 
-    (Mehta et al., 3DV 2017)
+    The midpoints of the hips are aligned first (Mehta et al., 3DV 2017).
     """
     return _percent_correct(_mpjpe(case), _PCK_MM)
 
 
 @POSE_METRICS.define("auc_150_percent", "AUC to 150 mm", "%", better="higher")
 def _auc(case: PoseCase) -> np.ndarray:
-    """Mean of PCK at 0, 5, ..., 150 mm."""
+    """Area under the curve of the percentage of correct 3D keypoints (PCK), up to 150 mm.
+
+    This is the mean of the PCK at the thresholds 0, 5, ..., 150 mm.
+    """
     return _percent_correct(_mpjpe(case), *range(0, _PCK_MM + 1, _AUC_STEP_MM))
 
 
 @POSE_METRICS.define("flexion_deg", "Flexion MAE", "degrees")
 def _flexion_error(case: PoseCase) -> np.ndarray:
-    """Mean absolute error of the flexion of hips, knees and elbows."""
+    """Mean absolute error of the flexion angles of the hips, knees and elbows, in degrees."""
     angles, true_angles = joint_angles(case.joints_3d), joint_angles(case.true_3d)
     return angle_differences(angles["flexion"], true_angles["flexion"])
 
 
 @POSE_METRICS.define("motion_px", "2D velocity error", "px", digits=3, span=2)
 def _motion_error(case: PoseCase) -> np.ndarray:
-    """Mean error of the joints' motion in the image, from frame to frame."""
+    """Mean error of the 2D joints' displacement from one frame to the next, in pixels."""
     return norm(np.diff(case.residuals_2d, axis=0))
 
 
 @POSE_METRICS.define("error_2d_px", "2D error", "px", digits=2)
 def _error_2d(case: PoseCase) -> np.ndarray:
-    """Mean distance of the joints from the ground truth in the image."""
+    """Mean distance of the projected joints from the 2D ground truth, in pixels."""
     return norm(case.residuals_2d)
 
 
 @POSE_METRICS.define("pck_2d_percent", "2D PCK", "%", better="higher")
 def _pck_2d(case: PoseCase) -> np.ndarray:
-    """Percentage of the joints with a 2D error of up to 10 % of the person's size.
+    """Percentage of 2D joints whose error is at most 10 % of the person's size in the image.
 
-    (After Yang and Ramanan, PAMI 2013)
+    This follows Yang and Ramanan (PAMI 2013).
     """
     return _percent_correct(_error_2d(case), _PCK_2D_FRACTION * person_height(case.true_2d))
 
 
 @POSE_METRICS.define("pose_detections_px", "Reprojection error", "px", digits=2)
 def _distance_from_keypoints(case: PoseCase) -> np.ndarray:
-    """Mean distance of the joints from the 2D keypoints. It needs no ground truth.
+    """Mean distance of the projected joints from the detected 2D keypoints, in pixels.
 
-    If the method has repaired the keypoints, it is compared with the repaired ones.
+    No ground truth is needed. If the method has repaired keypoints, such as a left/right swap, the
+    repaired keypoints are used.
     """
     return norm(case.joints_2d.astype(float) - case.keypoints)
 
 
 @POSE_METRICS.define("bone_sd_mm", "Bone length SD", "mm", span=None)
 def _bone_variation(case: PoseCase) -> np.ndarray:
-    """Mean standard deviation of a bone's length over time. It needs no ground truth."""
+    """Standard deviation of each bone's length over time, averaged over the bones.
+
+    Real bones are rigid, so the ideal value is 0. No ground truth is needed.
+    """
     lengths = np.ma.masked_invalid(_MM_PER_M * vectors.bone_lengths(case.joints_3d.astype(float)))
     return np.where(lengths.count(0) > 1, lengths.std(0), np.nan)[None]
 
 
 @POSE_METRICS.define("pose_accel_m_s2", "Acceleration", "m/s²", digits=2, span=3)
 def _acceleration(case: PoseCase) -> np.ndarray:
-    """Mean acceleration of the joints, relative to the hips. It needs no ground truth."""
+    """Mean magnitude of the joints' 3D acceleration, relative to the hips.
+
+    No ground truth is needed.
+    """
     return derivative_magnitude(case.joints_3d, case.time, 2)
 
 
 @POSE_METRICS.define("pose_jerk_m_s3", "Jerk", "m/s³", span=4)
 def _jerk(case: PoseCase) -> np.ndarray:
-    """Mean jerk of the joints: how much the pose trembles. It needs no ground truth.
+    """Mean magnitude of the joints' jerk (third time derivative), a measure of jitter.
 
-    (Flash and Hogan, J. Neurosci. 1985)
+    Positions are relative to the hips. No ground truth is needed (Flash and Hogan, J. Neurosci.
+    1985).
     """
     return derivative_magnitude(case.joints_3d, case.time, 3)
 
@@ -314,15 +348,27 @@ def score_pose(
     keypoints: Keypoints,
     crop: CropTransform | TrackingCrop,
 ) -> Scores:
-    """Compute all POSE_METRICS of a pose.
+    """Compute all pose metrics, such as MPJPE, for one method's pose in one video.
 
-    Every frame with a ground truth is scored, also if its estimate was interpolated.
-    Only the joints of the `initial` estimate are evaluated, so that methods are comparable.
-    The 2D joints are converted by the `crop` of the frames, so all errors are in px of the video.
+    Every frame that has ground truth is scored, even if the estimator failed there and the pose was
+    interpolated. So a method cannot lower its error by skipping hard frames.
+
+    Args:
+        pose: The pose to evaluate, in T frames.
+        initial: The unrefined pose from which the method started. Only joints that it has are
+            evaluated, so that all methods are scored on the same joints.
+        truth: The ground-truth joints in the same frames. Any or all of them may be missing.
+        keypoints: The detected 2D keypoints, for the reprojection error and for sanity checks.
+        crop: The mapping between the original video and the cropped and scaled frames. It converts
+            the 2D joints, so that errors are in pixels of the original video.
+
+    Returns:
+        The values of each metric, mostly per frame and joint, and masks of the frames that were
+        scored, interpolated or repaired.
 
     Raises:
         InputError: The pose lacks joints of the initial estimate. Or the ground truth has another
-            number of frames, or is for images of another size.
+            number of frames, is for another image resolution, or is not in camera coordinates.
     """
     _check_joints(pose, initial, truth)
     true_2d = truth.metro_joints_2d()
@@ -349,17 +395,25 @@ def score_pose(
 
 
 def _check_joints(pose: Pose, initial: Pose, truth: GroundTruth) -> None:
-    """Raise an InputError unless a pose has the truth's frames and the estimate's joints."""
+    """Raise an InputError if a pose's shape differs from the ground truth's, or joints are lost.
+
+    A joint is lost if it is finite in the initial estimate, but not in the pose.
+    """
     shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
-    problem = f"its shape is {shape}, but the ground truth's is {true_shape}"
-    check(shape == true_shape, "the pose", problem)
+    problem = f"the joints have the shape {shape}, but the ground truth has {true_shape}"
+    check(shape == true_shape, "the pose", problem, "both must cover the same frames")
     is_complete = is_finite(pose.joints_2d[is_finite(initial.joints_2d)]).all()
     is_complete &= is_finite(pose.joints_camera[is_finite(initial.joints_3d)]).all()
-    check(is_complete, "the pose", "it lacks joints that the initial estimate has")
+    check(is_complete, "the pose", "some joints that the initial estimate has are missing (NaN)")
 
 
 def _flag_repairs(pose: Pose) -> dict[str, FrameMask]:
-    """Find the frames that were interpolated, repaired or masked."""
+    """Mark the frames in which the pose was interpolated, or its inputs were corrected.
+
+    Returns:
+        Masks of shape (T,): "interpolated" for frames without a usable estimate, "repaired" for a
+        corrected left/right swap, and "masked" for a keypoint that was ignored as an outlier.
+    """
     estimated, repairs = pose.estimated, pose.repairs
     return {
         "interpolated": ~estimated & estimated.any(),
@@ -369,25 +423,32 @@ def _flag_repairs(pose: Pose) -> dict[str, FrameMask]:
 
 
 def _percent_correct(errors: Errors, *thresholds: float) -> Errors:
-    """For each error, the percentage of the thresholds that it does not exceed; NaN stays NaN."""
+    """Convert joint errors to PCK scores: 100 if an error is within the threshold, and else 0.
+
+    With several thresholds, the scores are averaged over them. NaN stays NaN.
+    """
     return np.asarray(100 * np.heaviside(np.array(thresholds) - errors[..., None], 1).mean(-1))
 
 
 def _check_person_size(true: Points2D, keypoints: Points2D) -> None:
-    """Raise an InputError if the ground truth is for images of another size than the video's."""
+    """Raise an InputError if the person's size differs much between 2D labels and 2D keypoints.
+
+    The usual cause is ground truth that was made for another resolution of the video.
+    """
     in_both = is_finite(true + keypoints)
     true_height = person_height(mask_points(true, in_both))
     ratio = true_height / person_height(mask_points(keypoints, in_both))
-    problem = (
-        f"in the image, the ground-truth person is {ratio:.2g} times as large as the detected one"
-    )
+    problem = f"the labelled person is {ratio:.2g} times as large as the detected one in the image"
     remedy = "is the ground truth or its calibration for a different resolution?"
     is_plausible = np.isnan(ratio) or 1 / _MAX_SIZE_RATIO < ratio < _MAX_SIZE_RATIO
     check(is_plausible, "truth", problem, remedy)
 
 
 def _check_axes(true: Points3D, keypoints: Points2D) -> None:
-    """Raise an InputError unless the rays to the true joints have the shape of the keypoints."""
-    remedy = "use the camera's coordinates: x is right, y down, z forward"
+    """Raise an InputError if the projected 3D ground truth does not correlate with the keypoints.
+
+    The usual cause is ground truth in world coordinates instead of camera coordinates.
+    """
+    remedy = "give them in camera coordinates: x right, y down, z forward"
     is_wrong = correlate_with_image(true, keypoints) < _MIN_CORRELATION
-    check(not is_wrong, "truth", "it does not fit the person in the video", remedy)
+    check(not is_wrong, "truth", "the 3D labels do not match the person in the video", remedy)

@@ -1,4 +1,8 @@
-"""All metrics, and the file with the scores of one method in one sequence."""
+"""The list of all metrics, the choice of the main ones, and the HDF5 file of scores.
+
+The workflow writes one such file, `scores/<method>.h5`, for each method and video sequence. The
+result tables and the figures are made from these files.
+"""
 
 from collections.abc import Collection, Sequence
 
@@ -15,8 +19,8 @@ from flowpose.io.storage.provenance import Provenance
 # In the order of the table's columns.
 METRICS = (*POSE_METRICS, *FLOW_METRICS)
 METRICS_BY_NAME = {metric.name: metric for metric in METRICS}
-# The main metrics, unless the key `metrics` has others. The dense errors come first, because they
-# say more than the error at the joints.
+# The default columns of the tables, if there is ground truth. The dense flow errors come first,
+# because they are more informative than the flow error at the joints.
 _WITH_TRUTH = (
     "epe_person_px",
     "epe_background_px",
@@ -26,7 +30,7 @@ _WITH_TRUTH = (
     "accel_mm",
     "epe_px",
 )
-# The main metrics if none of those has a value.
+# The default columns if there is no ground truth.
 WITHOUT_TRUTH = (
     "pose_detections_px",
     "bone_sd_mm",
@@ -38,7 +42,19 @@ _BONE_NAMES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LEN
 
 
 def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None) -> list[Metric]:
-    """Select the user's metrics if one of them is available, or else ours."""
+    """Choose the metrics that the summary tables show as columns.
+
+    The user's choice applies if any of its metrics has values. Otherwise the default metrics
+    against ground truth are taken; failing that, the default metrics that need no ground truth; and
+    as a last resort, all metrics that have values.
+
+    Args:
+        available: The names of the metrics that have values. Other names in it are ignored.
+        chosen: The names in the config key `metrics`, or None if the key is not set.
+
+    Returns:
+        The chosen metrics that have values, in the order of the columns.
+    """
     with_truth = list(_WITH_TRUTH)
     if "mpjpe_mm" in available:
         with_truth.remove("error_2d_px")
@@ -51,7 +67,15 @@ def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None
 def write_scores(
     path: File, scores: Scores, true_joints: Sequence[str], provenance: Provenance
 ) -> None:
-    """Write a file of scores. `true_joints` are the names of the 2D ground truth's joints."""
+    """Write one method's metric values in one sequence to an HDF5 file.
+
+    Args:
+        path: The file to create or replace.
+        scores: The values to store. Each metric and each frame flag becomes a dataset.
+        true_joints: The joint names of the 2D ground truth. They label the columns of the metrics
+            that are measured at these joints.
+        provenance: The settings and software versions to record in the file's attributes.
+    """
     with hdf5.create(path, provenance) as h5:
         hdf5.write_text_attribute(h5, "method", scores.method)
         hdf5.write_text_attribute(h5, "sequence", scores.sequence)
@@ -65,7 +89,13 @@ def write_scores(
 
 
 def read_scores(path: File) -> Scores:
-    """Read what `write_scores` has written.
+    """Read one method's metric values in one sequence from an HDF5 file.
+
+    Args:
+        path: A file that `write_scores` has written, such as `scores/<method>.h5`.
+
+    Returns:
+        The values of each stored metric, with the frame flags and the names of method and sequence.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -87,7 +117,7 @@ def read_scores(path: File) -> Scores:
 def _add_metric(
     h5: h5py.File, metric: Metric, values: MetricValues, true_joints: Sequence[str]
 ) -> None:
-    """Store the values of a metric, with the names of their axes and columns."""
+    """Add a metric's values to an HDF5 file, with their unit and their axis and column names."""
     axes = ["pair" if metric in FLOW_METRICS else "frame", "joint"]
     columns = true_joints if metric.at_true_joints else METRO_14.joints
     if metric.span is None:

@@ -1,4 +1,8 @@
-"""by_action.csv, .md and .tex: the means of each action, as papers on Human3.6M show them."""
+"""Result tables with one column per action, as papers on Human3.6M show them.
+
+The files are by_action.csv, by_action.md and by_action.tex. Recordings of one action, such as
+"Walking" and "Walking 1", share a column.
+"""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -27,11 +31,19 @@ _OVER_FRAMES, _OVER_ACTIONS = "mean over frames", "mean over actions"
 def write_action_table(
     study: StudyDescription, means: pd.DataFrame, csv: File, markdown: File, latex: File
 ) -> None:
-    """Write the result of `read_means` by action: all metrics as CSV, and the main ones as text.
+    """Write each method's errors per Human3.6M action, as CSV, Markdown and LaTeX.
 
-    The column of an action is the mean over all its frames. "mean over frames" is what METRO and
-    the authors' code report. `low` and `high` bound the 95 % interval of "mean over actions".
-    The last columns count the actions and the sequences behind these means.
+    The value of an action is the mean over all its frames. Two overall columns follow: "mean over
+    frames", which METRO and the paper's code report, and "mean over actions", in which each action
+    has the same weight.
+
+    Args:
+        study: The methods and sequences of the experiment, with the action of each sequence.
+        means: The mean of each metric for each method and sequence, from `read_means`.
+        csv: The CSV file to write. It has all metrics, the bounds `low` and `high` of the 95 %
+            confidence interval of "mean over actions", and the numbers of actions and sequences.
+        markdown: The Markdown file to write, with one table for each main metric.
+        latex: The LaTeX file to write, with the same tables as the Markdown file.
     """
     groups = dict(list(means.groupby(lambda index: get_activity(study.recordings[index[1]][1]))))
     actions = {action: groups[action] for action in ACTIVITIES if action in groups}
@@ -47,7 +59,10 @@ def write_action_table(
 def _tabulate(
     study: StudyDescription, means: pd.DataFrame, actions: Mapping[str, pd.DataFrame], metric: str
 ) -> pd.DataFrame:
-    """Average a metric by action and over all actions, for each method that has it."""
+    """Compute one metric's mean per action and overall, with a row for each method that has it.
+
+    `means` has the per-sequence means of all methods, and `actions` has its rows split by action.
+    """
     overall, rows = summarise(means, metric), []
     for name in overall[metric].dropna().index:
         own = {key: item[item.index.isin([name], "method")] for key, item in actions.items()}
@@ -70,19 +85,21 @@ def _format(
     actions: Mapping[str, pd.DataFrame],
     metric: Metric,
 ) -> TextTable:
-    """Format the result of `_tabulate`. Only the mean over actions gets its interval."""
+    """Format one metric's per-action means as a table with a caption, for Markdown and LaTeX.
+
+    `table` is the result of `_tabulate`. Only the mean over actions is shown with its 95 %
+    confidence interval, in a column "±".
+    """
     numbers: list[Column] = []
     for column, sequences in {**actions, _OVER_FRAMES: means, _OVER_ACTIONS: means}.items():
         summary = table.join(summarise(sequences, metric.name), on="method")
         numbers.append(replace(format_means(summary, metric, column), heading=(column,)))
-    sentences = [f"{metric.heading} on {study.dataset} by action, over {name_sequences(numbers)}."]
+    sentences = [f"{metric.heading} by action, in {name_sequences(numbers)} of {study.dataset}."]
     if table["low"].count():
         halves = list(map(metric.format, table["high"] - table[_OVER_ACTIONS]))
         numbers.append(Column(("±",), halves, [0] * len(table)))
         counts = " or ".join(map(str, sorted(set(table["n_actions"][table["low"].notna()]))))
-        sentences.append(
-            f"± is half the width of the 95 % interval of the mean over {counts} actions."
-        )
+        sentences.append(f"± gives the 95 % confidence interval of the mean over {counts} actions.")
     sentences += explain_partial(numbers, ABOUT_PARTIAL_MEANS)
     caption = " ".join([*sentences, study.note]).strip()
     kind = f"by-action-{metric.name}"

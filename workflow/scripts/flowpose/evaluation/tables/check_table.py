@@ -1,4 +1,8 @@
-"""The tables of the check: the errors of the initial estimates on Human3.6M."""
+"""The report of the input check for Human3.6M, as CSV and Markdown.
+
+The report lists the errors of the initial pose estimates, and compares them with the result that
+METRO's authors published. If the two agree, the videos, labels and estimates are the right ones.
+"""
 
 import logging
 from collections.abc import Mapping, Sequence
@@ -17,10 +21,10 @@ from flowpose.io.storage.tables import format_markdown_table, name_missing, read
 # From the log that METRO's authors have published (EXP.md in microsoft/MeshTransformer).
 METRO_PUBLISHED = {"mpjpe_mm": 54.04, "pa_mpjpe_mm": 36.75}
 _TOLERANCE_MM = 0.5
-# The 2D error shows labels or videos that do not fit the estimates.
+# The 2D error is added, because it reveals labels or videos that do not match the estimates.
 _METRICS = (*METRO_PUBLISHED, "error_2d_px")
 _SEQUENCES_HEADING = "# Sequences"
-# The first rows. No sequence can have such a name.
+# The names of the first two rows. The parentheses keep them from clashing with a sequence's name.
 POOLED = "(all frames)"
 PUBLISHED = "(published)"
 
@@ -33,19 +37,23 @@ def write_check(
     missing: Mapping[str, str],
     difference: str | None,
 ) -> None:
-    """Write the errors of the initial estimates. Warn of bad files, and of errors unlike METRO's.
+    """Write the errors of the initial pose estimates, and compare them with METRO's published ones.
+
+    A warning is logged for each sequence that could not be scored. Another is logged if the data
+    are METRO's complete test set, but MPJPE or PA-MPJPE is more than 0.5 mm off the published
+    value.
 
     Args:
-        paths: The CSV and the Markdown file to write.
-        scores: The scores of each sequence, by its name.
-        missing: What is wrong with each of the other sequences.
-        difference: How the sequences differ from METRO's test set. Empty if they do not. None if
-            the poses are not METRO's: then its published result is not shown.
+        paths: The CSV file and the Markdown file to write.
+        scores: The pose metrics of each sequence that was scored, by its name.
+        missing: The error message of each sequence that could not be scored, by its name.
+        difference: A clause that says how these sequences differ from METRO's test set, or "" if
+            they do not. None if the poses are not METRO's; the published result is then left out.
 
     Raises:
-        InputError: No sequence has good files.
+        InputError: No sequence could be scored.
     """
-    check(scores, "no sequence can be scored", next(iter(missing.values()), "there are none"))
+    check(scores, "no sequence can be scored", next(iter(missing.values()), "the config has none"))
     for name, problem in missing.items():
         _log.warning("%s: %s", name, problem)
     pooled = _pool(list(scores.values()))
@@ -71,32 +79,40 @@ def write_check(
 
 
 def show_check(csv: File, markdown: File) -> None:
-    """Print the result of `write_check`, without the rows of the sequences.
+    """Print the summary of the input check, and fail if any sequence has bad or missing files.
+
+    Args:
+        csv: The CSV report of `write_check`, which lists the sequences that could not be scored.
+        markdown: The Markdown report. Everything before its table of sequences is printed.
 
     Raises:
         InputError: Some sequences could not be scored.
     """
     summary = Path(markdown).read_text(encoding="utf-8").partition(_SEQUENCES_HEADING)[0]
     print(f"\n{summary}", end="")
-    print(f"Each sequence: {markdown}\n", flush=True)
+    print(f"The errors of each sequence: {markdown}\n", flush=True)
     table = read_csv(csv, ["sequence", "missing"])
     missing = list(table["sequence"][table["missing"] != ""]) if "missing" in table else []
-    check(not missing, ", ".join(missing), "bad or missing files", f"{markdown} has the reasons")
+    check(not missing, ", ".join(missing), "files are missing or invalid", f"see {markdown}")
 
 
 def _pool(scores: Sequence[Scores]) -> dict[str, float]:
-    """Count the scored frames of sequences, and average each metric over all of these frames."""
+    """Return the number of scored frames, and the mean errors over all frames of some sequences."""
     means = {name: pooled_mean(item.metrics[name] for item in scores) for name in _METRICS}
     return {"n_scored": float(sum(item.flags["scored"].sum() for item in scores)), **means}
 
 
 def _judge(pooled: Mapping[str, float], difference: str) -> str:
-    """Say whether the errors are METRO's. Warn if they should be, and are not."""
+    """Write a sentence that says whether the mean errors agree with METRO's published result.
+
+    If `difference` says how the data differ from METRO's test set, no agreement is expected.
+    Otherwise a disagreement is also logged as a warning.
+    """
     if difference:
-        return f"These numbers may differ, as this is not METRO's test set: {difference}."
+        return f"The two rows may differ, because your data are not METRO's test set: {difference}."
     off_mm = np.max([abs(pooled[name] - value) for name, value in METRO_PUBLISHED.items()])
     if off_mm <= _TOLERANCE_MM:
-        return f"Your files agree with METRO's result, within {_TOLERANCE_MM} mm."
+        return f"Your files reproduce METRO's published errors to within {_TOLERANCE_MM} mm."
     found, published = (
         " / ".join(f"{errors[name]:.2f}" for name in METRO_PUBLISHED)
         for errors in (pooled, METRO_PUBLISHED)
@@ -104,14 +120,14 @@ def _judge(pooled: Mapping[str, float], difference: str) -> str:
     verdict = (
         f"MPJPE / PA-MPJPE of the initial estimates are {found} mm, but METRO's published "
         f"result is {published} mm. Check the labels and the estimates before the long finetuning: "
-        "the check's table shows which sequences have large errors."
+        "the table of sequences shows which sequences have large errors."
     )
     _log.warning("%s", verdict)
     return f"**{verdict}**"
 
 
 def _format(rows: pd.DataFrame) -> str:
-    """Format rows as Markdown, without columns that are empty."""
+    """Format rows of the report as a Markdown table, leaving out entirely empty columns."""
     rows = rows.dropna(axis="columns", how="all")
     metrics = [name for name in _METRICS if name in rows]
     cells = rows.astype(object)

@@ -1,4 +1,9 @@
-"""Table columns of means, with the number of sequences in each mean."""
+"""Formatting of the numeric columns in the Markdown and LaTeX result tables.
+
+Two means are comparable only if they cover the same data. So the functions here also state how many
+sequences each mean covers, and put a dagger (†) on a *partial* mean: one that lacks sequences,
+frames or joints that another method has.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -9,25 +14,26 @@ from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
 from flowpose.evaluation.tables.study import TRUTH
 
+# Marks a mean that lacks sequences, frames or joints of another row.
 PARTIAL = "†"
 ABOUT_PARTIAL_MEANS = (
-    f"{PARTIAL} This row lacks sequences, frames or joints that another row has, so their means "
+    f"{PARTIAL} This mean lacks sequences, frames or joints that another row has, so the two "
     "cannot be compared."
 )
 ABOUT_PARTIAL_DIFFERENCES = (
-    f"{PARTIAL} The two rows have different frames or joints. Their difference is over the common "
-    "ones."
+    f"{PARTIAL} The two rows cover different frames or joints. The difference uses only those "
+    "that both have."
 )
 
 
 @dataclass(frozen=True)
 class Column:
-    """A column of formatted means.
+    """One column of a result table, with its numbers already formatted as text.
 
     Attributes:
-        heading: Its lines, such as a title and a unit.
-        cells: The texts, with `**` around what is bold.
-        n_sequences: The number of sequences behind each cell; 0 if it has no number.
+        heading: The lines of the column's heading, such as ("MPJPE", "(mm)").
+        cells: The text of each row. Bold text is enclosed in `**`.
+        n_sequences: The number of sequences averaged in each cell; 0 for a cell without a mean.
     """
 
     heading: tuple[str, ...]
@@ -36,10 +42,18 @@ class Column:
 
 
 def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
-    """Format a column of means, such as "mpjpe_mm_pooled", in the result of `build_summary`.
+    """Format one metric's means as a table column, with the best value in bold.
 
-    The best of several means is bold, unless one of them is partial. The true flow does not
-    compete.
+    A mean that lacks sequences, frames or joints of another row gets a dagger (†). Nothing is then
+    bold, because the means are not comparable. The row of the ground-truth flow is never bold.
+
+    Args:
+        summary: A table with one row per method, as `build_summary` returns it.
+        metric: The metric, which gives the heading, the decimals, and whether lower is better.
+        column: The column of `summary` with the means, such as "mpjpe_mm" or "mpjpe_mm_pooled".
+
+    Returns:
+        The formatted column, with one cell for each row of `summary`.
     """
     means, is_partial = summary[column], summary[f"{metric.name}_partial"]
     is_rival = (summary["algorithm"] != TRUTH) & means.notna()
@@ -54,9 +68,16 @@ def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
 
 
 def state_counts(columns: Sequence[Column]) -> dict[tuple[str, ...], list[str]]:
-    """List the cells by their headings, with the numbers of sequences unless all are the same.
+    """Add the sample sizes to a table's columns, if its means cover different numbers of sequences.
 
-    A heading gets the largest number of its column, and a cell gets its own if that is smaller.
+    Each heading then gets a line such as "n = 5" with the largest count of its column, and a cell
+    with a smaller count gets a suffix such as " (n = 3)".
+
+    Args:
+        columns: The formatted numeric columns of one table.
+
+    Returns:
+        The texts of each column's cells, by the lines of its heading.
     """
     if len(list_counts(columns)) <= 1:
         return {column.heading: list(column.cells) for column in columns}
@@ -70,26 +91,51 @@ def state_counts(columns: Sequence[Column]) -> dict[tuple[str, ...], list[str]]:
 
 
 def list_counts(columns: Iterable[Column]) -> set[int]:
-    """List the numbers of sequences of all cells that have a mean."""
+    """Return the distinct sample sizes (numbers of sequences) of the means in these columns."""
     return {n for column in columns for n in column.n_sequences if n}
 
 
 def name_sequences(columns: Sequence[Column]) -> str:
-    """Write "3 sequences" for a caption, or "n sequences" if the columns state their own number."""
+    """Write the number of sequences that a table's means cover, for its caption.
+
+    Args:
+        columns: The formatted numeric columns of the table.
+
+    Returns:
+        A phrase such as "3 sequences". If the counts differ, it is literally "n sequences", because
+        the headings and cells then state their own n.
+    """
     counts = list_counts(columns)
     return "n sequences" if len(counts) > 1 else format_count(max(counts, default=0), "sequence")
 
 
 def explain_partial(columns: Iterable[Column], sentence: str) -> list[str]:
-    """Return the sentence for a caption if a cell is marked as partial, and else nothing."""
+    """Return the footnote that explains the dagger (†), if any cell of a table has a dagger.
+
+    Args:
+        columns: The formatted numeric columns of the table.
+        sentence: The text of the footnote.
+
+    Returns:
+        A list with the footnote, or an empty list.
+    """
     return [sentence] * any(PARTIAL in cell for column in columns for cell in column.cells)
 
 
 def _state_fewer(n: int, most: int) -> str:
-    """Write " (n = 2)" for a mean that is over fewer sequences than its heading says."""
+    """Return a suffix such as " (n = 2)" if a mean covers fewer than `most` sequences, else ""."""
     return f" (n = {n})" if 0 < n < most else ""
 
 
 def mark_mean(mean: pd.Series, most: int) -> str:
-    """Write what a figure adds to a row of `average_sequences`, such as "† (n = 2)"."""
+    """Return the suffix, such as "† (n = 2)", that marks an incomplete mean in a figure.
+
+    Args:
+        mean: One method's row of `average_sequences`, with the fields `partial` and `n_sequences`.
+        most: The largest number of sequences in any mean of the chart.
+
+    Returns:
+        A dagger if the mean lacks data that another method has, and its number of sequences if that
+        is below `most`. For a complete mean, the suffix is empty.
+    """
     return PARTIAL * bool(mean["partial"]) + _state_fewer(int(mean["n_sequences"]), most)

@@ -1,4 +1,8 @@
-"""table.csv, with the means of each method, and sequences.csv, with all their details."""
+"""The machine-readable result tables of an experiment.
+
+table.csv has one row per method, with the main metrics averaged over the sequences. sequences.csv
+has one row per method and sequence, with all metrics. docs/results.md explains the columns.
+"""
 
 import pandas as pd
 
@@ -6,20 +10,29 @@ from flowpose.evaluation.metrics.pose import FRAME_FLAGS
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, select_main_metrics
 from flowpose.evaluation.tables.study import StudyDescription, average_sequences, pool
 
-# The columns that count frames, and what they count.
+# The columns of sequences.csv that count frames, with their definitions for the docs.
 COUNTS = {
-    "n_frames": "Frames that are used.",
+    "n_frames": "The number of frames selected for processing.",
     **{f"n_{flag}": description for flag, description in FRAME_FLAGS.items()},
 }
-# Every table has a column for these parts. An algorithm may add others.
+# The components of a method that always have a column. A user's algorithm may add others.
 PARTS = ("estimator", "flow", "crop_flow", "finetuning", "refinement", "cycles")
 # The columns of sequences.csv that differ between the sequences.
 _RESULTS = ("sequence", "subject", "action", "precision", *COUNTS, *METRICS_BY_NAME, "partial")
-_NOBODY = "nobody was found, so the initial flow is kept"
+_NOBODY = "no person was found, so the result is the unchanged initial flow"
 
 
 def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
-    """Tabulate the result of `read_means`. A sequence without scores has rows with the reason."""
+    """Build the table of sequences.csv, with one row for each method and video sequence.
+
+    Args:
+        study: The methods and sequences of the experiment.
+        means: The mean of each metric for each method and sequence, from `read_means`.
+
+    Returns:
+        A table with the method's configuration, the frame counts and the mean of every metric. A
+        sequence without scores also has its rows, with the reason in the column `missing`.
+    """
     scored = means.reset_index()
     scored["missing"] = scored["has_person"].map({True: "", False: _NOBODY})
     is_partial = scored.filter([f"{name}_partial" for name in METRICS_BY_NAME]).eq(True)
@@ -39,12 +52,18 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
 
 
 def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
-    """Tabulate the statistics of each method over the sequences of `read_means`.
+    """Average every metric over the sequences, with one row for each method.
+
+    Args:
+        study: The methods and sequences of the experiment.
+        means: The mean of each metric for each method and sequence, from `read_means`.
 
     Returns:
-        A row for each method. Each metric has the columns of `summarise` for `<name>` and for
-        `<name>_difference`. `<name>_pooled` is the mean over all frames of the same sequences as
-        `<name>`, in which a longer sequence counts more.
+        A table with each method's configuration and statistics. For a metric `<name>`, the column
+        `<name>` is the mean of the sequences' means, and `<name>_difference` is the mean difference
+        from the method's baseline. Both have further columns that end in `_low` and `_high` (the 95
+        % confidence interval), `_n_sequences` and `_partial` (true if the rows cover different
+        data). `<name>_pooled` is the mean over all frames, in which a longer sequence counts more.
     """
     by_method = means["precision"].groupby("method", sort=False)
     precisions = by_method.agg(lambda names: " and ".join(sorted(set(names) - {""})))
@@ -59,7 +78,16 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
 
 
 def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
-    """Select the columns of table.csv from the result of `build_summary`."""
+    """Build the table of table.csv: each method's main errors and their paired differences.
+
+    Args:
+        study: The experiment, which says which metrics are the main ones.
+        summary: Each method's statistics over the sequences, from `build_summary`.
+
+    Returns:
+        One row per method: its name, its mean errors, its main settings, and its differences from
+        its baseline with their 95 % confidence intervals.
+    """
     errors = [metric.name for metric in select_main_metrics(list(summary), study.metrics)]
     differences = [f"{name}_difference" for name in errors]
     intervals = [name + end for name in differences for end in ("", "_low", "_high")]
@@ -67,7 +95,7 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
     names = pd.Index(errors + differences)
     is_partial = summary[names + "_partial"].to_numpy(bool)
     counts = summary[[f"{name}_n_sequences" for name in errors]]
-    # The copy joins the columns in memory. Without it, pandas warns of a fragmented table.
+    # The copy consolidates the columns in memory. Without it, pandas warns of a fragmented table.
     table = summary.copy().assign(
         n_sequences=counts[counts > 0].min(axis=1),
         partial=[" ".join(names[row]) for row in is_partial],
@@ -79,13 +107,26 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
 
 
 def summarise(means: pd.DataFrame, column: str) -> pd.DataFrame:
-    """Name the result of `average_sequences`: the mean is `<column>`, then `<column>_low`, etc."""
+    """Average one metric over the sequences, and name the resulting columns after the metric.
+
+    Args:
+        means: The mean of each metric for each method and sequence, from `read_means`.
+        column: The column to average, such as "mpjpe_mm" or "mpjpe_mm_difference".
+
+    Returns:
+        One row per method, with the mean in `<column>`, its 95 % confidence interval in
+        `<column>_low` and `<column>_high`, and `<column>_n_sequences` and `<column>_partial`.
+    """
     statistics = average_sequences(means, column).add_prefix(f"{column}_")
     return statistics.rename(columns={f"{column}_mean": column})
 
 
 def _describe_methods(study: StudyDescription) -> pd.DataFrame:
-    """Tabulate the parts of each method, and the settings that the study varies."""
+    """Build the table columns that identify each method, with one row per method.
+
+    They hold its name, its algorithm, the presets that it uses (estimator, flow and so on), and
+    every setting that differs between the methods of one algorithm.
+    """
     varied = study.find_varied_settings()
     rows = [
         {"dataset": study.dataset, "method": row.name, "algorithm": row.algorithm}
@@ -93,5 +134,5 @@ def _describe_methods(study: StudyDescription) -> pd.DataFrame:
         | {key: row.settings.get(key) for key in varied}
         for row in study.methods.values()
     ]
-    # As objects, whole numbers stay whole beside empty cells.
+    # The dtype object keeps pandas from turning integers into floats in columns with empty cells.
     return pd.DataFrame(rows, dtype=object)

@@ -1,4 +1,8 @@
-"""LaTeX tables that fit a page of CVPR without being scaled. They need the package booktabs."""
+"""Typesetting of result tables in LaTeX, so that they fit the text width of a CVPR paper.
+
+Tables are never scaled down. The width of each column is estimated from the font's metrics, and a
+table that is too wide is split into blocks. The output needs the package booktabs.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -12,21 +16,26 @@ from tabulate import LATEX_ESCAPE_RULES
 _PAGE_PT, _GAP_PT = 496, 6
 # This font comes with Matplotlib, and has the widths of Times.
 _FONT = FontProperties(family="STIXGeneral", size=8)
-# A longer text is wrapped.
+# A text column that is wider than this is wrapped.
 _MAX_TEXT_PT = 100
 _SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--", "−": "$-$", "†": r"$^\dagger$"}
 _ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | _SYMBOLS)
 
 
 def format_latex_table(texts: pd.DataFrame, numbers: pd.DataFrame, caption: str, label: str) -> str:
-    """Format a `table*` in 8 pt. Columns that do not fit the page continue in a block below.
+    r"""Format a table as a LaTeX `table*` environment in 8 pt type.
+
+    Columns that do not fit the page width continue in another block below.
 
     Args:
-        texts: The columns that name each row. Every block repeats them.
-        numbers: The other columns, with `**` around what is bold. A heading may have several
-            lines, such as a title and a unit. They are the levels of a MultiIndex.
-        caption: Plain text.
-        label: The name for `\\ref`.
+        texts: The left-aligned columns that name each row. Every block repeats them.
+        numbers: The right-aligned columns, as text with `**` around bold values. The column index
+            is a MultiIndex with one level for each line of the headings, such as title and unit.
+        caption: The caption as plain text. Special characters are escaped.
+        label: The label with which `\ref` refers to the table.
+
+    Returns:
+        The LaTeX source, which ends with a newline.
     """
     widths = [_measure([name, *column]) for name, column in texts.items()]
     alignment = "".join("l" if pt <= _MAX_TEXT_PT else f"p{{{_MAX_TEXT_PT}pt}}" for pt in widths)
@@ -45,7 +54,7 @@ def format_latex_table(texts: pd.DataFrame, numbers: pd.DataFrame, caption: str,
 
 
 def _divide(numbers: pd.DataFrame, free_pt: float) -> Iterator[list[tuple[str, ...]]]:
-    """Yield the headings of each block."""
+    """Split the columns into blocks at most `free_pt` wide, and yield each block's headings."""
     block: list[tuple[str, ...]] = []
     used_pt = 0.0
     for heading in numbers.columns:
@@ -58,7 +67,7 @@ def _divide(numbers: pd.DataFrame, free_pt: float) -> Iterator[list[tuple[str, .
 
 
 def _format_block(texts: pd.DataFrame, numbers: pd.DataFrame, alignment: str) -> str:
-    """Format one `tabular`."""
+    """Format one block of columns as a `tabular`. `alignment` is the column spec of `texts`."""
     *upper, last = zip(*numbers.columns, strict=True)
     lines = [rf"\begin{{tabular}}{{{alignment}{'r' * numbers.shape[1]}}}", r"\toprule"]
     lines += [_format_row([""] * texts.shape[1], headings) for headings in upper]
@@ -68,16 +77,18 @@ def _format_block(texts: pd.DataFrame, numbers: pd.DataFrame, alignment: str) ->
 
 
 def _format_row(texts: Sequence[str], numbers: Sequence[str]) -> str:
+    """Format one row of a LaTeX table, turning `**x**` in the numeric cells into bold type."""
     cells = [re.sub(r"\*\*(.+)\*\*", r"\\textbf{\1}", _escape(cell)) for cell in numbers]
     return " & ".join([*map(_escape, texts), *cells]) + r" \\"
 
 
 def _measure(cells: Sequence[str]) -> float:
-    """Measure the width of the widest cell, pt."""
+    """Estimate the typeset width of the widest of these cells, in points."""
     # LaTeX puts some space around a sign in a formula, which makes it as wide as a W.
     texts = {re.sub("[±−]", "W", cell.replace("**", "")) for cell in cells}
     return max(text_to_path.get_text_width_height_descent(t, _FONT, False)[0] for t in texts)
 
 
 def _escape(text: str) -> str:
+    """Replace LaTeX's special characters, and symbols such as ± and †, by LaTeX commands."""
     return text.translate(_ESCAPES)

@@ -1,4 +1,9 @@
-"""A study: the methods and sequences that a table compares, and the statistics of their scores."""
+"""The description of an experiment (a *study*), and the statistics that compare its methods.
+
+A study runs several methods on the video sequences of one dataset. `read_means` reduces the scores
+of each method in each sequence to means, and to paired differences from the method's baseline.
+`average_sequences` then averages these over the sequences, with confidence intervals.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -16,26 +21,33 @@ from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
 from flowpose.io.storage import hdf5
 from flowpose.settings.parts import NONE
 
-# The algorithms of the rows that are added to every study.
+# The pseudo-algorithms of two rows that flowpose adds itself: the unrefined initial estimate, and
+# the ground-truth flow, which is scored like an estimate.
 INITIAL, TRUTH = "initial", "truth"
-# With two sequences, the interval would be 13 times as wide as the difference between them.
+# The fewest sequences for a confidence interval.
+# With two, the interval would be 13 times as wide as the difference between them.
 MIN_SEQUENCES = 3
 _CONFIDENCE_LEVEL = 0.95
-# Two values of a setting are rather a method and its control than a curve.
+# A setting with only two values is usually a method and its control, and not a sweep.
 _MIN_SWEEP_VALUES = 3
 
 
 @dataclass(frozen=True)
 class MethodRow:
-    """A method, as tables and figures know it.
+    """One method of an experiment, described as a row of the result tables.
 
     Attributes:
-        id: What its files of scores call it. Two rows may have the same id.
-        name: Its unique name, such as "guided, mine, close".
-        label: What it is called beside the columns of its parts, such as "guided".
-        parts: The name of each of its parts, and its number of cycles.
-        compared_with: The name of the row that is subtracted from it.
-        settings: The settings of its parts, by keys such as "refinement.sigma_flow_m".
+        id: The method's identifier in the files of scores. Two rows have the same id if they denote
+            the same computation.
+        name: The unique name of the row, such as "guided, mine, close".
+        label: The short name, such as "guided", for tables that show the presets in columns of
+            their own.
+        algorithm: The algorithm that the method runs, such as "paper", "guided" or "initial".
+        parts: The named preset that the method uses for each component, and its number of cycles,
+            such as {"flow": "dis", "cycles": 2}.
+        compared_with: The name of the baseline row, whose errors are subtracted from this row's.
+            None for a row without a baseline, such as an initial estimate.
+        settings: The values inside those presets, by keys such as "refinement.sigma_flow_m".
     """
 
     id: str
@@ -48,14 +60,22 @@ class MethodRow:
 
     @property
     def final_flow_part(self) -> str:
-        """The part with the last network that works on its flow: "crop_flow" or "flow"."""
+        """The component whose flow network runs last in this method: "crop_flow" or "flow".
+
+        It is "crop_flow" if the method runs a network on crops around the person. Otherwise it is
+        "flow", the initial flow of the whole frames. The tables report this network's precision.
+        """
         has_crop_flow = self.parts.get("crop_flow", NONE) != NONE
         is_network = self.settings.get("crop_flow.model") != "dis"
         return "crop_flow" if has_crop_flow and is_network else "flow"
 
     @property
     def choices(self) -> dict[str, Any]:
-        """Its parts and their settings, without a flow of the crops that only repeats the flow."""
+        """The method's presets and their settings, merged into one dictionary.
+
+        The entries of "crop_flow" are left out if it uses the same preset as "flow". So two methods
+        that differ only in their flow network differ in one choice, and not in two.
+        """
         choices = {**self.parts, **self.settings}
         if self.parts.get("crop_flow") != self.parts.get("flow"):
             return choices
@@ -64,17 +84,20 @@ class MethodRow:
 
 @dataclass(frozen=True)
 class StudyDescription:
-    """What the tables of a dataset show, apart from the scores.
+    """The methods and sequences of an experiment: all that its tables need apart from the scores.
 
     Attributes:
-        methods: The rows by their names, in the order of the table.
-        sequences: The names of the sequences that have scores.
-        missing: Why each sequence that should have scores has none.
-        left_out: Why other sequences do not belong to the experiment.
-        recordings: The subject and the action of the sequences that have them.
-        note: What a reader has to know about the errors.
-        misfits: The warnings about inputs that do not fit their video.
-        metrics: The main metrics. None chooses them.
+        dataset: The name of the dataset, for titles and captions.
+        methods: The rows of the tables by their names, in the order in which they are shown.
+        sequences: The names of the video sequences that have scores.
+        missing: The sequences that should have scores but have none, each with the reason. The
+            tables are then marked as incomplete.
+        left_out: The sequences that are deliberately not part of the experiment, each with the
+            reason.
+        recordings: The subject and the action of each sequence that has them, as in Human3.6M.
+        note: A text to add to the captions, such as a remark on the evaluation protocol.
+        misfits: Warnings from earlier jobs about input files that do not match their video.
+        metrics: The names of the metrics to show as the main columns. None selects the defaults.
     """
 
     dataset: str
@@ -89,19 +112,30 @@ class StudyDescription:
 
     @classmethod
     def from_dict(cls, contents: Mapping[str, Any]) -> "StudyDescription":
-        """Convert plain values, in which `methods` is a list with the fields of each row."""
+        """Create the description from the plain values that Snakemake passes to a script.
+
+        Args:
+            contents: A value for each attribute. `methods` is a list of dictionaries, each with the
+                fields of a `MethodRow`.
+        """
         methods = {row["name"]: MethodRow(**row) for row in contents["methods"]}
         return cls(**{**contents, "methods": methods})
 
     @property
     def compared(self) -> list[MethodRow]:
-        """The rows that are compared with another one."""
+        """The methods that have a baseline, and therefore appear in the table of differences."""
         return [row for row in self.methods.values() if row.compared_with]
 
     def name_baseline(self, row: MethodRow) -> str:
-        """Say what a row is compared with.
+        """Name the baseline of a method, for the column "compared with" of the differences table.
 
-        Its own initial estimate needs no parts in its name. Another estimator is always named.
+        Args:
+            row: A method that has a baseline.
+
+        Returns:
+            "its initial estimate" if the baseline is the method's own starting point, and otherwise
+            the baseline's name. If the baseline uses another pose estimator that its name does not
+            mention, the estimator is appended.
         """
         other = self.methods[str(row.compared_with)]
         estimator = other.parts.get("estimator")
@@ -111,19 +145,27 @@ class StudyDescription:
         return "its initial estimate" if other.algorithm == INITIAL and is_own else other.name
 
     def find_varied_settings(self) -> list[str]:
-        """Find the settings that differ between the methods of one algorithm."""
+        """Return the keys of the settings that differ between methods with the same algorithm."""
         by_algorithm = defaultdict(list)
         for row in self.compared:
             by_algorithm[row.algorithm].append(row.settings)
         return [*dict.fromkeys(key for rows in by_algorithm.values() for key in find_varied(rows))]
 
     def find_sweeps(self) -> list[str]:
-        """Find the numbers that a grid varies."""
+        """Return the keys of the numeric settings that the experiment sweeps over.
+
+        A setting is swept if it takes at least three values among methods that are otherwise
+        identical. The tables give each such setting a column.
+        """
         varied = find_varied(row.choices for row in self.compared)
         return [key for key in varied if self._is_swept(key)]
 
     def _is_swept(self, key: str) -> bool:
-        """Test whether enough rows are alike, apart from one number and the name of its part."""
+        """Return whether a numeric setting has three or more values in otherwise equal methods.
+
+        The name of the preset that contains the setting may differ, too, since each value needs a
+        preset of its own.
+        """
         ignored, groups = (key, key.partition(".")[0]), defaultdict(set)
         for row in self.compared:
             if type(row.choices.get(key)) in (int, float):
@@ -133,7 +175,14 @@ class StudyDescription:
 
 
 def find_varied(mappings: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Find the keys that have several values. A mapping that lacks a key does not count."""
+    """Find the keys whose values differ between several dictionaries.
+
+    Args:
+        mappings: The dictionaries to compare. One that lacks a key is ignored for that key.
+
+    Returns:
+        The keys with more than one value, in the order of their first appearance.
+    """
     values = defaultdict(list)
     for mapping in mappings:
         for key, value in mapping.items():
@@ -142,22 +191,26 @@ def find_varied(mappings: Iterable[Mapping[str, Any]]) -> list[str]:
 
 
 def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
-    """Read files of scores, in any order, and average the values in each.
+    """Read the scores of all methods and sequences, and average each metric within each sequence.
+
+    Args:
+        study: The methods and sequences of the experiment.
+        files: The HDF5 files of scores, one for each method and sequence, in any order.
 
     Returns:
-        A table whose index is the name of the `method` and the `sequence`, in the study's order.
-        Each metric that has any value has the columns `<name>` and `<name>_count`, and
-        `<name>_partial` for a row that lacks frames or joints of another row. `<name>_difference`
-        is the difference from the baseline over the values that both have, and
-        `<name>_difference_partial` says that one of the two has more. The other columns count and
-        describe the frames.
+        A table indexed by `method` and `sequence`, in the study's order. For each metric that has
+        values, `<name>` is the mean, `<name>_count` is the number of values in it, and
+        `<name>_partial` is true if the method lacks frames or joints that another method has.
+        `<name>_difference` is the mean difference from the method's baseline over the values that
+        both have, and `<name>_difference_partial` is true if one of the two has further values. The
+        remaining columns describe the frames, such as `n_frames` and `rate_hz`.
 
     Raises:
-        InputError: There are no sequences or no values, a file is missing or damaged, or the
-            scores of a sequence are of different frames.
+        InputError: There are no sequences, no metric has a value, a file is missing or damaged, or
+            the files of one sequence cover different numbers of frames.
     """
     check(study.sequences, study.dataset, "no sequences", "are the videos where the config says?")
-    # The scores of all sequences might not fit into the memory.
+    # Group the files by sequence first, because all scores at once might not fit in memory.
     by_sequence = defaultdict(list)
     for file in dict.fromkeys(files):
         with hdf5.open_file(file) as h5:
@@ -168,31 +221,40 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
         for name, means in _compare_rows(study, scores).items():
             rows[name].append({"method": name, "sequence": sequence, **means})
     table = pd.DataFrame(row for name in study.methods for row in rows[name])
-    remedy = "add 2D keypoints or ground truth for the frames that are used"
+    remedy = "add 2D keypoints or ground truth for the selected frames"
     check(table.filter(like="_count").size, study.dataset, "no metric has a value", remedy)
-    # The copy joins the columns in memory. Without it, pandas warns of a fragmented table.
+    # The copy consolidates the columns in memory. Without it, pandas warns of a fragmented table.
     return table.set_index(["method", "sequence"]).copy()
 
 
 def _match_rows(
     study: StudyDescription, sequence: str, scores: Iterable[Scores]
 ) -> dict[str, Scores]:
-    """Find the scores of each row in a sequence, by its name. Only the true flow may lack them."""
+    """Assign the scores of one sequence to the study's methods, and return them by method name.
+
+    Raises:
+        InputError: A method has no scores, or the scores differ in their number of frames. Only the
+            row of the ground-truth flow may lack scores, since not every sequence has one.
+    """
     by_id, remedy = {item.method: item for item in scores}, "run again with --forcerun score"
     for row in study.methods.values():
-        problem = f"no file has the scores of {row.id}"
+        problem = f"the scores of the method {row.id} are missing"
         check(row.id in by_id or row.algorithm == TRUTH, sequence, problem, remedy)
     found = {name: by_id[row.id] for name, row in study.methods.items() if row.id in by_id}
     lengths = {len(item.flags["scored"]) for item in found.values()}
-    problem = "its rows have the scores of different numbers of frames"
-    check(len(lengths) == 1, sequence, problem, "delete the folder of its results, and run again")
+    problem = "the scores of the methods cover different numbers of frames"
+    check(len(lengths) == 1, sequence, problem, "delete this sequence's results, and run again")
     return found
 
 
 def _compare_rows(
     study: StudyDescription, scores: Mapping[str, Scores]
 ) -> dict[str, dict[str, Any]]:
-    """Compute the columns of `read_means` for each row in one sequence."""
+    """Compute each method's mean errors in one sequence, and their differences from its baseline.
+
+    Returns:
+        For each method's name, the values of its row in the table that `read_means` returns.
+    """
     means = {name: average_scores(item) for name, item in scores.items()}
     for metric in METRICS_BY_NAME:
         values = {n: item.metrics[metric] for n, item in scores.items() if item.has_values(metric)}
@@ -207,7 +269,16 @@ def _compare_rows(
 
 
 def average_scores(scores: Scores) -> dict[str, Any]:
-    """Reduce the scores of a sequence to single numbers."""
+    """Reduce one method's per-frame scores in one sequence to a flat dictionary of numbers.
+
+    Args:
+        scores: The values of the metrics for each frame and joint.
+
+    Returns:
+        The mean `<name>` and the number of values `<name>_count` of each metric that has values;
+        the frame counts, such as `n_frames` and `n_scored`; the number of scored 3D joints,
+        `n_joints`; and `rate_hz`, `has_person`, `width_px` and `precision`.
+    """
     facts = "rate_hz", "has_person", "width_px", "precision"
     row = {name: getattr(scores, name) for name in facts}
     row["n_frames"] = len(scores.flags["scored"])
@@ -220,21 +291,34 @@ def average_scores(scores: Scores) -> dict[str, Any]:
 
 
 def pool(means: pd.DataFrame, metric: str) -> float:
-    """Average a metric over all frames of some rows of `read_means`; NaN if it has no value."""
+    """Average a metric over all frames of several sequences, so that longer ones count more.
+
+    Args:
+        means: Rows of the table of `read_means`, usually the sequences of one method.
+        metric: The name of the metric, such as "mpjpe_mm".
+
+    Returns:
+        The mean of the rows' means, weighted by their numbers of values; NaN if there are none.
+    """
     counts = means[f"{metric}_count"]
     return float((means[metric] * counts).sum() / counts.sum()) if counts.any() else np.nan
 
 
 def average_sequences(means: pd.DataFrame, column: str) -> pd.DataFrame:
-    """Average a metric, or its `_difference`, over the sequences in which a row has it.
+    """Average a metric over the sequences for each method, with a 95 % confidence interval.
+
+    Each sequence has the same weight. Sequences in which a method has no value are skipped.
 
     Args:
-        means: The result of `read_means`, or some of its rows.
+        means: The per-sequence means from `read_means`, or some of its rows.
+        column: The column to average: a metric such as "mpjpe_mm", or its paired difference, such
+            as "mpjpe_mm_difference".
 
     Returns:
-        A row for each method, with the columns `mean`, the bounds `low` and `high` of its 95 %
-        interval, `n_sequences` and `partial`. A mean is partial if it lacks sequences, frames or
-        joints of another row. A difference is partial if its two rows have other frames or joints.
+        One row per method, with the columns `mean`, `low` and `high` (the interval), `n_sequences`
+        and `partial`. For a metric, `partial` is true if the method lacks sequences, frames or
+        joints that another method has. For a difference, it is true if the method and its baseline
+        cover different frames or joints.
     """
     methods = means.index.unique("method")
     table = means.reindex(columns=[column, f"{column}_partial"])
@@ -250,10 +334,15 @@ def average_sequences(means: pd.DataFrame, column: str) -> pd.DataFrame:
 
 
 def mean_with_interval(samples: pd.Series) -> tuple[float, float, float]:
-    """Compute the mean and the bounds of its 95 % interval (Student's t), without any NaN.
+    """Compute the mean of independent samples, and its 95 % confidence interval by Student's t.
 
-    The samples must be sequences or actions, because the frames of a sequence are not independent.
-    The bounds are NaN for too few samples.
+    Args:
+        samples: One value per sequence or per action; NaN is ignored. Do not pass the frames of one
+            sequence, because they are not independent.
+
+    Returns:
+        The mean, and the lower and upper bound of the interval. The bounds are NaN if there are
+        fewer than three samples.
     """
     mean, n = float(samples.mean()), samples.count()
     if n < MIN_SEQUENCES:

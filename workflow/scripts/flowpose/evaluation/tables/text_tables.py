@@ -1,4 +1,9 @@
-"""table.md and table.tex: the means of the main metrics, and the paired differences."""
+"""The result tables for human readers: table.md, main_table.md and table.tex.
+
+They show each method's mean errors in the main metrics, and its paired differences from its
+baseline. The captions are generated, too: they say which data the means cover, and under which
+conditions the methods ran.
+"""
 
 import textwrap
 from collections import defaultdict
@@ -10,6 +15,7 @@ import pandas as pd
 
 from flowpose import __version__
 from flowpose.arrays import File
+from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
 from flowpose.evaluation.metrics.sequence import WITHOUT_TRUTH, select_main_metrics
 from flowpose.evaluation.tables.columns import (
@@ -39,8 +45,8 @@ from flowpose.io.storage.tables import format_markdown_table, name_missing
 _MAX_LINE_LENGTH = 120
 _TEXT_WIDTH = 100
 _ABOUT_POOLED = (
-    "Means over all frames of {}, as the authors' code prints them: a longer sequence counts more. "
-    "Their protocol divides the EPE by 32 joints, so the standard EPE is about twice as large."
+    "Each value is the mean over all frames of {}, so a longer sequence counts more. The authors' "
+    "protocol always divides the summed EPE by 32 joints; the standard EPE is about twice as large."
 )
 _NO_BASELINE = "n/a"
 _MAX_MISFITS = 10
@@ -48,14 +54,16 @@ _MAX_MISFITS = 10
 
 @dataclass(frozen=True)
 class TextTable:
-    """A table whose cells are formatted.
+    """A result table whose cells are already text, ready to be written as Markdown or LaTeX.
 
     Attributes:
-        kind: The end of its label in LaTeX.
-        title: Its heading in Markdown.
-        texts: The columns that name each row.
-        numbers: The other columns.
-        about_bold: The end of the caption in LaTeX. Markdown has no bold numbers.
+        kind: A short identifier, such as "means". It ends the table's LaTeX label.
+        title: The section heading above the table in Markdown.
+        texts: The left-aligned columns that name each row.
+        numbers: The right-aligned columns with the formatted values.
+        caption: The explanatory text that accompanies the table.
+        about_bold: A sentence that says what bold type means. Only the LaTeX caption gets it,
+            because the Markdown has no bold numbers.
     """
 
     kind: str
@@ -67,11 +75,18 @@ class TextTable:
 
     @property
     def cells(self) -> pd.DataFrame:
-        """The numbers as they are shown. Each line of the headings is a level of the columns."""
+        """The numeric columns as a DataFrame of strings, with sample sizes added where they differ.
+
+        The column index has one level for each line of the headings, such as title and unit.
+        """
         return pd.DataFrame(state_counts(self.numbers))
 
     def to_markdown(self) -> str:
-        """Format a section, with as few blocks of columns as fit a terminal."""
+        """Format the table as a Markdown section with its title and caption.
+
+        A table that is wider than 120 characters is split into as few blocks of columns as
+        possible, so that it stays readable in a terminal.
+        """
         for n_blocks in range(1, len(self.numbers) + 1):
             parts = np.array_split(range(len(self.numbers)), n_blocks)
             blocks = [self._format_block(columns.tolist()) for columns in parts]
@@ -81,7 +96,10 @@ class TextTable:
         return "\n\n".join([f"# {self.title}", *blocks, caption])
 
     def _format_block(self, columns: Sequence[int]) -> str:
-        """Format some columns. Their units get a row of their own, which keeps them narrow."""
+        """Format the row names and the numeric columns with these indices as one Markdown table.
+
+        The units get a row of their own, which keeps the columns narrow.
+        """
         numbers = self.cells.iloc[:, columns].map(lambda x: x.replace("**", ""))
         titles, *units = zip(*numbers.columns, strict=True)
         rows = [[""] * self.texts.shape[1] + list(line) for line in units]
@@ -93,7 +111,15 @@ class TextTable:
 def write_text_tables(
     study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File, latex: File
 ) -> None:
-    """Write table.md and table.tex, from the results of `read_means` and `build_summary`."""
+    """Write the methods' mean errors and paired differences as Markdown and LaTeX tables.
+
+    Args:
+        study: The methods and sequences of the experiment.
+        means: The mean of each metric for each method and sequence, from `read_means`.
+        summary: Each method's statistics over the sequences, from `build_summary`.
+        markdown: The Markdown file to write, usually table.md.
+        latex: The LaTeX file to write, usually table.tex.
+    """
     metrics = select_main_metrics(list(means), study.metrics)
     tables = _tabulate_means(study, means, summary, metrics)
     if study.compared:
@@ -104,10 +130,18 @@ def write_text_tables(
 def write_main_table(
     study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File
 ) -> None:
-    """Write the means of table.md, without the rows that are compared with another method.
+    """Write the short Markdown table of mean errors that the workflow prints at the end of a run.
 
-    If they are at least half of the methods, as in an ablation, the study is about them. They stay.
-    The control without training always stays, because a finetuned flow means little without it.
+    The table has no differences, and leaves out the controls: the rows whose baseline is another
+    method, and not an initial estimate. There are two exceptions. All controls stay if they are at
+    least half of the methods, because the experiment is then an ablation study. And a control with
+    zero finetuning steps always stays, because a finetuned flow cannot be judged without it.
+
+    Args:
+        study: The methods and sequences of the experiment.
+        means: The mean of each metric for each method and sequence, from `read_means`.
+        summary: Each method's statistics over the sequences, from `build_summary`.
+        markdown: The file to write, usually main_table.md.
     """
     methods = {row.name for row in study.compared}
     controls = [
@@ -124,6 +158,11 @@ def write_main_table(
 def _tabulate_means(
     study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, metrics: Sequence[Metric]
 ) -> list[TextTable]:
+    """Build the table of the methods' mean errors, with its caption.
+
+    If the metrics include the end-point error of the paper's protocol, a second table follows. It
+    averages over all frames instead of over sequences, as the paper's original code does.
+    """
     texts = _name_rows(study, [study.methods[name] for name in summary["method"]])
     if len(set(summary["precision"]) - {""}) > 1:
         texts["precision"] = list(summary["precision"])
@@ -153,13 +192,23 @@ def _tabulate_means(
 def write_tables(
     study: StudyDescription, tables: Sequence[TextTable], markdown: File, latex: File
 ) -> None:
-    """Write tables as Markdown and LaTeX. Both files say if inputs are missing or do not fit."""
+    """Write formatted result tables to a Markdown file and to a LaTeX file.
+
+    Both files get a prominent notice if sequences are missing, or if an input file does not match
+    its video.
+
+    Args:
+        study: The experiment, which provides the dataset's name and these notices.
+        tables: The tables, in the order in which they appear.
+        markdown: The Markdown file to write.
+        latex: The LaTeX file to write, with one `table*` environment for each table.
+    """
     sections = [table.to_markdown() for table in tables]
-    sections.append("sequences.csv has each sequence and all metrics.")
+    sections.append("All metrics of each single sequence are in sequences.csv.")
     _write_markdown(study, sections, markdown)
     notice = f"{name_missing(study.missing)}. " if study.missing else ""
     if study.misfits:
-        notice += "WARNING: some inputs do not fit their video; see table.md. "
+        notice += "WARNING: some input files do not match their video; see table.md. "
     floats = [f"% {notice}Written by flowpose {__version__}. It needs the package booktabs."]
     for table in tables:
         label = f"tab:{study.dataset}-{table.kind}".lower().replace(" ", "-")
@@ -169,18 +218,23 @@ def write_tables(
 
 
 def _write_markdown(study: StudyDescription, sections: list[str], path: File) -> None:
+    """Write sections to a Markdown file, together with the warnings about the experiment.
+
+    A notice of missing sequences comes first. Up to ten warnings about input files that do not
+    match their video come last.
+    """
     missing = [f"**{name_missing(study.missing)}**"] if study.missing else []
     sections = [*missing, *sections, *study.misfits[:_MAX_MISFITS]]
     if (n_more := len(study.misfits) - _MAX_MISFITS) > 0:
-        sections.append(f"The logs have {n_more} more such warnings.")
+        sections.append(f"The logs have {format_count(n_more, 'more warning')} of this kind.")
     write_text(path, "\n\n".join(sections) + "\n")
 
 
 def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFrame:
-    """Make the columns that name each row.
+    """Build the leading table columns that tell the methods apart.
 
-    They show its label, the parts that differ between rows with the same label, and the settings
-    that a grid sweeps.
+    The first column has each method's short label. Further columns show the presets that differ
+    between methods with the same label, and the numeric settings that the experiment sweeps over.
     """
     by_label = defaultdict(list)
     for row in rows:
@@ -198,6 +252,7 @@ def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFra
 def _tabulate_differences(
     study: StudyDescription, summary: pd.DataFrame, metrics: Sequence[Metric]
 ) -> TextTable:
+    """Build the table of each method's errors minus its baseline's, with confidence intervals."""
     texts = pd.DataFrame(
         {"method": row.name, "compared with": study.name_baseline(row)} for row in study.compared
     )
@@ -205,23 +260,28 @@ def _tabulate_differences(
     numbers = [_format_differences(rows, metric) for metric in metrics]
     sequences, counts = name_sequences(numbers), list_counts(numbers)
     sentences = [
-        f"Each method minus the row that it is compared with, in {sequences} of {study.dataset}."
+        "Each value is the method's result minus that of the row it is compared with,",
+        f"averaged over {sequences} of the dataset {study.dataset}.",
     ]
     about_bold = ""
     if max(counts, default=0) >= MIN_SEQUENCES:
-        sentences.append("The brackets have the 95 % interval of the mean over these sequences.")
-        about_bold = "A gain is bold if its interval does not contain 0."
+        sentences.append("Brackets give the 95 % confidence interval of this mean.")
+        about_bold = "An improvement is bold if its interval does not contain 0."
     if min(counts, default=0) < MIN_SEQUENCES:
-        sentences.append(f"A 95 % interval needs at least {MIN_SEQUENCES} sequences.")
+        sentences.append(f"A 95 % confidence interval needs at least {MIN_SEQUENCES} sequences.")
     sentences += explain_partial(numbers, ABOUT_PARTIAL_DIFFERENCES)
     if any(_NO_BASELINE in column.cells for column in numbers):
-        sentences.append(f"{_NO_BASELINE}: the other row has no values to compare with.")
+        sentences.append(f"{_NO_BASELINE} means that the other row has no value for this metric.")
     caption = " ".join(sentences)
     return TextTable("differences", "Paired differences", texts, numbers, caption, about_bold)
 
 
 def _format_differences(summary: pd.DataFrame, metric: Metric) -> Column:
-    """Format a column of differences. A cell is only empty if its own row lacks the metric."""
+    """Format one metric's differences from the baselines as a table column.
+
+    A cell is empty if the method has no value for the metric, and "n/a" if only its baseline has
+    none.
+    """
     ends = "", "_low", "_high", "_partial"
     rows = summary[[f"{metric.name}_difference{end}" for end in ends]].itertuples(index=False)
     cells = [
@@ -235,12 +295,13 @@ def _format_differences(summary: pd.DataFrame, metric: Metric) -> Column:
 def _format_difference(
     metric: Metric, mean: float, low: float, high: float, is_partial: bool
 ) -> str:
-    """Format a difference with its interval.
+    """Format a mean difference with its confidence interval, such as "−4.0 [−9.0, +1.0]".
 
-    A gain is bold if it is not partial and its rounded interval excludes 0.
+    An improvement is bold if its rounded interval excludes 0. If the two methods cover different
+    frames or joints (`is_partial`), the value gets a dagger instead.
     """
     mark = PARTIAL * is_partial
-    # Both rows have the same result, such as the pose if only the flow is changed.
+    # An exact 0 shows identical results, such as the poses of methods that differ only in the flow.
     if mean == 0 and not high > low:
         return f"0{mark}"
     text = metric.format(mean, "+") + mark
@@ -254,64 +315,78 @@ def _format_difference(
 def _describe_frames(
     study: StudyDescription, means: pd.DataFrame, columns: Sequence[Column]
 ) -> Iterator[str]:
-    """Say what the means are over, and what they leave out."""
+    """Yield the caption sentences that say which sequences and frames the means cover."""
     totals = means[["n_frames", "n_scored", "n_interpolated"]].groupby("method").sum()
     n_frames, n_shown = totals["n_frames"].max(), len(means.index.unique("sequence"))
-    frames = f"{n_frames}" if list_counts(columns) == {n_shown} else f"up to {n_frames}"
-    yield f"Means over {name_sequences(columns)} of {study.dataset}, with {frames} frames in total."
+    frames = format_count(n_frames, "frame")
+    if list_counts(columns) != {n_shown}:
+        frames = f"up to {frames}"
+    sequences = f"{name_sequences(columns)} of the dataset {study.dataset}"
+    yield f"The errors are averaged over {sequences}, with {frames} in total."
     totals = totals[totals["n_frames"] == n_frames]
     if totals["n_scored"].any() and totals["n_scored"].min() < n_frames:
-        yield f"The 3D pose is scored in {_format_range(totals['n_scored'])} of them."
+        yield f"The 3D pose is scored in {_format_range(totals['n_scored'])} of these frames."
     if (interpolated := totals["n_interpolated"]).any():
-        yield f"The initial estimate is not usable in {_format_range(interpolated)} of them."
+        yield f"The initial pose is missing or unusable in {_format_range(interpolated)} of them."
     if len(empty := means[~means["has_person"]].index.unique("sequence")):
-        yield f"Nobody was found in {', '.join(empty)}."
+        yield f"No person was found in {', '.join(empty)}."
     if study.left_out:
-        yield f"The table leaves out {', '.join(study.left_out)}."
+        yield f"Not part of this experiment: {', '.join(study.left_out)}."
     if n_others := len(study.sequences) - n_shown:
-        yield f"These metrics have no value in {n_others} other sequence{'s' * (n_others > 1)}."
+        yield f"These metrics have no value in {format_count(n_others, 'other sequence')}."
 
 
 def _explain_cycles(summary: pd.DataFrame) -> Iterator[str]:
-    """Say why two rows of the paper's method have the same errors of the pose."""
+    """Yield a caption sentence if the table has the paper's method with both one and two cycles.
+
+    The sentence explains why these two rows have identical pose errors.
+    """
     rows = summary[(summary["algorithm"] == "paper") & summary["cycles"].isin([1, 2])]
     alike = rows.groupby([part for part in PARTS if part != "cycles"], dropna=False)
     if (alike["cycles"].nunique() == 2).any():
-        yield "The paper's second cycle only finetunes the flow, so it has the pose of the first."
+        yield "The paper's second cycle only finetunes the flow, so its pose errors are unchanged."
 
 
 def _describe_errors(
     study: StudyDescription, means: pd.DataFrame, metrics: Sequence[Metric]
 ) -> Iterator[str]:
-    """Say what the errors depend on, including the parts that do not vary."""
+    """Yield the caption sentences about the conditions under which the errors were measured.
+
+    They name the presets that all methods share, the number of joints, the frame rate and the frame
+    width, and end with any caveats and the user's note.
+    """
     parts = [row.parts for row in study.methods.values()]
     varied = find_varied(parts)
     same = {key: name for item in parts for key, name in item.items() if key not in varied}
     if same:
-        yield f"Parts that do not vary: {', '.join(f'{key} {same[key]}' for key in same)}."
+        settings = ", ".join(f"{key} is {name}" for key, name in same.items())
+        yield f"These settings are the same in all rows that use them: {settings}."
     for column, sentence in {
-        "n_joints": "3D errors are over {} joints.",
-        "rate_hz": "The frame rate is {} Hz.",
-        "width_px": "The frames are {} px wide, but errors are in px of the video.",
+        "n_joints": "The 3D errors are averaged over {} joints.",
+        "rate_hz": "The frames were sampled at {} Hz.",
+        "width_px": "The flow is {} px wide, but errors are given in pixels of the original video.",
     }.items():
         if means[column].count():
             yield sentence.format(_format_range(means[column]))
     if "epe_px" in means and any(row.algorithm == TRUTH for row in study.methods.values()):
-        yield "Even the true flow has an error at the joints, as joints are hidden and limbs turn."
+        yield "Even the true flow has an EPE at the joints, which move differently from the skin."
     if all(metric.name in WITHOUT_TRUTH for metric in metrics):
-        yield "Without ground truth, the metrics say only how plausible the poses are."
+        yield "There is no ground truth, so these metrics only show how plausible the results are."
     if study.note:
         yield study.note
 
 
 def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iterator[str]:
-    """Say in which precision the networks ran, and where their settings ask for another one."""
+    """Yield the caption sentences about the number format (such as int8) of the flow networks.
+
+    They also point out a network that ran in another format than its settings ask for.
+    """
     ran = summary.set_index("method")["precision"]
     ran = ran[ran != ""]
     if ran.nunique() == 1:
-        yield f"The flow networks ran in {ran.iloc[0]}."
+        yield f"The flow networks ran with the number format {ran.iloc[0]}."
     if any(" and " in names for names in ran):
-        yield "The sequences of a row ran in different precisions; sequences.csv lists them."
+        yield "Some methods used different precisions in different sequences; see sequences.csv."
     by_flow = defaultdict(set)
     for name, precision in ran.items():
         row = study.methods[str(name)]
@@ -321,10 +396,10 @@ def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iter
     for (flow, asked), precisions in by_flow.items():
         if others := " and ".join(sorted(precisions - {asked})):
             ran_in = "partly ran in" if asked in precisions else "ran in"
-            yield f"The flow {flow} {ran_in} {others}, although its settings ask for {asked}."
+            yield f"The flow network {flow} {ran_in} {others}, but its settings ask for {asked}."
 
 
 def _format_range(values: pd.Series) -> str:
-    """Format numbers as "12.5 to 30", or as "30" if all are equal."""
+    """Format the minimum and maximum of some numbers as "12.5 to 30", or as "30" if they agree."""
     ends = (f"{value:.1f}".removesuffix(".0") for value in (values.min(), values.max()))
     return " to ".join(dict.fromkeys(ends))
