@@ -3,9 +3,14 @@
 import numpy as np
 from video_files import all_frames
 
+from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.guided.lifting.feet import add_feet
+from flowpose.people.checks import check_estimates
+from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.sources.conversion import make_people
 from flowpose.people.sources.files import read_files
+from flowpose.settings import VideoSettings
 
 
 def video(n_frames, size=(640, 480), images=()):
@@ -22,3 +27,11 @@ def from_arrays(source, header, frames=None, skeleton=METRO_14, **arrays):
 def read(format, header, kind="keypoints", **keys):
     """Read a file or a folder with the keys of the config."""
     return read_files({kind: {"format": format, **keys}}, header)[kind]
+
+
+def assemble_checked(person, poses, header):
+    """The pose and the keypoints of one person's rows, after all checks that need no video."""
+    assembly = assemble_pose(person, poses, header)
+    check_estimates(assembly, person, header, VideoSettings(), 1, measure_flow=lambda: None)
+    camera = PinholeCamera.from_header(header)
+    return add_feet(assembly.pose, assembly.keypoints, camera, header.time), assembly.keypoints

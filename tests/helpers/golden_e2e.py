@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 import torch
 from exact_raft import estimate_flow, finetune_toward
+from given_people import assemble_checked
 from golden_compare import (
     CPU,
     EPE_RELATIVE,
@@ -33,7 +34,6 @@ from video_files import decode
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.io.npz import read_pickled
 from flowpose.io.video.frame_extraction import jpeg_round_trip
-from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.sources.metro_dcpose import read_dcpose, read_metro
 from flowpose.people.sources.timeline import Timeline
 from flowpose.types.pose import Pose
@@ -81,7 +81,7 @@ class Run:
         video_file = h36m / subject / "Videos" / f"{video}.mp4"
         header, images = decode(video_file, range(FIRST, sys.maxsize, STEP)[:n])
         timeline = Timeline(header, {"first": FIRST, "step": STEP})
-        self._metro, self._keypoints = assemble_pose(
+        self._metro, self._keypoints = assemble_checked(
             read_dcpose(detections, timeline), read_metro(estimates, timeline), header
         )
         labels = read_pickled(h36m / "data_2d_h36m_gt.npz", "positions_2d")[subject]

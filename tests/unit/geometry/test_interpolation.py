@@ -4,14 +4,13 @@ import re
 
 import numpy as np
 import pytest
-from given_people import from_arrays
+from given_people import assemble_checked, from_arrays
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import fill_gaps
 from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.pose_file import read_pose, write_pose
-from flowpose.people.initial_estimate import assemble_pose
 
 SIZE = (640, 480)
 FPS = 50
@@ -75,7 +74,7 @@ def test_gaps_are_interpolated_and_logged(
     estimates, estimator, missing, caplog, tmp_path, provenance
 ):
     header = make_header()
-    pose, _ = assemble_pose(*estimates(estimator, header, pose=missing))
+    pose, _ = assemble_checked(*estimates(estimator, header, pose=missing))
     assert pose.missing == tuple(missing)
     assert re.search(rf"p.npz: \D*{len(missing)}\D+61\b.*interpolated", caplog.text)
     write_pose(tmp_path / "pose_0.h5", pose, provenance)
@@ -86,12 +85,12 @@ def test_gaps_are_interpolated_and_logged(
 
 def test_keypoints_may_be_missing_for_long_if_the_pose_has_a_camera(estimates):
     gap = range(20, 40)
-    pose, keypoints = assemble_pose(*estimates("metro", make_header(), keypoints=gap))
+    pose, keypoints = assemble_checked(*estimates("metro", make_header(), keypoints=gap))
     assert np.flatnonzero(~keypoints.confidence.any(1)).tolist() == list(gap)
     assert pose.missing == ()
 
 
 def test_the_root_is_interpolated_where_keypoints_are_missing(estimates):
     """The person does not move."""
-    pose, _ = assemble_pose(*estimates("mediapipe", make_header(), keypoints=range(20, 40)))
+    pose, _ = assemble_checked(*estimates("mediapipe", make_header(), keypoints=range(20, 40)))
     np.testing.assert_allclose(pose.root_translation, np.tile(ROOT_TRANSLATION, (61, 1)), atol=1e-9)

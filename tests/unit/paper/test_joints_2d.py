@@ -5,7 +5,7 @@ import json
 import numpy as np
 import pytest
 import torch
-from given_people import read
+from given_people import assemble_checked, read
 from refining import refine_as_authors, refine_pose, unscaled_pixels
 from scipy.optimize import approx_fprime
 from video_files import all_frames
@@ -16,7 +16,6 @@ from flowpose.guided.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
-from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
@@ -157,7 +156,7 @@ def assemble(points, folder):
     time = np.arange(5) / 10
     header = all_frames(time, (WIDTH, HEIGHT))
     person = read("dcpose", header, file=folder / "dcpose.json")
-    return *assemble_pose(person, None, header), PinholeCamera.from_header(header), time
+    return *assemble_checked(person, None, header), PinholeCamera.from_header(header), time
 
 
 def test_detections_alone_become_a_pose(estimates, tmp_path, provenance, body):

@@ -5,13 +5,12 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from given_people import from_arrays
+from given_people import assemble_checked, from_arrays
 
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
-from flowpose.people.initial_estimate import assemble_pose
 from flowpose.types.people import People
 
 F, SIZE, FPS = 10, (640, 480), 30
@@ -37,7 +36,7 @@ def in_frames(pixels):
 
 
 def assemble(poses, detections, header):
-    return assemble_pose(detections, poses, header)
+    return assemble_checked(detections, poses, header)
 
 
 def make(source, **arrays):
@@ -264,6 +263,19 @@ def test_keypoints_in_few_frames_give_a_warning(metro_joints, detections, caplog
 def test_a_pose_in_few_frames_is_refused(joints, detections):
     with pytest.raises(InputError, match=r"p.npz: \D*1\D+4\b"):
         assemble(joints.select_rows(USED[:1]), detections, header())
+
+
+def test_a_pose_whose_joints_are_always_on_one_point_is_refused(joints, detections):
+    with pytest.raises(InputError, match=r"p.npz: \D*0 frames"):
+        assemble(replace(joints, joints_3d=np.ones((F, 14, 3))), detections, header())
+
+
+def test_the_edge_rule_does_not_depend_on_the_checks(metro_joints, detections):
+    detections.joints_2d[4, L_WRIST, 0] = 1
+    unchecked = replace(detections, needs_checks=False)
+    assert assemble(metro_joints, unchecked, header())[1].confidence[1, L_WRIST] == 0
+    unclamped = replace(detections, clamped_to_image=False)
+    assert assemble(metro_joints, unclamped, header())[1].confidence.all()
 
 
 def test_mediapipes_own_joints_stand_in_where_a_frame_has_no_keypoints(

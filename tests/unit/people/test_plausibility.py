@@ -6,17 +6,17 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from given_people import from_arrays, read
+from given_people import assemble_checked, from_arrays, read
 
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import MIRRORED
 from flowpose.io.video.frame_selection import select_indices
-from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.plausibility import (
     check_shape,
     check_size,
-    find_bad_frames,
+    find_jumps,
+    report_jumps,
     warn_of_small_body,
 )
 from flowpose.settings import FrameSettings
@@ -139,11 +139,17 @@ def test_real_estimates_are_accepted(camera, step, caplog):
     size = (1080 if camera < "cam03" else 1088), 1920
     used = header(100, 60.0, size, 432).select(range(0, 100, step))
     person = read("mediapipe", used, file=DEMO, camera=camera)
-    pose, _ = assemble_pose(person, person, used)
+    pose, _ = assemble_checked(person, person, used)
     assert pose.missing == () and "axes" not in caplog.text
 
 
 ESTIMATES = from_arrays("p.npz", header(1), joints_2d=np.ones((1, 14, 2)))
+
+
+def find_bad_frames(joints_2d, header, people, px_per_m=None):
+    jumps = find_jumps(joints_2d, header, people, px_per_m)
+    report_jumps(jumps, header, "", strict=True)
+    return jumps.is_bad
 
 
 def shift_person(body, heights):
@@ -197,7 +203,7 @@ def test_frames_without_anybody_do_not_hide_a_change(body):
 def test_short_outliers_are_no_identity_switch(body, outliers):
     joints_2d = shift_person(body, 3 * np.isin(np.arange(18), outliers))
     assert np.flatnonzero(find_bad_frames(joints_2d, header(18), ESTIMATES)).tolist() == outliers
-    own = replace(ESTIMATES, needs_checks=False)
+    own = replace(ESTIMATES, may_have_bad_frames=False)
     assert not find_bad_frames(joints_2d, header(18), own).any()
 
 

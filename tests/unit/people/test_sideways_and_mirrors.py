@@ -50,7 +50,7 @@ def assemble(*bodies, **keys):
     arrays = {"joints_2d": pixels, "joints_3d": np.concatenate(bodies)}
     people = from_arrays("a.npz", HEADER, np.tile(range(T), len(bodies)), **arrays)
     # The checks of a tool's file would take most of the time.
-    people = replace(people, needs_checks=False)
+    people = replace(people, needs_checks=False, clamped_to_image=False, may_have_bad_frames=False)
     return assemble_estimates(people, people, VideoSettings(**keys), header=HEADER)
 
 

@@ -8,11 +8,11 @@ import cv2
 import numpy as np
 import pytest
 from fake_mediapipe import BODY, FakeMediaPipe
+from given_people import assemble_checked
 from video_files import write_video
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
-from flowpose.people.initial_estimate import assemble_pose
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import FrameSettings, VideoSettings
 from flowpose.tracking import backward, frame_search
@@ -221,7 +221,7 @@ def test_who_comes_back_in_the_same_clothes_is_the_same_person(tmp_path, second_
 def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
     path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, (90, 0, 0))
     people = track_people(path, NETWORKS, frames=EVERY_FRAME)
-    pose, _ = assemble_pose(people, people, people.header)
+    pose, _ = assemble_checked(people, people, people.header)
     assert pose.missing == tuple(range(10, 40))
 
 

@@ -1,13 +1,22 @@
 """Checking that estimates cover the frames, and lie inside them."""
 
 import logging
+from collections.abc import Callable
 
 import numpy as np
 
 from flowpose.arrays import FrameMask
 from flowpose.errors import check
+from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.vectors import is_finite, measure_person_size
+from flowpose.geometry.skeletons import HIPS
+from flowpose.geometry.vectors import is_finite, mask_points, measure_person_size
+from flowpose.people import agreement, plausibility
+from flowpose.people.initial_estimate import Assembly, GivenPose, PoseFit
+from flowpose.people.placement import check_axes, report_placement
+from flowpose.people.selection import FEW_FRAMES_REMEDY
+from flowpose.settings import VideoSettings
+from flowpose.types.flow import SparseFlow
 from flowpose.types.people import People
 from flowpose.types.pose import Pose
 
@@ -17,32 +26,129 @@ _MIN_COVERED_FRACTION = 0.5
 _MIN_PERSON_SIZE_PX = 16
 # If a smaller fraction of the joints lies inside the frames, the crop probably misses the person.
 _MIN_INSIDE_FRACTION = 0.5
-_REMEDY = (
-    "are they from another sequence? If not, select their frames with frames.start and frames.end, "
-    "or with frames.first and frames.step"
-)
 
 _log = logging.getLogger(__name__)
 
 
-def check_any_frame(people: People, header: FramesHeader) -> None:
-    """Raise an InputError if none of these rows is in a frame that is used."""
-    problem = f"estimates in 0 of the {len(header.index)} frames that are used"
-    check(np.isin(people.frames, header.index).any(), people.source, problem, _REMEDY)
+def check_estimates(
+    assembly: Assembly,
+    person: People,
+    header: FramesHeader,
+    settings: VideoSettings,
+    n_people: int,
+    measure_flow: Callable[[], SparseFlow | None],
+) -> None:
+    """Check that a person's 2D keypoints and 3D pose are plausible, and belong to this video.
+
+    This function runs all checks of another tool's output, and changes no data. Clear mistakes,
+    such as a pose in mm or keypoints of another person, are errors. Likely ones get a warning.
+
+    The keypoints and the pose may have different sources. If a source is flowpose's own tracker,
+    its units and axes are known to be right, so most checks are skipped for it, and a jump of the
+    person is only a warning. A pose that was lifted from keypoints counts as having their source.
+
+    Args:
+        assembly: The person's pose and keypoints, from `assemble_pose`.
+        person: The source of the keypoints, with only this person's rows.
+        header: The frames that are processed, with their crop and their camera.
+        settings: The keys `person` and `height` are used. Setting one of them prevents the warning
+            that another person may be meant, or that the body is as small as a child's.
+        n_people: How many people the keypoints have in this person's shot, without spectators.
+        measure_flow: Returns the optical flow at the keypoints, or None if there is no video. It is
+            called last, so that a wrong file is refused before the video is decoded.
+
+    Raises:
+        InputError: The pose covers fewer than half of the frames, has a wrong unit or wrong axes,
+            lies outside the frames, or does not match the keypoints. Or the estimates switch to
+            another person.
+    """
+    fit, given = assembly.fit, assembly.fit.given
+    poses = given.rows if given else person
+    checks_keypoints, checks_pose = (people.needs_checks for people in (person, poses))
+
+    if n_people > 1 and given and not poses.has_boxes:
+        message = (
+            "%s: it has one pose for %d people. It is used for person %d, but may be of somebody "
+            "else (give a file its joints_2d, or for a model set boxes: true)"
+        )
+        _log.warning(message, poses.source, n_people, person.numbers[0])
+    elif n_people > 1 and checks_keypoints and settings.person == "largest":
+        message = "%s has %d people, and the most prominent one is used (see the key person)"
+        _log.warning(message, person.source, n_people)
+    if checks_keypoints:
+        _check_coverage(np.isin(header.index, person.frames), person.source, strict=False)
+
+    # A wrong unit or wrong axes also spoil the placement, so they are reported first.
+    if checks_pose and given:
+        _check_given_joints(given, fit, header, settings.height)
+    report_placement(fit.placement, header, strict=checks_pose)
+    if checks_pose:
+        _check_projection(fit, header, poses.source)
+    if given:
+        effect = "They count as interpolated, and are still scored"
+        plausibility.report_jumps(given.jumps, header, effect, strict=checks_pose)
+        agreement.check_same_person(fit.keypoints, given.joints_2d, person.source)
+    if checks_pose and given:
+        projected = mask_points(fit.pose.joints_2d, assembly.pose.estimated[:, None])
+        agreement.check_pose_moves_with_keypoints(projected, fit.keypoints, poses.source)
+
+    effect = "The guided method ignores their keypoints"
+    plausibility.report_jumps(assembly.jumps, header, effect, strict=checks_keypoints)
+    if checks_keypoints and (flow := measure_flow()):
+        agreement.check_keypoints(assembly.keypoints, flow.joints, header, person.source)
 
 
-def check_coverage(is_covered: FrameMask, where: str, *, is_pose: bool) -> None:
+def _check_given_joints(
+    given: GivenPose, fit: PoseFit, header: FramesHeader, height: float | None
+) -> None:
+    """Check that an estimator's 3D joints cover the frames, are in m, and have the stated axes.
+
+    A body of a child's size gets a warning, unless the user has set the person's `height`.
+    """
+    where, missing = given.rows.source, ~fit.pose.estimated
+    _check_coverage(~missing, where, strict=True)
+    if missing.any():
+        message = "%s: no estimate in %d of %d frames, which are interpolated: %s"
+        frames = plausibility.format_frames(header.index, missing)
+        _log.warning(message, where, missing.sum(), len(missing), frames)
+    plausibility.check_size(given.joints_3d, where)
+    plausibility.warn_of_flat_pose(given.joints_3d, where)
+    if height is None and not given.rows.needs_lifting:
+        plausibility.warn_of_small_body(given.joints_3d, where)
+    # A projection by the estimator's own camera says nothing about the axes.
+    if given.rows.weak_camera is None:
+        check_axes(given.joints_3d, fit.placement.targets.detected_joints(), header, given.rows)
+
+
+def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
+    """Check that a placed pose projects onto the 2D joints it was fitted to, inside the frames.
+
+    The first check is skipped if the pose was lifted from these 2D joints, or if they were computed
+    from the pose with the estimator's own camera. `where` names the source of the pose.
+    """
+    pose, placement = fit.pose, fit.placement
+    if fit.given and fit.given.rows.weak_camera is None:
+        joints = mask_points(pose.joints_3d, pose.estimated[:, None])
+        if pose.traits.in_crop_camera:
+            # The crop looks at the hips, and the pose's origin may be anywhere.
+            joints = rotate_from_crop_camera(joints, pose.joints_camera[:, HIPS].mean(1))
+        camera = PinholeCamera.from_header(header)
+        agreement.check_pose_fits_keypoints(joints, placement.targets, camera, placement.source)
+    _check_in_frames(pose, header, where)
+
+
+def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
     """Raise an InputError if a pose lacks most frames. Keypoints only get a warning."""
     problem = (
         f"estimates in {is_covered.sum()} of the {len(is_covered)} frames that are used, fewer "
         "than half"
     )
     if is_covered.mean() < _MIN_COVERED_FRACTION:
-        check(not is_pose, where, problem, _REMEDY)
-        _log.warning("%s: %s (%s)", where, problem, _REMEDY)
+        check(not strict, where, problem, FEW_FRAMES_REMEDY)
+        _log.warning("%s: %s (%s)", where, problem, FEW_FRAMES_REMEDY)
 
 
-def check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
+def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
     """Raise an InputError if the pose is only a few px large, or mostly outside the frames."""
     joints_2d = pose.joints_2d
     size = np.array(header.crop.size)

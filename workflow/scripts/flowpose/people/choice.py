@@ -7,7 +7,7 @@ import numpy as np
 
 from flowpose.errors import advise_key, check
 from flowpose.geometry.frames import FramesHeader
-from flowpose.people.checks import check_any_frame
+from flowpose.people.selection import check_any_frame
 from flowpose.settings.parts import MAX_PEOPLE
 from flowpose.types.people import People
 

@@ -4,34 +4,22 @@ The joints are converted to METRO_14 and to px of the frames, gaps are filled, a
 placed in front of the camera.
 """
 
-import logging
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
-from flowpose.arrays import FrameMask, Joints2D, Joints3D
-from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera
+from flowpose.arrays import Joints2D, Joints3D
+from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps
-from flowpose.geometry.skeletons import HIPS, METRO_14, METRO_AND_NOSE
+from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.guided.lifting.feet import add_feet
 from flowpose.guided.lifting.network import lift_pose
-from flowpose.people.agreement import (
-    check_pose_fits_keypoints,
-    check_pose_moves_with_keypoints,
-    check_same_person,
-)
-from flowpose.people.checks import check_any_frame, check_coverage, check_in_frames
-from flowpose.people.placement import apply_axes, fit_root_translation, turn_from_crop_camera
-from flowpose.people.plausibility import (
-    check_size,
-    find_bad_frames,
-    format_frames,
-    warn_of_flat_pose,
-    warn_of_small_body,
-)
+from flowpose.people.placement import Placement, fit_root_translation, turn_from_crop_camera
+from flowpose.people.plausibility import Jumps, find_jumps
 from flowpose.people.selection import (
+    check_any_frame,
     resample_joints,
     resample_projection,
     select_keypoints,
@@ -44,41 +32,89 @@ from flowpose.types.pose import EstimateTraits, Keypoints, PaperVariables, Pose
 # The confidence of MediaPipe's 2D joints where they stand in for another tool's keypoints.
 _FILLED_CONFIDENCE = 0.5
 
-_log = logging.getLogger(__name__)
+
+class GivenPose(NamedTuple):
+    """An estimator's 3D pose of one person in T frames, as the checks need it.
+
+    Attributes:
+        rows: The estimator's output for this person, with its `source` and its `axes`.
+        joints_3d: The METRO_14 joints in the estimator's own axes, with their gaps interpolated, m,
+            shape (T, 14, 3).
+        joints_2d: The estimator's own 2D joints, or the projected pose if it has none, in px of the
+            cropped and scaled frames, shape (T, 14, 2).
+        jumps: The frames in which the pose changes its position or size impossibly fast.
+    """
+
+    rows: People
+    joints_3d: Joints3D
+    joints_2d: Joints2D
+    jumps: Jumps
 
 
-def assemble_pose(
-    person: People, poses: People | None, header: FramesHeader, height: float | None = None
-) -> tuple[Pose, Keypoints]:
-    """Make the initial estimate of the pose, and the keypoints, for the frames that are used.
+class PoseFit(NamedTuple):
+    """A person's 3D pose in front of the camera, before outlier frames are marked.
+
+    Attributes:
+        pose: The pose. Its `missing` frames are those without an estimate.
+        keypoints: The detected 2D keypoints, in px of the cropped and scaled frames.
+        placement: The fitted position of the pose, and the frames in which the fit has failed.
+        given: The estimator's 3D pose, or None if the pose was lifted from the keypoints.
+    """
+
+    pose: Pose
+    keypoints: Keypoints
+    placement: Placement
+    given: GivenPose | None = None
+
+
+class Assembly(NamedTuple):
+    """A person's initial pose and keypoints, with the intermediate results that are to be checked.
+
+    Attributes:
+        pose: The 3D pose, without feet. Outlier frames count as `missing`.
+        keypoints: The 2D keypoints in px of the cropped and scaled frames. They have the confidence
+            0 in outlier frames.
+        fit: The pose and the keypoints before the outlier frames were marked.
+        jumps: The frames in which the keypoints change their position impossibly fast.
+    """
+
+    pose: Pose
+    keypoints: Keypoints
+    fit: PoseFit
+    jumps: Jumps
+
+
+def assemble_pose(person: People, poses: People | None, header: FramesHeader) -> Assembly:
+    """Combine one person's 2D keypoints and 3D poses into the initial estimate for a sequence.
+
+    Both are converted to the 14 joints of METRO_14. Gaps in the pose are interpolated, the pose is
+    placed in front of the camera, and outlier frames are marked. This function does not judge
+    whether the input is plausible: pass its result to `check_estimates` before using it.
 
     Args:
-        person: The rows with the keypoints of one person.
-        poses: The rows with their poses. If None, these are lifted from the keypoints.
-        height: The person's height, m. Without it, a pose of a child's size gets a warning.
+        person: The 2D keypoints of one person, with at most one row for each frame.
+        poses: The 3D poses of the same person. If None, flowpose's lifting network predicts the 3D
+            pose from the keypoints.
+        header: The frames that are processed, with their crop and their camera.
 
     Returns:
-        The pose, with its gaps interpolated, and the keypoints in px of the frames.
+        The pose in m, the keypoints in px of the cropped and scaled frames, and the intermediate
+        results that the checks need.
 
     Raises:
-        InputError: The estimates are of another video or person, or are not plausible.
+        InputError: The keypoints or the poses are in none of the frames, or the poses lack one of
+            the 14 joints throughout.
     """
-    camera, is_seen = PinholeCamera.from_header(header), np.isin(header.index, person.frames)
     check_any_frame(person, header)
-    if person.needs_checks:
-        check_coverage(is_seen, person.source, is_pose=False)
-    if poses is None:
-        pose, keypoints = _assemble_from_2d(person, header, camera)
-    else:
-        pose, keypoints = _assemble_from_3d(person, select_pose_rows(poses, header), header, height)
-    is_bad = find_bad_frames(keypoints.detected_joints(), header, person)
-    if is_bad.any():
-        keypoints = keypoints.without_frames(is_bad)
-    if poses is None:
-        pose = _mark_bad_frames(pose, is_bad)
-    if keypoints.feet is None:
-        return replace(pose, confidence=keypoints.pose_confidence()), keypoints
-    return add_feet(pose, keypoints, camera, header.time), keypoints
+    fit = _fit_given_pose(person, poses, header) if poses else _lift_keypoints(person, header)
+    pose, keypoints, given = fit.pose, fit.keypoints, fit.given
+    if given and given.rows.needs_lifting:
+        estimated_2d = mask_points(given.joints_2d, pose.estimated[:, None])
+        keypoints = _fill_empty_frames(keypoints, estimated_2d)
+    jumps = find_jumps(keypoints.detected_joints(), header, person)
+    if jumps.is_bad.any():
+        keypoints = keypoints.without_frames(jumps.is_bad)
+    return Assembly(_mark_bad_frames(pose, given.jumps if given else jumps), keypoints, fit, jumps)
 
 
 def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
@@ -88,99 +124,53 @@ def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
     return pose, Keypoints(joints[..., :2], np.zeros(joints.shape[:2]))
 
 
-def _assemble_from_3d(
-    person: People, poses: People, header: FramesHeader, height: float | None
-) -> tuple[Pose, Keypoints]:
-    """Position an estimator's 3D joints in front of the camera."""
+def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> PoseFit:
+    """Place an estimator's 3D pose in front of the camera, so that it projects onto 2D joints.
+
+    These 2D joints are the estimator's own if it has any, and otherwise the keypoints of `person`.
+    A pose in the axes of the world is first rotated into the axes of the camera.
+    """
+    poses, camera = select_pose_rows(poses, header), PinholeCamera.from_header(header)
     check_any_frame(poses, header)
-    joints_3d, missing = resample_joints(poses, header)
-    if poses.needs_checks:
-        _check_joints(joints_3d, missing, header, poses.source)
-        if height is None and not poses.needs_lifting:
-            warn_of_small_body(joints_3d, poses.source)
-    own_2d, weak_camera = resample_projection(poses, header, joints_3d)
+    given_3d, missing = resample_joints(poses, header)
+    own_2d, weak_camera = resample_projection(poses, header, given_3d)
     keypoints = select_keypoints(person, header)
-    # The pose is fitted to the 2D joints of its own estimator if it has any.
-    targets, where = keypoints, f"{poses.source} and {person.source}"
+    targets, source = keypoints, f"{poses.source} and {person.source}"
     if own_2d is not None:
-        targets, where = Keypoints(own_2d, is_finite(own_2d).astype(np.float32)), poses.source
-    pose, failed = _place_pose(poses, joints_3d, missing, targets, header, where)
+        targets, source = Keypoints(own_2d, is_finite(own_2d).astype(np.float32)), poses.source
+
+    joints_3d = given_3d
+    if poses.axes == "world":
+        # This import takes longer than all the rest for MediaPipe's poses, which do not need it.
+        from flowpose.geometry.orientation import solve_rotation
+
+        rotation = solve_rotation(given_3d, targets.detected_joints(), camera)
+        joints_3d = given_3d @ rotation.as_matrix().T
+    placement = fit_root_translation(joints_3d, targets, header, source)
+    pose = Pose(
+        joints_3d,
+        placement.translation,
+        camera.project(joints_3d + placement.translation[:, None]),
+        missing=tuple(np.flatnonzero(missing).tolist()),
+        traits=EstimateTraits(poses.axes == "crop", poses.needs_lifting),
+    )
     if weak_camera:
         # The paper refines METRO's own projection, so that one is kept.
         paper = PaperVariables(weak_camera if header.video.aspect == 1 else None)
         pose = replace(pose, joints_2d=targets.detected_joints(), paper=paper)
-    if poses.needs_checks:
-        check_in_frames(pose, header, poses.source)
 
     # The projection is a weaker test, because some translation fits the keypoints of any person.
     own_2d = pose.joints_2d if own_2d is None else own_2d
-    estimated_2d = mask_points(own_2d, ~missing[:, None])
-    is_bad = find_bad_frames(estimated_2d, header, poses, np.where(failed, np.nan, pose.px_per_m))
-    check_same_person(keypoints, own_2d, person.source)
-    if poses.needs_checks:
-        projected = mask_points(pose.joints_2d, ~(missing | is_bad)[:, None])
-        check_pose_moves_with_keypoints(projected, keypoints, poses.source)
-    if poses.needs_lifting:
-        keypoints = _fill_empty_frames(keypoints, estimated_2d)
-    return _mark_bad_frames(pose, is_bad), keypoints
+    px_per_m = np.where(placement.is_failed, np.nan, pose.px_per_m)
+    jumps = find_jumps(mask_points(own_2d, ~missing[:, None]), header, poses, px_per_m)
+    return PoseFit(pose, keypoints, placement, GivenPose(poses, given_3d, own_2d, jumps))
 
 
-def _check_joints(
-    joints_3d: Joints3D, missing: FrameMask, header: FramesHeader, where: str
-) -> None:
-    check_coverage(~missing, where, is_pose=True)
-    if missing.any():
-        message = "%s: no estimate in %d of %d frames, which are interpolated: %s"
-        frames = format_frames(header.index, missing)
-        _log.warning(message, where, missing.sum(), len(missing), frames)
-    check_size(joints_3d, where)
-    warn_of_flat_pose(joints_3d, where)
-
-
-def _mark_bad_frames(pose: Pose, is_bad: FrameMask) -> Pose:
+def _mark_bad_frames(pose: Pose, jumps: Jumps) -> Pose:
     """Count impossible frames as missing. They keep their joints, which are scored as they are."""
-    bad_frames = tuple(np.flatnonzero(is_bad).tolist())
+    bad_frames = tuple(np.flatnonzero(jumps.is_bad).tolist())
     missing = tuple(sorted({*pose.missing, *bad_frames}))
     return replace(pose, missing=missing, traits=replace(pose.traits, bad_frames=bad_frames))
-
-
-def _place_pose(
-    poses: People,
-    joints_3d: Joints3D,
-    missing: FrameMask,
-    targets: Keypoints,
-    header: FramesHeader,
-    where: str,
-) -> tuple[Pose, FrameMask]:
-    """Turn and move joints so that they project to the targets. Also tell where that has failed."""
-    camera, pixels = PinholeCamera.from_header(header), targets.detected_joints()
-    # A projection by the estimator's own camera says nothing about the axes.
-    is_checked = poses.needs_checks and poses.weak_camera is None
-    if is_checked:
-        joints_3d = apply_axes(poses, joints_3d, pixels, header, camera)
-    translation, failed = fit_root_translation(
-        joints_3d,
-        pixels,
-        targets.confidence,
-        camera,
-        header,
-        where=where,
-        strict=poses.needs_checks,
-    )
-    if is_checked:
-        estimated = mask_points(joints_3d, ~missing[:, None])
-        if poses.axes == "crop":
-            # The crop looks at the hips, and the pose's origin may be anywhere.
-            estimated = rotate_from_crop_camera(estimated, translation + joints_3d[:, HIPS].mean(1))
-        check_pose_fits_keypoints(estimated, targets, camera, where)
-    pose = Pose(
-        joints_3d,
-        translation,
-        camera.project(joints_3d + translation[:, None]),
-        missing=tuple(np.flatnonzero(missing).tolist()),
-        traits=EstimateTraits(poses.axes == "crop", poses.needs_lifting),
-    )
-    return pose, failed
 
 
 def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
@@ -194,9 +184,7 @@ def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
     return replace(keypoints, joints_2d=joints_2d, confidence=confidence, raw_confidence=raw)
 
 
-def _assemble_from_2d(
-    person: People, header: FramesHeader, camera: PinholeCamera
-) -> tuple[Pose, Keypoints]:
+def _lift_keypoints(person: People, header: FramesHeader) -> PoseFit:
     """Lift keypoints to a pose. Gaps are interpolated; joints that are never detected are NaN."""
     # PoseTrack's neck, head and hips are not quite METRO's, but there is nothing better here.
     names = tuple(name.removesuffix("_posetrack") for name in person.skeleton.joints)
@@ -205,23 +193,18 @@ def _assemble_from_2d(
     detected = confidence > 0
     with_confidence = np.where(detected[..., None], np.dstack([points, confidence]), 0)
 
-    keypoints = select_keypoints(person, header)
+    keypoints, camera = select_keypoints(person, header), PinholeCamera.from_header(header)
     joints_2d = fill_gaps(keypoints.detected_joints(), header.time)
-    weights = is_finite(joints_2d).astype(float)
-    lifted = lift_pose(joints_2d, weights, camera, header.time)
+    targets = Keypoints(joints_2d, is_finite(joints_2d).astype(float))
+    lifted = lift_pose(joints_2d, targets.confidence, camera, header.time)
     joints_3d = turn_from_crop_camera(lifted, joints_2d, camera, header.time)
-    source = person.source
-    translation, _ = fit_root_translation(
-        joints_3d, joints_2d, weights, camera, header, where=source, strict=person.needs_checks
-    )
+    placement = fit_root_translation(joints_3d, targets, header, person.source)
     pose = Pose(
-        mask_points(joints_3d, weights > 0),
-        translation,
+        mask_points(joints_3d, targets.confidence > 0),
+        placement.translation,
         joints_2d,
         missing=tuple(np.flatnonzero(~keypoints.confidence.any(1)).tolist()),
         traits=EstimateTraits(needs_lifting=True),
         paper=PaperVariables(keypoints=with_confidence.astype(np.float32)),
     )
-    if person.needs_checks:
-        check_in_frames(pose, header, source)
-    return pose, keypoints
+    return PoseFit(pose, keypoints, placement)

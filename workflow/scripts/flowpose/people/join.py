@@ -2,15 +2,17 @@
 
 import logging
 from dataclasses import replace
+from functools import cache
 
 import numpy as np
 
 from flowpose.arrays import Progress, Size
-from flowpose.geometry.camera import set_intrinsics
+from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import FACE, convert_joints
+from flowpose.guided.lifting.feet import add_feet
 from flowpose.io.video.image_array import VideoInput
-from flowpose.people.agreement import check_keypoints
+from flowpose.people.checks import check_estimates
 from flowpose.people.initial_estimate import assemble_pose, make_empty_estimates
 from flowpose.people.matching import match_poses
 from flowpose.people.mirrors import warn_of_mirror_image
@@ -18,6 +20,7 @@ from flowpose.people.placement import warn_of_turning_camera
 from flowpose.people.sideways import warn_of_sideways_video
 from flowpose.settings import VideoSettings
 from flowpose.tracking.scores import find_cut_off_trunks
+from flowpose.types.flow import SparseFlow
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
 from flowpose.types.people import People
 from flowpose.types.pose import Pose
@@ -58,22 +61,29 @@ def assemble_estimates(
         _log.warning("nobody was found, so this sequence keeps its initial flow")
         return InitialEstimate(header, *make_empty_estimates(len(header.index)))
     person = keypoints.select_person(settings.person)
-    _warn_of_others(keypoints, person, poses, settings)
-    warn_of_mirror_image(keypoints, int(person.numbers[0]))
-    poses = poses and match_poses(poses, keypoints, int(person.numbers[0]))
-    pose, selected = assemble_pose(person, poses, header, settings.height)
-    track = _describe_track(keypoints, person, poses, header)
-    _warn_of_unsure_poses(pose, track, header)
+    number = int(person.numbers[0])
+    warn_of_mirror_image(keypoints, number)
+    poses = poses and match_poses(poses, keypoints, number)
+    assembly = assemble_pose(person, poses, header)
+    selected = assembly.keypoints
 
-    flow = person.select_flow(selected.detected_joints(), header)
-    if flow is None and video is not None:
+    @cache
+    def measure_flow() -> SparseFlow | None:
+        """Get the optical flow at the keypoints from the tracker, or measure it in the video."""
+        flow = person.select_flow(selected.detected_joints(), header)
+        if flow or video is None:
+            return flow
         # This import takes longer than all the rest for the tracker's people.
         from flowpose.flow.sparse.measurement import track_sparse_flow
 
-        flow = track_sparse_flow(video, selected, header, fps=settings.fps, progress=progress)
-    if flow and person.needs_checks:
-        check_keypoints(selected, flow.joints, header, person.source)
-    joint_flow, background = flow or (None, None)
+        return track_sparse_flow(video, selected, header, fps=settings.fps, progress=progress)
+
+    n_people = _count_people_in_shot(keypoints, person)
+    check_estimates(assembly, person, header, settings, n_people, measure_flow)
+    pose = add_feet(assembly.pose, selected, PinholeCamera.from_header(header), header.time)
+    track = _describe_track(keypoints, person, poses, header)
+    _warn_of_unsure_poses(pose, track, header)
+    joint_flow, background = measure_flow() or (None, None)
     if poses and poses.axes == "world":
         warn_of_turning_camera(background, header, poses.source)
     estimate = InitialEstimate(header, pose, selected, joint_flow, background, track)
@@ -81,24 +91,13 @@ def assemble_estimates(
     return estimate
 
 
-def _warn_of_others(
-    everybody: People, person: People, poses: People | None, settings: VideoSettings
-) -> None:
-    """Warn if somebody else in the same shot may be meant."""
+def _count_people_in_shot(everybody: People, person: People) -> int:
+    """Count a person and the other people in the same shot, leaving out the other spectators."""
     number, shot = int(person.numbers[0]), person.header.video.find_shot(person.span.start)
     is_elsewhere = (everybody.frames < shot.start) | (everybody.frames >= shot.stop)
     # A model in boxes has no rows of those who were not chosen, so all numbers count.
     in_shot = set(range(1, everybody.count + 1)) - set(everybody.numbers[is_elsewhere])
-    count = len(in_shot - {number, *everybody.spectators}) + 1
-    if count > 1 and poses and not poses.has_boxes:
-        message = (
-            "%s: it has one pose for %d people. It is used for person %d, but may be of somebody "
-            "else (give a file its joints_2d, or for a model set boxes: true)"
-        )
-        _log.warning(message, poses.source, count, number)
-    elif count > 1 and everybody.needs_checks and settings.person == "largest":
-        message = "%s has %d people, and the most prominent one is used (see the key person)"
-        _log.warning(message, everybody.source, count)
+    return len(in_shot - {number, *everybody.spectators}) + 1
 
 
 def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) -> None:

@@ -1,19 +1,12 @@
 """Placing estimated joints in front of the camera: their axes and their root translation."""
 
 import logging
+from typing import NamedTuple
 
 import numpy as np
 
-from flowpose.arrays import (
-    FrameMask,
-    Joints2D,
-    Joints3D,
-    Times,
-    Vectors,
-    Weights,
-)
+from flowpose.arrays import FrameMask, Joints2D, Joints3D, Times, Vectors
 from flowpose.errors import DOES_NOT_FIT, check
-from flowpose.formats import PoseAxes
 from flowpose.geometry.camera import (
     PinholeCamera,
     get_focal_length,
@@ -28,6 +21,7 @@ from flowpose.geometry.warping import apply_homography
 from flowpose.people.plausibility import check_shape, format_frames
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
+from flowpose.types.pose import Keypoints
 
 # With at least this many keypoints, a frame is bad if no root translation fits them.
 _MIN_KEYPOINTS_FOR_TRANSLATION = 7
@@ -40,31 +34,27 @@ _MAX_ROTATION_DEG = 45
 _log = logging.getLogger(__name__)
 
 
-def apply_axes(
-    poses: People,
-    joints_3d: Joints3D,
-    pixels: Joints2D,
-    header: FramesHeader,
-    camera: PinholeCamera,
-) -> Joints3D:
-    """Turn a pose (m) in the axes of the world into the camera's. Check any other axes.
+class Placement(NamedTuple):
+    """The position of a 3D pose in front of the camera, as fitted to 2D joints in T frames.
 
-    For both, one rotation is fitted for all frames, with which the pose projects to the pixels.
+    Attributes:
+        translation: The position of the pose's root in camera coordinates, m, shape (T, 3). It is
+            interpolated in frames without a solution, and NaN if no frame has one.
+        targets: The 2D joints to which the pose was fitted, in px of the cropped and scaled frames.
+        is_solved: The mask of the frames in which a position was found, shape (T,).
+        source: The files or models of the pose and of the 2D joints, for messages.
     """
-    # This import takes longer than all the rest for MediaPipe's poses, which do not need it.
-    from flowpose.geometry.orientation import solve_rotation
 
-    stated = joints_3d
-    if poses.axes == "crop":
-        stated = turn_from_crop_camera(joints_3d, pixels, camera, header.time)
-    rotation = solve_rotation(stated, pixels, camera)
-    rotated = stated @ rotation.as_matrix().T
-    # A mirrored pose needs a half turn, too. Its message is more useful.
-    check_shape(rotated, pixels, header, poses.source)
-    if poses.axes == "world":
-        return rotated
-    _check_stated_axes(float(np.degrees(rotation.magnitude())), poses.axes, poses.source)
-    return joints_3d
+    translation: Vectors
+    targets: Keypoints
+    is_solved: FrameMask
+    source: str
+
+    @property
+    def is_failed(self) -> FrameMask:
+        """The mask of the frames in which no position fits, although they have enough 2D joints."""
+        n_keypoints = (self.targets.confidence > 0).sum(1)
+        return np.asarray(~self.is_solved & (n_keypoints >= _MIN_KEYPOINTS_FOR_TRANSLATION))
 
 
 def turn_from_crop_camera(
@@ -76,12 +66,35 @@ def turn_from_crop_camera(
     return rotate_from_crop_camera(joints_3d, np.column_stack([centres, np.ones(len(centres))]))
 
 
-def _check_stated_axes(angle_deg: float, axes: PoseAxes, where: str) -> None:
-    """Warn if a pose must be rotated by a large angle to fit its keypoints.
+def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, poses: People) -> None:
+    """Check that a 3D pose is not mirrored, and that it has the axes which the user has stated.
+
+    One rotation is fitted for all frames, so that the rotated pose projects onto its 2D joints. If
+    the pose is in the axes of the camera, this rotation should be small: above 8 degrees, there is
+    a warning. A pose with `axes: world` may need any rotation.
+
+    Args:
+        joints_3d: The METRO_14 joints in the estimator's own axes, m, shape (T, 14, 3).
+        pixels: The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2); NaN where
+            undetected.
+        header: The frames that are processed, with their camera.
+        poses: The source of the pose. Its `axes` are checked, and messages name its `source`.
 
     Raises:
-        InputError: The angle is too large for an error of its estimator.
+        InputError: The pose is mirrored, or must be rotated by 45 degrees or more.
     """
+    # This import takes longer than all the rest for MediaPipe's poses, which do not need it.
+    from flowpose.geometry.orientation import solve_rotation
+
+    camera, axes, where = PinholeCamera.from_header(header), poses.axes, poses.source
+    if axes == "crop":
+        joints_3d = turn_from_crop_camera(joints_3d, pixels, camera, header.time)
+    rotation = solve_rotation(joints_3d, pixels, camera)
+    # A mirrored pose needs a half turn, too. Its message is more useful.
+    check_shape(joints_3d @ rotation.as_matrix().T, pixels, header, where)
+    if axes == "world":
+        return
+    angle_deg = np.degrees(rotation.magnitude())
     problem = f"the pose {DOES_NOT_FIT}: with axes: {axes}, it is off by {angle_deg:.0f} degrees"
     remedy = (
         "do the 3D and the 2D joints have the same order, the same frames and the same person? "
@@ -115,26 +128,40 @@ def warn_of_turning_camera(
 
 
 def fit_root_translation(
-    joints_3d: Joints3D,
-    joints_2d: Joints2D,
-    weights: Weights,
-    camera: PinholeCamera,
-    header: FramesHeader,
-    *,
-    where: str,
-    strict: bool,
-) -> tuple[Vectors, FrameMask]:
-    """Solve for the root translation, and interpolate it where that fails.
+    joints_3d: Joints3D, targets: Keypoints, header: FramesHeader, source: str
+) -> Placement:
+    """Find the position of a 3D pose in each frame at which it projects onto its 2D joints.
+
+    Args:
+        joints_3d: The METRO_14 joints in the axes of the camera, m, shape (T, 14, 3).
+        targets: The 2D joints in px of the cropped and scaled frames. Their confidences are the
+            weights of the least-squares fit.
+        header: The frames that are processed, with their camera.
+        source: The files or models of the pose and of the 2D joints, for later messages.
 
     Returns:
-        The translation in m, and the frames in which none fits although there are enough keypoints.
+        The root translation, interpolated over the frames in which no position fits.
+    """
+    camera, time = PinholeCamera.from_header(header), header.time
+    found = solve_translation(joints_3d, targets.detected_joints(), targets.confidence, camera)
+    is_solved = np.isfinite(found).all(1)
+    translation = resample_linear(found[is_solved], time[is_solved], time)
+    return Placement(translation, targets, is_solved, source)
+
+
+def report_placement(placement: Placement, header: FramesHeader, *, strict: bool) -> None:
+    """Warn of the frames in which no position of a 3D pose fits its 2D joints.
+
+    Args:
+        placement: The result of `fit_root_translation`.
+        header: The frames that are processed. Messages use their numbers in the video.
+        strict: Whether the fit must succeed in more frames than it fails in. Otherwise, one
+            successful frame is enough.
 
     Raises:
-        InputError: None fits any frame, or with `strict`, most of the frames.
+        InputError: The fit has succeeded in too few frames.
     """
-    translation = solve_translation(joints_3d, joints_2d, weights, camera)
-    solved = np.isfinite(translation).all(1)
-    failed = ~solved & ((weights > 0).sum(1) >= _MIN_KEYPOINTS_FOR_TRANSLATION)
+    solved, failed, where = placement.is_solved, placement.is_failed, placement.source
     problem = "no position in front of the camera projects the pose onto its keypoints"
     if failed.any():
         problem += f" in {failed.sum()} frames, first in frame {header.index[failed][0]}"
@@ -143,4 +170,3 @@ def fit_root_translation(
     if not solved.all():
         message = "%s: the position is interpolated, as none fits the keypoints, in frames: %s"
         _log.warning(message, where, format_frames(header.index, ~solved))
-    return resample_linear(translation[solved], header.time[solved], header.time), failed

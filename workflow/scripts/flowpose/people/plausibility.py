@@ -4,7 +4,8 @@ All joints are those of METRO_14, and may be NaN.
 """
 
 import logging
-from itertools import pairwise
+from itertools import pairwise, product
+from typing import NamedTuple
 
 import numpy as np
 import scipy  # Its submodules load lazily.
@@ -84,6 +85,22 @@ _Segments = list[Int[np.ndarray, "_"]]  # the frames of each
 _log = logging.getLogger(__name__)
 
 
+class Jumps(NamedTuple):
+    """The frames in which a person's position or size changes faster than a human can move.
+
+    Attributes:
+        is_bad: The mask of the outlier frames, shape (T,). Later steps treat them as missing.
+        segments: The positions among the T frames at which the remaining estimates are, split
+            wherever they seem to switch to another person. Two or more segments mean that too many
+            frames disagree to be dropped as outliers.
+        source: The file or the model of the estimates, for messages.
+    """
+
+    is_bad: FrameMask
+    segments: _Segments
+    source: str
+
+
 def check_size(joints: Joints3D, where: str) -> None:
     """Check that a pose has the size of a person in m.
 
@@ -144,9 +161,9 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
     _check_not_normalized(joints, joints_2d, header, where)
 
 
-def find_bad_frames(
+def find_jumps(
     joints_2d: Joints2D, header: FramesHeader, people: People, px_per_m: Values | None = None
-) -> FrameMask:
+) -> Jumps:
     """Find the frames in which the person jumps, or changes size, faster than anybody can.
 
     The log names them. They must be few: otherwise, the video has several people or shots.
@@ -168,22 +185,37 @@ def find_bad_frames(
     has_hips = np.isfinite(joints_2d[:, HIPS]).all((1, 2))
     scale = np.ones(len(joints_2d)) if px_per_m is None else px_per_m
     rows = np.flatnonzero(has_hips & (scale > 0))
-    max_bad = _MAX_BAD_FRACTION * len(rows) * people.needs_checks
-    segments = _split_at_switches(joints_2d[rows], scale[rows], header.time[rows], max_bad)
-    if len(segments) > 1:
-        problem = _describe_switches([rows[segment] for segment in segments], header)
-        check(not people.needs_checks, people.source, problem)
-        _log.warning("%s: %s", people.source, problem)
-    if not (segments and people.needs_checks):
-        return np.zeros_like(has_hips)
-    is_bad = has_hips & ~np.isin(range(len(has_hips)), rows[segments[0]])
-    if is_bad.any():
+    max_bad = _MAX_BAD_FRACTION * len(rows) if people.may_have_bad_frames else 0
+    found = _split_at_switches(joints_2d[rows], scale[rows], header.time[rows], max_bad)
+    segments = [rows[segment] for segment in found]
+    is_bad = np.zeros_like(has_hips)
+    if people.may_have_bad_frames and len(segments) == 1:
+        is_bad = has_hips & ~np.isin(range(len(has_hips)), segments[0])
+    return Jumps(is_bad, segments, people.source)
+
+
+def report_jumps(jumps: Jumps, header: FramesHeader, effect: str, *, strict: bool) -> None:
+    """Tell the user where a person's position or size changes impossibly fast.
+
+    A few outlier frames get a warning that lists them. If the estimates switch to another person
+    or shot, the message suggests values of `frames.start` and `frames.end` that avoid the switch.
+
+    Args:
+        jumps: The outlier frames and the segments between switches, from `find_jumps`.
+        header: The numbers and the times of the frames that are processed.
+        effect: A sentence for the warning that says what happens to the outlier frames.
+        strict: Whether a switch is an error. Otherwise, it is a warning.
+
+    Raises:
+        InputError: `strict` is set, and the estimates switch to another person or shot.
+    """
+    if len(jumps.segments) > 1:
+        problem = _describe_switches(jumps.segments, header)
+        check(not strict, jumps.source, problem)
+        _log.warning("%s: %s", jumps.source, problem)
+    elif jumps.is_bad.any():
         message = "%s: the person's place or size is impossible in these frames: %s. %s"
-        effect = "They count as interpolated, and are still scored"
-        if px_per_m is None:
-            effect = "The guided method ignores their keypoints"
-        _log.warning(message, people.source, format_frames(header.index, is_bad), effect)
-    return is_bad
+        _log.warning(message, jumps.source, format_frames(header.index, jumps.is_bad), effect)
 
 
 def format_frames(index: Indices, mask: FrameMask) -> str:
@@ -259,20 +291,16 @@ def _check_not_normalized(
     is_adult = _MIN_ADULT_LIMB_M <= measure_limb_length(joints) <= _MAX_ADULT_LIMB_M
     if is_adult or not len(px_per_unit):
         return
-    for side in header.video.size:
-        for length, text in _NORMALIZED_RANGES.items():
-            scale = side / length
-            has_image_scale = (
-                abs(np.median(px_per_unit) / scale - 1) < _MEDIAN_SCALE_TOLERANCE
-                and np.quantile(np.abs(px_per_unit / scale - 1), 0.8) < _FRAME_SCALE_TOLERANCE
+    for side, (length, text) in product(header.video.size, _NORMALIZED_RANGES.items()):
+        errors = px_per_unit / (side / length) - 1
+        is_near = np.quantile(np.abs(errors), 0.8) < _FRAME_SCALE_TOLERANCE
+        if is_near and abs(np.median(errors)) < _MEDIAN_SCALE_TOLERANCE:
+            message = (
+                "%s: the joints seem to be fractions of the image, from %s (they are assumed "
+                "to be in m; if they are not, scale them)"
             )
-            if has_image_scale:
-                message = (
-                    "%s: the joints seem to be fractions of the image, from %s (they are assumed "
-                    "to be in m; if they are not, scale them)"
-                )
-                _log.warning(message, where, text)
-                return
+            _log.warning(message, where, text)
+            return
 
 
 def _split_at_switches(

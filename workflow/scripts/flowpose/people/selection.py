@@ -30,8 +30,18 @@ from flowpose.types.pose import Keypoints
 # A keypoint is at the edge of the image within this fraction of the person's size. A heatmap has
 # about 64 cells along the person's box, and the peak of a joint beyond it is in the last two.
 _EDGE_FRACTION = 0.03
+FEW_FRAMES_REMEDY = (
+    "are they from another sequence? If not, select their frames with frames.start and frames.end, "
+    "or with frames.first and frames.step"
+)
 
 _log = logging.getLogger(__name__)
+
+
+def check_any_frame(people: People, header: FramesHeader) -> None:
+    """Raise an InputError if none of these rows is in a frame that is used."""
+    problem = f"estimates in 0 of the {len(header.index)} frames that are used"
+    check(np.isin(people.frames, header.index).any(), people.source, problem, FEW_FRAMES_REMEDY)
 
 
 def select_keypoints(person: People, header: FramesHeader) -> Keypoints:
@@ -87,6 +97,8 @@ def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, Fram
     check(not absent, poses.source, f"all 14 joints are needed, but {absent} are missing")
     # Some tools put all joints on one point where they have found nobody.
     points[(points == points[:, :1]).all((1, 2))] = np.nan
+    problem = "all joints lie on one point in every frame, so there are estimates in 0 frames"
+    check(is_finite(points).any(), poses.source, problem, "has the estimator found nobody?")
     return fill_gaps(points, header.time), ~np.all(is_finite(points), axis=1)
 
 
@@ -120,4 +132,4 @@ def _is_at_edge(person: People) -> Bool[np.ndarray, "n K"]:
     margin = np.zeros(len(points))
     margin[has_points] = _EDGE_FRACTION * measure_person_size(points[has_points])
     distances = np.minimum(np.abs(points), np.abs(points - np.subtract(size, 1)))
-    return np.asarray(distances.min(-1) < margin[:, None]) & person.needs_checks
+    return np.asarray(distances.min(-1) < margin[:, None]) & person.clamped_to_image

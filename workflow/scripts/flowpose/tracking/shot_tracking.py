@@ -161,6 +161,8 @@ def join_tracks(
         skeleton=MEDIAPIPE_33,
         axes="crop",
         needs_checks=False,
+        clamped_to_image=False,
+        may_have_bad_frames=False,
         header=header,
         searched=used,
         background=BackgroundFlow(**join(no_background, [shot.background for shot in shots])),

@@ -46,7 +46,10 @@ class People:
             person, if the estimator saw only a "crop"; or any fixed ones of the "world".
         weak_camera: The estimator's own camera for each row, which projects `joints_3d`.
         needs_checks: False if the rows are known to be of this video, to have the right units and
-            axes, and to follow one person each. Their keypoints may also lie outside the image.
+            axes, and to follow one person each.
+        clamped_to_image: Whether the detector may put a joint that is outside the image at the
+            image's edge.
+        may_have_bad_frames: Whether single frames may show an outlier or another person.
         flow: How far the optical flow has moved the METRO_14 joints after 1, 2, ... of the frames
             that were searched, px of the video, shape (n, steps, 14, 2).
         fb_error: The forward-backward error of its first step, px of the video, shape (n, 14).
@@ -77,6 +80,8 @@ class People:
     axes: PoseAxes = "camera"
     weak_camera: WeakCamera | None = None
     needs_checks: bool = True
+    clamped_to_image: bool = True
+    may_have_bad_frames: bool = True
     flow: Float[np.ndarray, "n steps 14 2"] | None = None
     fb_error: Float[np.ndarray, "n 14"] | None = None
     votes: Float[np.ndarray, "n 14 2"] | None = None

@@ -23,7 +23,9 @@ from flowpose.io.storage.provenance import Provenance
 from flowpose.types.people import People, Shot
 
 # These fields are stored as attributes, in JSON.
-_VALUES = ("source", "axes", "needs_checks", "estimator")
+_VALUES = ("source", "axes", "estimator")
+# Files of older versions have only the first of these flags. Its value then holds for all three.
+_FLAGS = ("needs_checks", "clamped_to_image", "may_have_bad_frames")
 _TUPLES = ("ending_at_crossing", "spectators", "motionless", "prominence")
 
 
@@ -106,6 +108,7 @@ def _read_people(h5: h5py.Group, header: FramesHeader) -> People:
         shots=tuple(Shot(range(*frames), (width, height)) for *frames, width, height in shots),
         doubts=dict(read_json("doubts")),
         **{name: read_json(name) for name in _VALUES},
+        **{name: read_json(name if name in h5.attrs else _FLAGS[0]) for name in _FLAGS},
         **{name: tuple(read_json(name)) for name in _TUPLES},
     )
 
@@ -134,5 +137,5 @@ def _add_people(h5: h5py.Group, people: People) -> None:
     shots = [(used.start, used.stop, used.step, *bars) for used, bars in people.shots]
     h5.attrs["shots"] = np.array(shots, int)
     hdf5.write_text_attribute(h5, "doubts", json.dumps(list(people.doubts.items())))
-    for name in *_VALUES, *_TUPLES:
+    for name in *_VALUES, *_FLAGS, *_TUPLES:
         hdf5.write_text_attribute(h5, name, json.dumps(getattr(people, name)))

@@ -27,6 +27,11 @@ from flowpose.types.people import People
 
 # Marks the end of the results. None is a result.
 _END = object()
+# These fields of `People` describe the video and its tracks, and do not depend on the joints.
+_TRACK_FIELDS = (
+    *("header", "searched", "shots", "background", "estimator"),
+    *("ending_at_crossing", "doubts", "spectators", "motionless", "prominence"),
+)
 
 _log = logging.getLogger(__name__)
 
@@ -172,10 +177,9 @@ def _add_tracks(output: People, tracks: People) -> People:
     for number in np.unique(output.numbers):
         own, is_own = np.flatnonzero(tracks.numbers == number), output.numbers == number
         rows[is_own] = own[np.searchsorted(tracks.frames[own], output.frames[is_own], "right") - 1]
-    tracked = replace(tracks, flow=None, fb_error=None, votes=None).select_rows(rows)
-    names = "source skeleton frames joints_2d confidence joints_3d axes needs_checks"
-    scores = np.where(tracked.frames == output.frames, tracked.scores, 0)
-    return replace(tracked, scores=scores, **{name: vars(output)[name] for name in names.split()})
+    scores = np.where(tracks.frames[rows] == output.frames, tracks.scores[rows], 0)
+    about_tracks = {name: getattr(tracks, name) for name in _TRACK_FIELDS}
+    return replace(output, boxes=tracks.boxes[rows], scores=scores, tool_ids=None, **about_tracks)
 
 
 def _call_model(
