@@ -91,12 +91,9 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
     # Each frame's own size would not do, because a frame with a single joint has none.
     size = np.median(measure_person_size(pose_2d[np.isfinite(distances).any(1)]))
     misfit = _summarise(distances) / size
-    check(
-        misfit < _MAX_DISTANCE,
-        where,
-        f"the distance between detections and pose is {misfit:.1f} times the person's size",
-        "are they from another sequence or person? For MediaPipe, the key person selects one",
-    )
+    problem = f"these keypoints are {misfit:.1f} times the person's size away from the pose"
+    remedy = "are they of another video or person? The key person selects among several people"
+    check(misfit < _MAX_DISTANCE, where, problem, remedy)
 
 
 def check_pose_fits_keypoints(

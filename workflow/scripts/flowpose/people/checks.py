@@ -139,10 +139,8 @@ def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
 
 def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
     """Raise an InputError if a pose lacks most frames. Keypoints only get a warning."""
-    problem = (
-        f"estimates in {is_covered.sum()} of the {len(is_covered)} frames that are used, fewer "
-        "than half"
-    )
+    counts = f"{is_covered.sum()} of the {len(is_covered)} frames selected for processing"
+    problem = f"there are estimates in only {counts}, which is fewer than half"
     if is_covered.mean() < _MIN_COVERED_FRACTION:
         check(not strict, where, problem, FEW_FRAMES_REMEDY)
         _log.warning("%s: %s (%s)", where, problem, FEW_FRAMES_REMEDY)
@@ -154,20 +152,14 @@ def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
     size = np.array(header.crop.size)
     frames = f"frames of {size[0]} x {size[1]} px"
     person_px = float(np.median(measure_person_size(joints_2d)))
-    check(
-        person_px >= _MIN_PERSON_SIZE_PX,
-        where,
-        f"the person is {person_px:.1f} px in size in {frames}, less than {_MIN_PERSON_SIZE_PX} px",
-        "are joints in the image given in px of the video, and not as fractions of it?",
-    )
+    problem = f"the person measures only {person_px:.1f} px in {frames}"
+    remedy = f"at least {_MIN_PERSON_SIZE_PX} px are needed. Are the 2D joints in px of the video?"
+    check(person_px >= _MIN_PERSON_SIZE_PX, where, problem, remedy)
     # The video may show only the upper body, so up to half of the joints may be outside it.
     in_video = header.crop.to_video(joints_2d)
     n_in_video = ((in_video >= 0) & (in_video < header.video.size)).all(-1).sum()
     n_expected = max(n_in_video, is_finite(joints_2d).sum() / 2)
     inside = float(((joints_2d >= 0) & (joints_2d <= size - 1)).all(-1).sum() / n_expected)
-    check(
-        inside >= _MIN_INSIDE_FRACTION,
-        where,
-        f"{inside:.0%} of the joints lie in the {frames}, less than {_MIN_INSIDE_FRACTION:.0%}",
-        "does the sequence's crop miss the person? Set it to null for the whole image",
-    )
+    problem = f"only {inside:.0%} of the joints lie inside the {frames}"
+    remedy = "does the crop miss the person? Set crop to null to use the whole image"
+    check(inside >= _MIN_INSIDE_FRACTION, where, problem, remedy)

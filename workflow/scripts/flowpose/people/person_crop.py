@@ -7,7 +7,7 @@ from jaxtyping import Float
 from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose.arrays import Box, Indices, Pixels, Points2D, Times, Values
-from flowpose.errors import InputError, check
+from flowpose.errors import InputError, check, format_count
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import is_finite, norm, person_height
@@ -82,12 +82,8 @@ def find_person_box(person: People, used: range, whole: FramesHeader) -> Box:
         x, y, width and height in px of the video. The box lies inside the image.
     """
     rows = np.flatnonzero(np.isin(person.frames, used) & person.confidence.any(1))
-    check(
-        len(rows),
-        person.source,
-        f"nobody was found in the {len(used)} frames that are used",
-        "use other frames of the video, or give your own estimates",
-    )
+    problem = f"nobody was found in the {format_count(len(used), 'frame')} selected for processing"
+    check(len(rows), person.source, problem, "select other frames, or give your own keypoints")
     time = whole.time.take(person.frames, mode="clip")
     # Sizes and distances are measured in square px.
     to_square = np.array([whole.video.aspect, 1.0])
@@ -96,12 +92,8 @@ def find_person_box(person: People, used: range, whole: FramesHeader) -> Box:
     top_left, bottom_right = _find_inlier_bounds(points, rows, time, margin)
     start = np.maximum(np.floor((top_left - margin) / to_square), 0)
     stop = np.minimum(np.ceil((bottom_right + margin) / to_square) + 1, whole.video.size)
-    check(
-        (start < stop).all(),
-        person.source,
-        f"all joints lie outside the image of {whole.video.size} px",
-        "are joints given in px of the video, and not as fractions of it?",
-    )
+    problem = f"all joints lie outside the image, whose size is {whole.video.size} px"
+    check((start < stop).all(), person.source, problem, "are the joints in px of this video?")
     return tuple(np.r_[start, stop - start].astype(int).tolist())
 
 

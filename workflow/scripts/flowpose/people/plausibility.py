@@ -116,12 +116,9 @@ def check_size(joints: Joints3D, where: str) -> None:
         return
     ratio = limb_m / ADULT_LIMB_M
     mistakes = [text for factor, text in _UNIT_MISTAKES.items() if 0.4 < ratio / factor < 2.5]
-    check(
-        _MIN_LIMB_M <= limb_m <= _MAX_LIMB_M,
-        where,
-        f"the limb bones are {limb_m:.3g} m long, but an adult's are {ADULT_LIMB_M} m",
-        f"are the joints in {mistakes[0]}?" if mistakes else "are the joints in m?",
-    )
+    problem = f"the limb bones are {limb_m:.3g} m long, but an adult's are {ADULT_LIMB_M} m"
+    remedy = f"are the joints in {mistakes[0] if mistakes else 'm'}?"
+    check(_MIN_LIMB_M <= limb_m <= _MAX_LIMB_M, where, problem, remedy)
 
 
 def warn_of_small_body(joints: Joints3D, where: str) -> None:
@@ -152,13 +149,10 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
     Raises:
         InputError: The knees flex backward.
     """
-    check(
-        not is_mirrored(joints),
-        where,
-        "the knees bend backward: the pose is mirrored",
-        "use x right, y down and z forward, or other right-handed axes; or swap left and right",
-    )
-    _check_not_normalized(joints, joints_2d, header, where)
+    problem = "the knees bend backward, so the pose is mirrored"
+    remedy = "use right-handed axes, such as x right, y down and z forward, or swap left and right"
+    check(not is_mirrored(joints), where, problem, remedy)
+    _warn_of_image_fractions(joints, joints_2d, header, where)
 
 
 def find_jumps(
@@ -277,7 +271,7 @@ def is_mirrored(joints: Joints3D) -> bool:
     return bool(is_backward and offset_m >= _MIN_KNEE_OFFSET_M)
 
 
-def _check_not_normalized(
+def _warn_of_image_fractions(
     joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str
 ) -> None:
     """Warn if the 3D joints seem to be fractions of the image's width or height."""

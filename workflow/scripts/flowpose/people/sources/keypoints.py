@@ -44,6 +44,7 @@ _YOLO_KEYPOINTS_START = 5
 _YOLO_KEYPOINTS_END = _YOLO_KEYPOINTS_START + 3 * len(COCO_17)
 # The box's confidence and a track id may follow.
 _YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
+_YOLO_REMEDY = "use a model for human poses, such as yolo11n-pose"
 
 # For each person in a frame: x, y and confidence of the keypoints, and the field with their ID.
 _FramePeople = list[tuple[Float[np.ndarray, "K 3"], object]]
@@ -81,7 +82,8 @@ def read_coco(file: File, timeline: Timeline) -> People:
             check(len(sizes) == 1, f"{file}: images", "they have different sizes")
             size = next(filter(all, sizes), None)
         else:
-            skeleton = _guess_coco_skeleton(keypoints.shape[1], f"{file}: keypoints")
+            where, remedy = f"{file}: keypoints", "use a model with the joints of COCO or Halpe"
+            skeleton = _look_up_skeleton(_COCO_SKELETONS, keypoints.shape[1], where, remedy)
             names, size = {image_id: str(image_id) for image_id in ids}, None
 
         info = content.get("info") if isinstance(content, dict) else None
@@ -126,12 +128,9 @@ def read_mmpose(file: File, timeline: Timeline) -> People:
         check(instances, file, f"nobody was detected in any of the {len(items)} frames")
         points = np.array([person["keypoints"] for _, person in instances], np.float64)
         supported = ", ".join(map(str, _MMPOSE_SKELETONS))
-        check(
-            points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS,
-            file,
-            f"expected {supported} joints in 2D, found {points.shape[1:]}",
-            "use the model human, body26 or wholebody",
-        )
+        is_supported = points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS
+        problem = f"expected {supported} joints in 2D, found an array of shape {points.shape[1:]}"
+        check(is_supported, file, problem, "use MMPose's model human, body26 or wholebody")
         keypoints = np.dstack([points, [person["keypoint_scores"] for _, person in instances]])
     frames = timeline.locate(file, np.array([number for number, _ in instances]), len(items))
     skeleton = _MMPOSE_SKELETONS[points.shape[1]]
@@ -246,11 +245,17 @@ def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
     return find_skeleton(name_lists[0], where)
 
 
-def _guess_coco_skeleton(n_joints: int, where: str) -> Skeleton:
-    """Return the skeleton of the body in results, which do not name their joints."""
-    problem = f"expected {', '.join(map(str, _COCO_SKELETONS))} joints, found {n_joints}"
-    check(n_joints in _COCO_SKELETONS, where, problem, "use a COCO or Halpe model")
-    return _COCO_SKELETONS[n_joints]
+def _look_up_skeleton(
+    skeletons: dict[int, Skeleton], n_joints: int, where: File, remedy: str
+) -> Skeleton:
+    """Identify a skeleton by its number of joints, for a file that does not name the joints.
+
+    Raises:
+        InputError: `skeletons` has no entry for this number. The message ends with `remedy`.
+    """
+    problem = f"expected people with {', '.join(map(str, skeletons))} joints, found {n_joints}"
+    check(n_joints in skeletons, where, problem, remedy)
+    return skeletons[n_joints]
 
 
 def _is_alphapose_frame(image_id: int | str) -> bool:
@@ -302,14 +307,9 @@ def _parse_openpose_json(path: Path) -> _FramePeople:
             for flat, entry in zip(flat_arrays, entries, strict=True)
             if not np.isnan(flat).all()
         ]
-    supported = ", ".join(map(str, _OPENPOSE_SKELETONS))
+    remedy = "run OpenPose with --model_pose BODY_25 or COCO, or Pose2Sim with Body_with_feet"
     for keypoints, _ in people:
-        check(
-            len(keypoints) in _OPENPOSE_SKELETONS,
-            path,
-            f"expected people with {supported} joints, found {len(keypoints)}",
-            "run OpenPose with --model_pose BODY_25 or COCO, Pose2Sim with Body_with_feet",
-        )
+        _look_up_skeleton(_OPENPOSE_SKELETONS, len(keypoints), path, remedy)
     return people
 
 
@@ -320,12 +320,8 @@ def _parse_yolo_labels(path: Path) -> _FramePeople:
         rows = [np.array(line.split(), np.float64) for line in lines if line.strip()]
     expected = f"{_YOLO_KEYPOINTS_END} to {_YOLO_MAX_COLUMNS} numbers per line"
     for row in rows:
-        check(
-            _YOLO_KEYPOINTS_END <= len(row) <= _YOLO_MAX_COLUMNS,
-            path,
-            f"expected {expected}, found {len(row)}",
-            "use a pose model, such as yolo11n-pose",
-        )
+        problem = f"expected {expected}, found {len(row)}"
+        check(_YOLO_KEYPOINTS_END <= len(row) <= _YOLO_MAX_COLUMNS, path, problem, _YOLO_REMEDY)
     start, end = _YOLO_KEYPOINTS_START, _YOLO_KEYPOINTS_END
     return [(row[start:end].reshape(-1, 3), row[end:].tolist()) for row in rows]
 
@@ -338,8 +334,6 @@ def _parse_yolo_json(path: Path) -> _FramePeople:
             (np.array(get_columns(entry["keypoints"]), np.float64).T, entry.get("track_id"))
             for entry in entries
         ]
-    other_counts = {len(keypoints) for keypoints, _ in people} - {len(COCO_17)}
-    check(
-        not other_counts, path, f"expected people with {len(COCO_17)} joints, found {other_counts}"
-    )
+    for keypoints, _ in people:
+        _look_up_skeleton({17: COCO_17}, len(keypoints), path, _YOLO_REMEDY)
     return people

@@ -108,11 +108,9 @@ def read_metro(file: File, timeline: Timeline) -> People:
         _log.warning("%s: frames %s have more than one person: the first is used", file, crowded)
     crop_size = records[0].crop_size
     for t, record in zip(frames, records, strict=True):
-        check(
-            record.crop_size == crop_size and crop_size > 0,
-            f"{source}[{t}]: proc_param: img_size",
-            f"crops of {crop_size}, {record.crop_size} px",
-        )
+        where = f"{source}[{t}]: proc_param: img_size"
+        problem = f"expected one positive crop size, found {crop_size} and {record.crop_size} px"
+        check(record.crop_size == crop_size > 0, where, problem)
 
     crop = SquareCrop(
         np.array([record.crop_scale for record in records]),

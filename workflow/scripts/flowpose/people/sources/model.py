@@ -21,7 +21,7 @@ from flowpose.io.video.frame_selection import select_indices
 from flowpose.io.video.image_array import VideoInput
 from flowpose.io.video.source import VideoFrames
 from flowpose.people.sources.conversion import make_rows
-from flowpose.people.sources.model_results import parse_result
+from flowpose.people.sources.model_results import KEYPOINTS_REMEDY, parse_result
 from flowpose.settings import FrameSettings
 from flowpose.types.people import People
 
@@ -145,8 +145,8 @@ def _split_result(
         people += [(tool_id, dict(zip(parts, values, strict=True))) for values in rows]
     if track is None:
         is_located = len(people) < 2 or all("keypoints" in values for _, values in people)
-        remedy = "only keypoints tell whose pose it is: yield both, and name the model as both"
-        check(is_located, where, f"{len(people)} people, but not all have keypoints", remedy)
+        problem = f"{len(people)} people, but not all have keypoints that show where they are"
+        check(is_located, where, problem, KEYPOINTS_REMEDY)
         return [_Row(frame, 0, *person) for person in people]
     check(len(people) < 2, where, f"{len(people)} people in one box", "yield only the one in it")
     return [_Row(frame, int(track.numbers[0]), *person) for person in people if frame in track.span]
@@ -194,9 +194,8 @@ def _call_model(
     check(not callable(results), name, problem, 'in Python, pass build("cpu"), and not build')
     check(isinstance(results, Iterable), name, f"it returns {type(results).__name__}", remedy)
     is_pair = isinstance(results, tuple) and len(results) == 2 != n_frames
-    check(
-        not is_pair, name, "it returns a tuple for the whole video", "return zip(joints, keypoints)"
-    )
+    problem = "the model returns one tuple for the whole video, instead of one for each frame"
+    check(not is_pair, name, problem, "return zip(joints, keypoints)")
     results = iter(results)
     for frame in numbers:
         with explain_errors(where := f"{name}, frame {frame}"):

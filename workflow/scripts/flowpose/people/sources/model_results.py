@@ -17,6 +17,7 @@ from flowpose.io.npz import as_float_array
 _MIN_EXTENT_M, _MAX_EXTENT_M = 0.005, 20
 # Keypoints that are all this near to 0 are fractions of the image.
 _MAX_FRACTION = 2
+KEYPOINTS_REMEDY = "with several people, yield (joints, keypoints) and set the model for both keys"
 
 
 def parse_result(
@@ -40,12 +41,8 @@ def parse_result(
         parts = {"pose": result[0], "keypoints": result[1]}
         first, second = (to_numpy(part, where) for part in result)
         are_scores = second.size and second.ndim and second.ndim == max(first.ndim - 1, 1)
-        check(
-            not are_scores,
-            where,
-            "a tuple means (joints, keypoints)",
-            "put the scores in a third column",
-        )
+        problem = "a tuple means (joints, keypoints), but its second item looks like scores"
+        check(not are_scores, where, problem, "put the scores in a third column of the keypoints")
     else:
         problem = f"expected the tuple (joints, keypoints), found {type(result).__name__}"
         check(result is None or len(skeletons) == 1, where, problem)
@@ -61,12 +58,9 @@ def parse_result(
                 people = values if values.ndim == 3 else [values]
                 rows[kind] = np.array([parse(person, len(skeleton), name) for person in people])
     n_poses, n_keypoints = (len(rows.get(kind, ())) for kind in ("pose", "keypoints"))
-    check(
-        n_poses in (0, n_keypoints) or (n_poses, n_keypoints) == (1, 0),
-        where,
-        f"the poses of {n_poses} people, but the keypoints of {n_keypoints}",
-        "only keypoints tell whose pose it is: yield both, and name the model as both",
-    )
+    is_matched = n_poses in (0, n_keypoints) or (n_poses, n_keypoints) == (1, 0)
+    problem = f"the number of poses is {n_poses}, but that of people with keypoints {n_keypoints}"
+    check(is_matched, where, problem, KEYPOINTS_REMEDY)
     return rows
 
 
