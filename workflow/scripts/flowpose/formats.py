@@ -9,14 +9,15 @@ from dataclasses import dataclass
 from pkgutil import resolve_name
 from typing import Any, Literal
 
-# The key `axes` of a pose (docs/own-estimates.md).
+# The coordinate axes of a 3D pose: those of the camera, those of a virtual camera that looks at the
+# person's crop, or any fixed axes of the world (docs/own-estimates.md).
 PoseAxes = Literal["camera", "crop", "world"]
 # The names of `geometry.skeletons.SKELETONS`.
 SkeletonName = Literal["coco17", "h36m17", "smpl24", "metro14", "mediapipe33"]
-# A `format`, and the arguments of its reader, as in the config.
+# The config's entry for one input file: its `format`, and the arguments of that format's reader.
 SourceKeys = Mapping[str, Any]
 
-# The keys that name files and folders. Those are inputs of the jobs.
+# The config keys whose values are files or folders. The workflow makes these inputs of its jobs.
 FILE_KEYS = ("file", "file_2d", "calibration", "labels")
 FOLDER_KEYS = ("folder", "persons", "occlusions")
 

@@ -32,50 +32,56 @@ from flowpose.types.pose import Keypoints
 # A keypoint with a lower confidence may be anywhere.
 _MIN_CONFIDENCE = 0.5
 
-# --- Pose and keypoints ---
-# Keypoints that are usually farther from the pose's own 2D joints, as a fraction of the person's
-# size, are of somebody else.
+# --- Comparing a pose with its keypoints ---
+# If keypoints are typically farther than this from the pose's own 2D joints, as a fraction of the
+# person's size, they belong to another person.
 _MAX_DISTANCE = 0.2
-# The mean distance of a projected pose from its keypoints, in heights of the person. Right poses
-# have up to the first value. Beyond the second, a pose is doubtful, and beyond the third, wrong.
+# Limits for the mean reprojection error of a pose, in heights of the person. Correct poses stay
+# below the first value. Above the second, a pose gets a warning, and above the third, an error.
 _USUAL_MISFIT, _DOUBTFUL_MISFIT, _MAX_MISFIT = 0.025, 0.06, 0.1
-# The limit of doubt for a single joint. It is about 20 cm.
+# A single joint gets a warning above this reprojection error, which is about 20 cm.
 _DOUBTFUL_JOINT_MISFIT = 0.12
-# A person is this many times as high as the mean length of the bones in their limbs.
+# A person's height is about this many times the mean length of the bones in their limbs.
 _HEIGHT_PER_LIMB = 5
 # The groups of joints in which tools confuse left and right, as masks of the LIMB_GROUPS.
 _SWAPS = {"legs": [True, True, False], "arms": [False, False, True], "sides": [True, True, True]}
-# If a swap lowers the distance to the first fraction, the order is doubtful. At the second, wrong.
+# If swapping left and right lowers the reprojection error to the first fraction of its value, there
+# is a warning. At the second fraction, there is an error.
 _DOUBTFUL_SWAP_RATIO, _MIN_SWAP_RATIO = 0.7, 0.3
-# A posture counts if its keypoints are this far from their mean posture, in sizes of the person.
+# A frame shows a changed posture if its keypoints are this far from their mean posture, as a
+# fraction of the person's size.
 _MIN_POSTURE_CHANGE = 0.03
-# This fraction of the frames must have such postures. Fewer may be errors of the detector.
+# More than this fraction of the frames must show a changed posture for the pose to be tested. Fewer
+# such frames may be errors of the detector.
 _MIN_CHANGED_FRACTION = 0.2
-# In real clips, a right pose misses up to 0.4 of that change, and a frozen one at least 0.7.
+# A pose that misses more than this fraction of the change gets a warning. In real clips, a correct
+# pose misses up to 0.4, and a frozen pose at least 0.7.
 _MAX_MISSED_FRACTION = 0.65
 
-# --- Keypoints and images ---
+# --- Comparing keypoints with the optical flow ---
 # Motions are measured over this time, so that they are larger than the keypoints' noise.
 _MOTION_S = 0.3
-# A keypoint counts where it moves at least this fraction of the person's size in that time,
+# A keypoint's motion is tested only if it covers at least this fraction of the person's size,
 _MIN_MOTION = 0.08
-# where no step is more than this many times as long as the mean one,
+# and if no step between two frames is more than this many times as long as the mean step.
 _MAX_STEP_RATIO = 3
-# and where the flow's forward-backward error is below this fraction.
+# The flow is trusted if its forward-backward error is below this fraction of the person's size.
 _MAX_FB_ERROR = 0.01
-# The pixels under right keypoints follow them by 0.7 to 1 of their way. Below this, they do not.
+# The flow under correct keypoints explains 0.7 to 1 of their motion. Less than this is suspicious.
 _MIN_FOLLOWED_FRACTION = 0.35
-# But the flow may also fail. So in this fraction of the motions, the images must contradict them:
+# The flow itself may fail, so a warning also needs this fraction of motions that it contradicts.
 _MAX_CONTRADICTED_FRACTION = 0.12
-# the pixels move this fraction of the way in the opposite direction, or no more than this at all.
+# The flow contradicts a motion if it goes the opposite way by the first fraction of that motion, or
+# if its whole path is shorter than the second fraction.
 _OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
-# Fewer motions show nothing.
+# With fewer measured motions than this, nothing is concluded.
 _MIN_MOTIONS = 60
-# Keypoints are frozen if each has a smaller standard deviation, in sizes of the person.
+# Keypoints count as frozen if each has a smaller standard deviation, in sizes of the person.
 _MAX_FROZEN_SPREAD = 0.015
-# That is wrong if the flow would have carried this many of them farther than _MIN_MOTION.
-_MIN_CARRIED_JOINTS = 2
-# Right keypoints are usually 0.05 sizes or less from where the flow leads. Random ones exceed this.
+# Frozen keypoints get a warning if the flow would have moved this many of them beyond _MIN_MOTION.
+_MIN_DRIFTING_JOINTS = 2
+# Correct keypoints are usually within 0.05 of the person's size from where the flow predicts them.
+# Random keypoints exceed this limit.
 _MAX_JUMP = 0.2
 
 _log = logging.getLogger(__name__)
@@ -88,7 +94,7 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
         InputError: They are far apart in most frames.
     """
     distances = norm(keypoints.detected_joints() - pose_2d)
-    # Each frame's own size would not do, because a frame with a single joint has none.
+    # Use one size for all frames, because a frame with a single joint would have the size 0.
     size = np.median(measure_person_size(pose_2d[np.isfinite(distances).any(1)]))
     misfit = _summarise(distances) / size
     problem = f"these keypoints are {misfit:.1f} times the person's size away from the pose"
@@ -111,22 +117,22 @@ def check_pose_fits_keypoints(
     points = mask_points(keypoints.joints_2d, keypoints.confidence >= _MIN_CONFIDENCE)
     distances = _measure_misfit(joints, points, camera)
     misfit = _summarise(distances)
-    _log.info("%s: the projected pose is %.3f heights from the keypoints", where, misfit)
+    _log.info("%s: the pose's reprojection error is %.3f of the person's height", where, misfit)
     if misfit <= _USUAL_MISFIT:
         return
     problem = f"the projected 3D joints are {misfit:.0%} of the person's height from the 2D joints"
     ratio, limbs = _try_swaps(joints, points, camera)
     if ratio < _DOUBTFUL_SWAP_RATIO:
-        remedy = f"are the left and right {limbs} exchanged in one of them?"
+        remedy = f"are the left and right {limbs} swapped in the 3D or in the 2D joints?"
     else:
         remedy = "do both have the same order of joints, the same frames and the same person?"
     check(misfit < _MAX_MISFIT and ratio > _MIN_SWAP_RATIO, where, problem, remedy)
-    # A joint that is rarely detected counts as near.
+    # Missing distances count as 0, so that a rarely detected joint causes no warning.
     is_far = np.median(np.nan_to_num(distances), axis=0) > _DOUBTFUL_JOINT_MISFIT
     if misfit > _DOUBTFUL_MISFIT or ratio < _DOUBTFUL_SWAP_RATIO:
         _log.warning("%s: %s (%s)", where, problem, remedy)
     elif is_far.any():
-        message = "%s: the 3D and the 2D joints are far apart at %s (are their names mixed up?)"
+        message = "%s: the 3D and the 2D joints are far apart at %s (are joint names mixed up?)"
         _log.warning(message, where, ", ".join(compress(METRO_14.joints, is_far)))
 
 
@@ -152,8 +158,8 @@ def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, whe
     missed = measure_change(keypoints.joints_2d - pose_2d)
     if np.median(missed[is_changed] / change[is_changed]) > _MAX_MISSED_FRACTION:
         message = (
-            "%s: the pose %s: it does not move with the keypoints (is it frozen, of other frames, "
-            "or of another person?)"
+            "%s: the pose %s: the keypoints change their posture, but the pose does not follow (is "
+            "the pose frozen, of other frames, or of another person?)"
         )
         _log.warning(message, where, DOES_NOT_FIT)
 
@@ -171,17 +177,17 @@ def check_keypoints(
     """
     tracks = _scale_tracks(keypoints, flow, header)
     if problem := _describe_frozen_or_random(tracks):
-        message = "%s: the result %s: the keypoints %s (did the estimator get these frames?)"
+        message = "%s: the estimate %s: the keypoints %s (did the estimator get this video?)"
         _log.warning(message, where, DOES_NOT_FIT, problem)
         return
-    followed, restlessness = _measure_following(tracks, header.fps)
+    followed, path_ratio = _measure_following(tracks, header.fps)
     if len(followed) < _MIN_MOTIONS:
         return
-    is_contradicted = (followed < _OPPOSITE_FRACTION) | (restlessness < _STILL_FRACTION)
-    # Keypoints of another frame rate are right at first.
+    is_contradicted = (followed < _OPPOSITE_FRACTION) | (path_ratio < _STILL_FRACTION)
+    # Keypoints of another frame rate are right at the start, so each half is judged separately.
     for half in np.array_split(np.arange(len(followed)), 2):
         usual, contradicted = np.median(followed[half]), is_contradicted[half].mean()
-        _log.info("%s: the pixels follow the keypoints by %.2f of their way", where, usual)
+        _log.info("%s: the optical flow explains %.2f of the keypoints' motion", where, usual)
         if usual > _MIN_FOLLOWED_FRACTION or contradicted < _MAX_CONTRADICTED_FRACTION:
             continue
         message = (
@@ -209,7 +215,7 @@ def _measure_misfit(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera
 
 def _try_swaps(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> tuple[float, str]:
     """Exchange left and right keypoints. Return the lowest ratio of misfits, and its limbs."""
-    # This import takes long, and a pose that fits does not need it.
+    # This import is slow, and a pose that fits its keypoints does not need it.
     from flowpose.geometry.orientation import solve_rotation
 
     def fit(points: Joints2D) -> float:
@@ -256,8 +262,8 @@ def _describe_frozen_or_random(tracks: _Tracks) -> str:
     if np.median(jumps) > _MAX_JUMP:
         return "jump from frame to frame, but the pixels under them do not"
     spread = norm(np.nanstd(points[:, is_finite(points).any(0)], axis=0))
-    carried = norm(np.nancumsum(mask_points(ends - points[:-1], is_reliable), axis=0)).max(0)
-    if spread.max() < _MAX_FROZEN_SPREAD and (carried > _MIN_MOTION).sum() >= _MIN_CARRIED_JOINTS:
+    drift = norm(np.nancumsum(mask_points(ends - points[:-1], is_reliable), axis=0)).max(0)
+    if spread.max() < _MAX_FROZEN_SPREAD and (drift > _MIN_MOTION).sum() >= _MIN_DRIFTING_JOINTS:
         return "never move, but the pixels under them do"
     return ""
 
@@ -277,7 +283,7 @@ def _measure_following(tracks: _Tracks, fps: float) -> tuple[Values, Values]:
     n = min(max(1, round(_MOTION_S * fps)), len(ends))
     windows = sliding_window_view(steps, n, axis=1)
     followed, motion = windows.sum(-1)
-    # A detector that is unsure jumps from one place to another. Real motion takes several frames.
+    # A failing detector jumps from one place to another, whereas real motion takes several frames.
     is_steady = np.linalg.norm(windows[1], axis=-2).max(-1) < norm(motion) * _MAX_STEP_RATIO / n
     moves = is_steady & (norm(motion) > _MIN_MOTION)
     flow_way, keypoint_way = sliding_window_view(lengths, n, axis=1).sum(-1)[:, moves]

@@ -22,7 +22,8 @@ from flowpose.types.pose import Pose
 
 # Estimates that cover a smaller fraction of the frames are probably of another sequence.
 _MIN_COVERED_FRACTION = 0.5
-# If the person is smaller, the keypoints have another unit, or optical flow is useless.
+# If the person is smaller than this, the keypoints are probably not in px. Even if they are, the
+# optical flow on such a small person is useless.
 _MIN_PERSON_SIZE_PX = 16
 # If a smaller fraction of the joints lies inside the frames, the crop probably misses the person.
 _MIN_INSIDE_FRACTION = 0.5
@@ -68,12 +69,12 @@ def check_estimates(
 
     if n_people > 1 and given and not poses.has_boxes:
         message = (
-            "%s: it has one pose for %d people. It is used for person %d, but may be of somebody "
-            "else (give a file its joints_2d, or for a model set boxes: true)"
+            "%s has only one pose, but %d people are visible. It is used for person %d, but may "
+            "be of somebody else (add joints_2d to the file, or set boxes: true for a model)"
         )
         _log.warning(message, poses.source, n_people, person.numbers[0])
     elif n_people > 1 and checks_keypoints and settings.person == "largest":
-        message = "%s has %d people, and the most prominent one is used (see the key person)"
+        message = "%s has %d people. The most prominent one is used (set person to choose another)"
         _log.warning(message, person.source, n_people)
     if checks_keypoints:
         _check_coverage(np.isin(header.index, person.frames), person.source, strict=False)
@@ -85,14 +86,14 @@ def check_estimates(
     if checks_pose:
         _check_projection(fit, header, poses.source)
     if given:
-        effect = "They count as interpolated, and are still scored"
+        effect = "These frames count as interpolated, but are still scored"
         plausibility.report_jumps(given.jumps, header, effect, strict=checks_pose)
         agreement.check_same_person(fit.keypoints, given.joints_2d, person.source)
     if checks_pose and given:
         projected = mask_points(fit.pose.joints_2d, assembly.pose.estimated[:, None])
         agreement.check_pose_moves_with_keypoints(projected, fit.keypoints, poses.source)
 
-    effect = "The guided method ignores their keypoints"
+    effect = "The guided method ignores the keypoints of these frames"
     plausibility.report_jumps(assembly.jumps, header, effect, strict=checks_keypoints)
     if checks_keypoints and (flow := measure_flow()):
         agreement.check_keypoints(assembly.keypoints, flow.joints, header, person.source)
@@ -108,14 +109,14 @@ def _check_given_joints(
     where, missing = given.rows.source, ~fit.pose.estimated
     _check_coverage(~missing, where, strict=True)
     if missing.any():
-        message = "%s: no estimate in %d of %d frames, which are interpolated: %s"
+        message = "%s: the pose is missing in %d of %d frames. These frames are interpolated: %s"
         frames = plausibility.format_frames(header.index, missing)
         _log.warning(message, where, missing.sum(), len(missing), frames)
     plausibility.check_size(given.joints_3d, where)
     plausibility.warn_of_flat_pose(given.joints_3d, where)
     if height is None and not given.rows.needs_lifting:
         plausibility.warn_of_small_body(given.joints_3d, where)
-    # A projection by the estimator's own camera says nothing about the axes.
+    # 2D joints that were computed from the pose always fit it, so they cannot reveal wrong axes.
     if given.rows.weak_camera is None:
         check_axes(given.joints_3d, fit.placement.targets.detected_joints(), header, given.rows)
 
@@ -130,7 +131,7 @@ def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
     if fit.given and fit.given.rows.weak_camera is None:
         joints = mask_points(pose.joints_3d, pose.estimated[:, None])
         if pose.traits.in_crop_camera:
-            # The crop looks at the hips, and the pose's origin may be anywhere.
+            # The crop's virtual camera looks at the hips, which need not be the pose's origin.
             joints = rotate_from_crop_camera(joints, pose.joints_camera[:, HIPS].mean(1))
         camera = PinholeCamera.from_header(header)
         agreement.check_pose_fits_keypoints(joints, placement.targets, camera, placement.source)

@@ -11,8 +11,8 @@ from flowpose.people.selection import check_any_frame
 from flowpose.settings.parts import MAX_PEOPLE
 from flowpose.types.people import People
 
-# Somebody is taken with their whole track if there is room in most of it, or for this long.
-# Otherwise, one who enters just before another one leaves would get no pose at all.
+# A person's whole track is accepted if the limit on people allows it in most of its frames, or for
+# at least this long. Otherwise, a person who enters just before another leaves would get no pose.
 _MIN_ROOM_S = 2
 
 _log = logging.getLogger(__name__)
@@ -39,8 +39,8 @@ def choose_people(
     if len(people.frames):
         check_any_frame(people, header)
     if person:
-        problem = f"the video has {people.count}"
-        check(person in numbers, f"person: {person}", problem, "see people.png")
+        problem = f"no such person in the selected frames (number of people: {people.count})"
+        check(person in numbers, f"person: {person}", problem, "people.png shows their numbers")
         return [person]
     performers = np.setdiff1d(numbers, people.spectators).tolist()
     spectators = np.intersect1d(numbers, people.spectators).tolist()
@@ -51,14 +51,14 @@ def choose_people(
         if n_free > len(own) / 2 or n_free >= _MIN_ROOM_S * header.fps:
             taken.append(number)
             n_taken.update(own)
-    # An unsure track that hardly moves is mostly a thing.
+    # A low-confidence track that hardly moves is usually an object, so it needs no warning.
     wanted = performers + [number for number in spectators if number not in people.doubts]
     if left_out := set(wanted) - set(taken):
         most = int(np.bincount(frames[np.isin(numbers, wanted)]).max())
-        reason = f"{most} are seen at the same time"
+        reason = f"{most} are visible at the same time"
         if not limit and left_out <= set(spectators):
             reason = "spectators are left out"
-        message = "only %d of %d people are taken, as %s (%s)"
+        message = "poses are estimated for only %d of %d people, because %s (%s)"
         n_people = len(taken) + len(left_out)
         _log.warning(message, len(taken), n_people, reason, advise_key("people", most))
     return sorted(taken)

@@ -55,11 +55,10 @@ def extract_frames(
 def _warn_of_cuts(video: VideoInput, header: FramesHeader) -> None:
     remedy = "choose a shot with frames.start and frames.end, or set cuts to [] if there is no cut"
     if header.is_cut.any():
-        message = "%s: this sequence has %d shots, and the second begins at %.2f s. Its flow and "
-        message += "its pose are wrong at a cut (%s)"
-        _log.warning(
-            message, video, header.is_cut.sum() + 1, header.time[1:][header.is_cut][0], remedy
-        )
+        message = "%s: this sequence has %d shots, and the second begins at %.2f s. The flow and "
+        message += "the pose will be wrong at each cut (%s)"
+        starts_s = header.time[1:][header.is_cut]
+        _log.warning(message, video, len(starts_s) + 1, starts_s[0], remedy)
     elif header.video.cuts:
         message = "%s has %d shots, but this sequence covers only %.2f to %.2f s (%s)"
         _log.warning(message, video, len(header.video.cuts) + 1, *header.time[[0, -1]], remedy)

@@ -141,7 +141,7 @@ def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> Pose
 
     joints_3d = given_3d
     if poses.axes == "world":
-        # This import takes longer than all the rest for MediaPipe's poses, which do not need it.
+        # This import is slow, and the poses of flowpose's tracker do not need it.
         from flowpose.geometry.orientation import solve_rotation
 
         rotation = solve_rotation(given_3d, targets.detected_joints(), camera)
@@ -155,11 +155,12 @@ def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> Pose
         traits=EstimateTraits(poses.axes == "crop", poses.needs_lifting),
     )
     if weak_camera:
-        # The paper refines METRO's own projection, so that one is kept.
+        # The paper's method starts from METRO's own projection, so it replaces the pinhole one.
         paper = PaperVariables(weak_camera if header.video.aspect == 1 else None)
         pose = replace(pose, joints_2d=targets.detected_joints(), paper=paper)
 
-    # The projection is a weaker test, because some translation fits the keypoints of any person.
+    # The checks prefer the estimator's own 2D joints. The projection reveals less, because the pose
+    # can be translated onto the keypoints of any person.
     own_2d = pose.joints_2d if own_2d is None else own_2d
     px_per_m = np.where(placement.is_failed, np.nan, pose.px_per_m)
     jumps = find_jumps(mask_points(own_2d, ~missing[:, None]), header, poses, px_per_m)

@@ -58,7 +58,7 @@ def assemble_estimates(
     """
     header = _add_intrinsics(header, settings, calibrated_size)
     if keypoints.searched and not keypoints.count:
-        _log.warning("nobody was found, so this sequence keeps its initial flow")
+        _log.warning("nobody was found, so this sequence has no pose and keeps its initial flow")
         return InitialEstimate(header, *make_empty_estimates(len(header.index)))
     person = keypoints.select_person(settings.person)
     number = int(person.numbers[0])
@@ -73,7 +73,7 @@ def assemble_estimates(
         flow = person.select_flow(selected.detected_joints(), header)
         if flow or video is None:
             return flow
-        # This import takes longer than all the rest for the tracker's people.
+        # This import is slow, and the tracker's people usually come with their flow.
         from flowpose.flow.sparse.measurement import track_sparse_flow
 
         return track_sparse_flow(video, selected, header, fps=settings.fps, progress=progress)
@@ -95,7 +95,8 @@ def _count_people_in_shot(everybody: People, person: People) -> int:
     """Count a person and the other people in the same shot, leaving out the other spectators."""
     number, shot = int(person.numbers[0]), person.header.video.find_shot(person.span.start)
     is_elsewhere = (everybody.frames < shot.start) | (everybody.frames >= shot.stop)
-    # A model in boxes has no rows of those who were not chosen, so all numbers count.
+    # A model that runs in the tracker's boxes has rows only for the chosen people. So start from
+    # all numbers, and remove the people who are known to be in another shot.
     in_shot = set(range(1, everybody.count + 1)) - set(everybody.numbers[is_elsewhere])
     return len(in_shot - {number, *everybody.spectators}) + 1
 
@@ -106,12 +107,12 @@ def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) ->
     is_cut_off = find_cut_off_trunks(joints, track.scores, size) & pose.estimated
     if is_cut_off.sum() > pose.estimated.sum() / 2:
         message = (
-            "person %d: the shoulders seem to be outside the picture, so the angles that need them "
-            "are uncertain, and the others may be (film the whole trunk and the head)"
+            "person %d: the shoulders seem to be outside the image. Angles that depend on them are "
+            "uncertain, and other angles may be wrong too (film the whole trunk and the head)"
         )
         _log.warning(message, track.person)
     elif track.doubt:
-        message = "person %d: this track is unsure, because %s. It may be an animal or an object"
+        message = "person %d: marked as unsure, because %s. The track may be an animal or an object"
         _log.warning(message, track.person, track.doubt)
 
 
@@ -146,12 +147,14 @@ def _add_intrinsics(
     """Give the video the focal length or the intrinsics of the settings."""
     video = header.video
     if any(video.bars):
-        _log.info("black bars: %d px at each side, and %d px above and below", *video.bars)
+        _log.info(
+            "the video has black bars: %d px left and right, %d px above and below", *video.bars
+        )
     if settings.focal_length is not None:
         video = replace(video, focal_length=settings.focal_length)
     if calibrated_size not in (None, video.size):
-        sizes = f"{calibrated_size} px, but the video has {video.size}"
-        _log.warning("the camera's intrinsics are not used: they are for %s", sizes)
+        sizes = f"{calibrated_size} px, but this video has {video.size} px"
+        _log.warning("the camera's intrinsics are ignored, as they were calibrated for %s", sizes)
     elif settings.intrinsics is not None:
         video = set_intrinsics(video, settings.intrinsics)
     return replace(header, video=video)

@@ -6,8 +6,8 @@ from flowpose.arrays import Indices
 from flowpose.errors import check
 from flowpose.types.people import People
 
-# A pose covers at least this fraction of the box of its keypoints. That box may be much smaller
-# than the pose's, as the keypoints may lack most of the body.
+# To match some keypoints, a pose's bounding box must cover this fraction of their bounding box. The
+# reverse is not required, because the keypoints may lack most of the body.
 _MIN_COVERED = 0.3
 
 
@@ -36,10 +36,10 @@ def match_poses(poses: People, keypoints: People, number: int) -> People:
         for rows in (best[is_mutual], is_common)
     )
     rows = np.flatnonzero((n_matches > n_common / 2)[poses.numbers])
-    problem = f"none of its poses lies on person {number} of {keypoints.source}"
-    remedy = "are they of another video, or of other frames, or not in px? Or choose another person"
+    problem = f"no pose overlaps the keypoints of person {number} in {keypoints.source}"
+    remedy = "are both of the same video and frames, and in px? If so, choose another person"
     check(len(rows), poses.source, problem, remedy)
-    # Where two tracks have the same frame, the one with more matches comes first.
+    # If two tracks of poses share a frame, take the track with more matching frames.
     rows = rows[np.argsort(-n_matches[poses.numbers[rows]], kind="stable")]
     return poses.select_rows(rows[np.unique(poses.frames[rows], return_index=True)[1]])
 

@@ -18,11 +18,13 @@ from flowpose.types.people import People
 
 # Fewer pairs of joints, as in about five frames, may fit a mirror by chance.
 _MIN_PAIRS = 70
-# The joints miss the lines of a mirror by less than this fraction of the person's height.
+# In a reflection, the joints lie this near to the lines through the vanishing point, as a fraction
+# of the person's height.
 _MAX_MISFIT = 0.03
-# They must fit clearly better than with left to left, and than at another time.
+# The error must also be below this fraction of the error of two controls: joining left joints to
+# left joints, and joining the joints of different frames.
 _MAX_MISFIT_RATIO = 0.8
-# The light of a reflection has the longer way, so a reflection is smaller, apart from this error.
+# A reflection is farther away than the person, so it looks smaller. This factor allows for noise.
 _MAX_SIZE_RATIO = 1.05
 
 _log = logging.getLogger(__name__)
@@ -39,7 +41,7 @@ def warn_of_mirror_image(everybody: People, number: int) -> None:
         if is_reflection(*convert_joints(points, everybody.skeleton, METRO_14)):
             message = (
                 "person %d: this may be the mirror image of person %d. If there is a mirror, left "
-                "and right are exchanged in this pose (to take only the real person, %s)"
+                "and right are swapped in this pose (to take only the real person, %s)"
             )
             _log.warning(message, number, other, advise_key("person", other))
             return

@@ -129,9 +129,9 @@ class Person:
         """The expected error of each of the `ANGLES` at each joint, degrees, shape (T, J)."""
         joints, residual, seen = self.joints_camera, self.pose.residual, self.seen.copy()
         if self.pose.feet is not None:
-            # The flow carries a lost ankle, but its foot is only guessed.
+            # The optical flow can track an ankle that the detector has lost, but not its foot.
             seen[:, len(METRO_14) :] &= ~self.carried[:, ANKLE_OF]
-        # A trunk that is squeezed into the picture also displaces the hips and the knees.
+        # A trunk that is squeezed into the image also displaces the hips and the knees.
         seen[self.is_cut_off & self.in_image[:, NECK]] = False
         return estimate_angle_errors(
             joints, self.time, seen, residual, self.up, is_lifted=self.is_lifted
@@ -152,7 +152,7 @@ class Person:
     @property
     def frames(self) -> Indices:
         """The numbers of the T frames in the video."""
-        # The flows and the exports depend on the header, which a user must not change by mistake.
+        # Return a copy, so that a user cannot change the header, on which flows and exports depend.
         return self.header.index.copy()
 
     @property
@@ -198,7 +198,7 @@ class Person:
         writers = {name.removeprefix("pose"): writer for name, writer in POSE_WRITERS.items()}
         endings = [ending for ending in writers if path.name.endswith(ending)]
         remedy = f"end the name with one of {', '.join(writers)}"
-        check(endings, path, "unknown format", f"{remedy} (people.save writes .html and .mp4)")
+        check(endings, path, "unknown format", f"{remedy}; for .html and .mp4, use people.save")
         if endings[0] == "openpose":
             check_no_files(path)
         resolve_name(writers[endings[0]])(path, self)
@@ -244,7 +244,7 @@ class Person:
             joint is not `observable`, or if it needs a joint that is never detected.
         """
         is_given, is_known = self.observable, (self.confidence != 0).any(0)
-        # One hip tells where the other is.
+        # One visible hip is enough, because it shows where the other hip is.
         is_given[:, HIPS] = is_given[:, HIPS].any(1, keepdims=True)
         # The arms need only the rough direction of the trunk, for which guessed hips will do.
         is_given &= is_known[HIPS].any() | np.isin(range(len(is_known)), LIMBS[1])

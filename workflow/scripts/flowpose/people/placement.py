@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Times, Vectors
-from flowpose.errors import DOES_NOT_FIT, check
+from flowpose.errors import DOES_NOT_FIT, check, format_count
 from flowpose.geometry.camera import (
     PinholeCamera,
     get_focal_length,
@@ -25,8 +25,9 @@ from flowpose.types.pose import Keypoints
 
 # With at least this many keypoints, a frame is bad if no root translation fits them.
 _MIN_KEYPOINTS_FOR_TRANSLATION = 7
-# The guided method corrects a rotation of the whole pose. From this angle on, that gain is more
-# likely due to wrong axes. In eight real estimates of three tools, it was at most 6 degrees.
+# A pose that is rotated by more than this against its 2D joints probably has wrong axes. The guided
+# method undoes such a rotation, which would then look like a gain of the method. In eight real
+# estimates of three tools, the rotation was at most 6 degrees.
 _DOUBTFUL_ROTATION_DEG = 8
 # No estimator errs by this much throughout a video.
 _MAX_ROTATION_DEG = 45
@@ -83,27 +84,29 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
     Raises:
         InputError: The pose is mirrored, or must be rotated by 45 degrees or more.
     """
-    # This import takes longer than all the rest for MediaPipe's poses, which do not need it.
+    # This import is slow, and the poses of flowpose's tracker do not need it.
     from flowpose.geometry.orientation import solve_rotation
 
     camera, axes, where = PinholeCamera.from_header(header), poses.axes, poses.source
     if axes == "crop":
         joints_3d = turn_from_crop_camera(joints_3d, pixels, camera, header.time)
     rotation = solve_rotation(joints_3d, pixels, camera)
-    # A mirrored pose needs a half turn, too. Its message is more useful.
+    # A mirrored pose also needs a large rotation, but the message about mirroring helps more.
     check_shape(joints_3d @ rotation.as_matrix().T, pixels, header, where)
     if axes == "world":
         return
     angle_deg = np.degrees(rotation.magnitude())
-    problem = f"the pose {DOES_NOT_FIT}: with axes: {axes}, it is off by {angle_deg:.0f} degrees"
+    problem = (
+        f"the pose {DOES_NOT_FIT}: it is rotated by {angle_deg:.0f} degrees from its 2D joints"
+    )
     remedy = (
         "do the 3D and the 2D joints have the same order, the same frames and the same person? "
-        "If the pose has the axes of the room, such as y along gravity, set axes: world. "
-        "Otherwise, check focal_length"
+        f"The pose was read with axes: {axes}. If it has the axes of the room, such as y along "
+        "gravity, set axes: world. Otherwise, check focal_length"
     )
     check(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
-        message = "%s: %s. A refinement that turns it may show a gain that is none (%s)"
+        message = "%s: %s. Undoing this rotation may make a refinement look better than it is (%s)"
         _log.warning(message, where, problem, remedy)
 
 
@@ -162,11 +165,13 @@ def report_placement(placement: Placement, header: FramesHeader, *, strict: bool
         InputError: The fit has succeeded in too few frames.
     """
     solved, failed, where = placement.is_solved, placement.is_failed, placement.source
-    problem = "no position in front of the camera projects the pose onto its keypoints"
+    problem = "the 3D pose cannot be placed in front of the camera so that it matches its keypoints"
     if failed.any():
-        problem += f" in {failed.sum()} frames, first in frame {header.index[failed][0]}"
+        problem += (
+            f" in {format_count(failed.sum(), 'frame')}, from frame {header.index[failed][0]}"
+        )
     is_usable = solved.sum() > (failed.sum() if strict else 0)
-    check(is_usable, where, problem, "are they of the same person, with the same order of joints?")
+    check(is_usable, where, problem, "are both of the same person, with the same order of joints?")
     if not solved.all():
-        message = "%s: the position is interpolated, as none fits the keypoints, in frames: %s"
+        message = "%s: the keypoints do not give a position, so it is interpolated in frames %s"
         _log.warning(message, where, format_frames(header.index, ~solved))

@@ -32,18 +32,19 @@ from flowpose.types.people import People
 # it does not depend on posture. It is 0.08 m in a newborn, and 0.5 m in the tallest people.
 _MIN_LIMB_M = 0.06
 _MAX_LIMB_M = 0.55
-# The average of adults, and their range.
+# The mean limb length of an average adult, and the range that adults have.
 ADULT_LIMB_M = 0.35
 _MIN_ADULT_LIMB_M = 0.3
 _MAX_ADULT_LIMB_M = 0.45
 # Common mistakes of units, by the factor that they cause.
 _UNIT_MISTAKES = {1000: "mm instead of m", 100: "cm instead of m", 0.001: "m instead of mm"}
-# A child of about six years. A body that is scaled to the height 1 is smaller than this.
+# The limb length of a child of about six years. Shorter limbs get a warning, because a pose that is
+# normalised to a body height of 1 has them, too.
 _MIN_USUAL_LIMB_M = 0.24
-# A thinner pose was estimated only in 2D.
+# A pose that is thinner than this along one axis was probably estimated only in 2D.
 _MIN_THICKNESS_M = 0.001
 FLAT_POSE_REMEDY = (
-    "Is it a 2D estimate, such as Sports2D's? Then give it as keypoints, with pose: {format: none}"
+    "If this is a 2D estimate, such as Sports2D's, give it as keypoints, with pose: {format: none}"
 )
 
 # Knees flex forward: on average, 0.6 to 1 of their offset from the line between hip and ankle
@@ -52,12 +53,12 @@ _MAX_BACKWARD_FRACTION = 0.3
 # With a smaller offset, the legs are too straight to tell.
 _MIN_KNEE_OFFSET_M = 0.03
 
-# Joints that are fractions of the image have the image's scale in all frames. The median scale is
-# within this relative tolerance of it,
+# If 3D joints are really fractions of the image, their scale in px per unit equals the image's size
+# in all frames. This is assumed if the median scale is within this relative tolerance of that size,
 _MEDIAN_SCALE_TOLERANCE = 0.02
-# and the scale of four frames in five is within this one.
+# and if the scale in four of five frames is within this tolerance.
 _FRAME_SCALE_TOLERANCE = 0.05
-# Common ranges of such fractions, by their length.
+# Common ranges of normalised image coordinates. The key is the length of the range.
 _NORMALIZED_RANGES = {1: "0 to 1", 2: "-1 to 1"}
 
 # The hips may deviate from steady motion by this much between two frames, in heights of the person.
@@ -69,18 +70,19 @@ _MAX_SHIFT_HEIGHTS_PER_S = 3.5
 # The corresponding limits for the logarithm of the person's scale in px per m.
 _MAX_LOG_SCALE_CHANGE = 0.4
 _MAX_LOG_SCALE_CHANGE_PER_S = 1.0
-# Shorter segments are outliers of the estimator, not another person. They have one or two frames at
-# 10 Hz.
+# A segment between two jumps that is shorter than this counts as an outlier of the estimator, and
+# not as another person. At 10 Hz, such a segment has one or two frames.
 MIN_SEGMENT_S = 0.2
-# Longer segments are outliers, too, up to this fraction of all frames. Beyond it, the sequence is
-# not of one person.
+# Longer segments are also dropped as outliers, as long as no more than this fraction of the frames
+# is lost. If more would be lost, the sequence does not show just one person.
 _MAX_BAD_FRACTION = 0.2
-# The windows of the running medians that show spikes. People move faster than their scale changes.
+# Spikes are found by comparison with running medians over these windows. The window of the position
+# is shorter, because people move faster than their scale changes.
 _POSITION_WINDOW_S = 0.5
 _SCALE_WINDOW_S = 2.0
 _MIN_WINDOW_FRAMES = 5
 
-_Segments = list[Int[np.ndarray, "_"]]  # the frames of each
+_Segments = list[Int[np.ndarray, "_"]]  # for each segment, the indices of its frames
 
 _log = logging.getLogger(__name__)
 
@@ -126,8 +128,8 @@ def warn_of_small_body(joints: Joints3D, where: str) -> None:
     limb_m = measure_limb_length(joints)
     if limb_m < _MIN_USUAL_LIMB_M:
         message = (
-            "%s: the body has %.0f %% of an adult's size. Are the joints not in m, but in heights "
-            "of the person, or in HybrIK's unit of 2.2 m? Then scale them. Or else set height"
+            "%s: the body has only %.0f %% of an adult's size (for a child, set height. If the "
+            "joints are in body heights or in HybrIK's unit of 2.2 m, convert them to m)"
         )
         _log.warning(message, where, 100 * limb_m / ADULT_LIMB_M)
 
@@ -208,7 +210,7 @@ def report_jumps(jumps: Jumps, header: FramesHeader, effect: str, *, strict: boo
         check(not strict, jumps.source, problem)
         _log.warning("%s: %s", jumps.source, problem)
     elif jumps.is_bad.any():
-        message = "%s: the person's place or size is impossible in these frames: %s. %s"
+        message = "%s: the person's change of position or size is impossible in frames %s. %s"
         _log.warning(message, jumps.source, format_frames(header.index, jumps.is_bad), effect)
 
 
@@ -244,9 +246,9 @@ def _describe_switches(segments: _Segments, header: FramesHeader) -> str:
         end = f"frames.end {time[last : last + 2].mean():.3f}" if last + 1 < len(time) else ""
         settings.append(", ".join(filter(None, (start, end))))
     return (
-        "the person jumps or changes size faster than anybody can move, between frames "
-        f"{'; '.join(switches[:3])}: is it somebody else, or another shot? (use a part of the "
-        f"video with one person; the longest parts: {'; or '.join(settings)})"
+        "the person's position or size changes impossibly fast between frames "
+        f"{'; '.join(switches[:3])}. The estimates may switch to somebody else or to another shot "
+        f"(select a section with one person; the longest ones are: {'; or '.join(settings)})"
     )
 
 
@@ -281,7 +283,7 @@ def _warn_of_image_fractions(
     sum_of_squares = np.nansum(y**2, axis=1)
     valid = sum_of_squares > 0
     px_per_unit = np.nansum(y * y_px, axis=1)[valid] / sum_of_squares[valid]
-    # Joints in m may have the image's scale by chance. This is assumed if they fit an adult.
+    # Joints in m may have the image's scale by chance, so limbs of an adult's length always pass.
     is_adult = _MIN_ADULT_LIMB_M <= measure_limb_length(joints) <= _MAX_ADULT_LIMB_M
     if is_adult or not len(px_per_unit):
         return
@@ -290,8 +292,8 @@ def _warn_of_image_fractions(
         is_near = np.quantile(np.abs(errors), 0.8) < _FRAME_SCALE_TOLERANCE
         if is_near and abs(np.median(errors)) < _MEDIAN_SCALE_TOLERANCE:
             message = (
-                "%s: the joints seem to be fractions of the image, from %s (they are assumed "
-                "to be in m; if they are not, scale them)"
+                "%s: the joints seem to be fractions of the image, from %s, but they are used as "
+                "metres (convert them to m if necessary)"
             )
             _log.warning(message, where, text)
             return
@@ -314,7 +316,7 @@ def _split_at_switches(
     root = joints_2d[:, HIPS].mean(1)
     log_scale = _filter_median(np.log(scale), time, _SCALE_WINDOW_S)
     shift = norm(root - _filter_median(root, time, _POSITION_WINDOW_S))
-    # The median of a real motion is that of about a quarter of the window earlier or later.
+    # During real motion, the running median may lag or lead by about a quarter of its window.
     dt = np.maximum(np.gradient(time), _POSITION_WINDOW_S / 4)
     max_shift = heights * compute_max_shift(dt)
     is_spike = (shift > max_shift) | (np.abs(np.log(scale) - log_scale) > _MAX_LOG_SCALE_CHANGE)

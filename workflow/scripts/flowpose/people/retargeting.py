@@ -9,7 +9,8 @@ from flowpose.geometry.skeletons import HIPS, LIMB_GROUPS, METRO_14, Skeleton, c
 from flowpose.geometry.vectors import fit_similarity, mask_points, norm, root_relative
 from flowpose.types.pose import Pose, Repairs
 
-# A neighbour's weight falls with this power of its distance. So only the nearest ones count.
+# A joint is shifted by a weighted mean of the shifts of the METRO_14 joints. Each weight falls with
+# this power of the distance, so that only the nearest joints count.
 _DISTANCE_POWER = 4
 # A joint within this distance of a METRO_14 joint counts as that joint.
 _MIN_DISTANCE_M = 1e-6

@@ -12,11 +12,11 @@ from flowpose.geometry.vectors import norm, transform_points
 from flowpose.guided.world.ground import estimate_camera_to_world, measure_lowest_points
 from flowpose.people.person import Person
 
-# Somebody stands on the ground if an ankle is seen, and is slower than this, for this long.
+# A person stands on the ground if a visible ankle is slower than this speed for this total time.
 _MAX_RESTING_SPEED_M_S, _MIN_RESTING_S = 1.0, 0.2
-# From a lower camera, the ground shows no distances.
+# If the camera is lower than this, the position of the feet in the image says little about depth.
 _MIN_CAMERA_HEIGHT_M = 0.3
-# If somebody would have to be scaled by more than this factor, they are on another level.
+# A person who would need a larger scale factor is assumed to stand on another level.
 _MAX_SCALE = 2.0
 
 
@@ -48,7 +48,7 @@ def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> di
     # Not every pose has feet.
     n_joints = min(len(person.joints) for person in found.values())
     joints, confidence = [], []
-    for name, person in _prefer_sure(found).items():
+    for name, person in _prefer_confident(found).items():
         own = person.joints_camera[person.estimated, :n_joints]
         joints.append(transform_points(own, to_common[name]))
         confidence.append(person.confidence[person.estimated, :n_joints])
@@ -60,7 +60,7 @@ def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> di
     return placed
 
 
-def _prefer_sure(people: Mapping[int, Person]) -> Mapping[int, Person]:
+def _prefer_confident(people: Mapping[int, Person]) -> Mapping[int, Person]:
     """Select the sure people, if there are any. A false one must not tilt or scale them."""
     return {number: person for number, person in people.items() if person.sure} or people
 
@@ -82,9 +82,10 @@ def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> d
     heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
     if not heights:
         return people
-    # Everybody starts with the size of an adult. So of two people, the taller one keeps it.
+    # Every pose starts with an adult's size, which puts a child too far away and too low. With the
+    # lower median, the taller of two people keeps that size.
     standing = {number: people[number] for number in heights}
-    references = [n for n in standing if n in with_height] or _prefer_sure(standing)
+    references = [n for n in standing if n in with_height] or _prefer_confident(standing)
     common = median_low(heights[n] for n in references)
     placed = {}
     for number, person in people.items():

@@ -27,12 +27,13 @@ from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.types.people import People
 from flowpose.types.pose import Keypoints
 
-# A keypoint is at the edge of the image within this fraction of the person's size. A heatmap has
-# about 64 cells along the person's box, and the peak of a joint beyond it is in the last two.
+# A keypoint counts as lying at the image's edge if it is nearer to it than this fraction of the
+# person's size. A heatmap has about 64 cells along the person's box, and a joint outside the image
+# peaks in the last two of them.
 _EDGE_FRACTION = 0.03
 FEW_FRAMES_REMEDY = (
-    "are they from another sequence? If not, select their frames with frames.start and frames.end, "
-    "or with frames.first and frames.step"
+    "are the estimates of another video? If not, select the frames that they cover with "
+    "frames.start and frames.end, or with frames.first and frames.step"
 )
 
 _log = logging.getLogger(__name__)
@@ -40,7 +41,7 @@ _log = logging.getLogger(__name__)
 
 def check_any_frame(people: People, header: FramesHeader) -> None:
     """Raise an InputError if none of these rows is in a frame that is used."""
-    problem = f"estimates in 0 of the {len(header.index)} frames that are used"
+    problem = f"there are estimates in 0 of the {len(header.index)} frames selected for processing"
     check(np.isin(people.frames, header.index).any(), people.source, problem, FEW_FRAMES_REMEDY)
 
 
@@ -91,10 +92,10 @@ def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, Fram
     used = np.searchsorted(header.index, poses.frames)
     points[used] = convert_joints(poses.joints_3d, poses.skeleton, METRO_14)
     if np.isnan(points[:, HEAD]).all():
-        _log.warning("%s: no head joint; placing it above the neck", poses.source)
+        _log.warning("%s: the pose has no head joint, so one is added above the neck", poses.source)
         points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
     absent = list(compress(METRO_14.joints, ~np.any(is_finite(points), axis=0)))
-    check(not absent, poses.source, f"all 14 joints are needed, but {absent} are missing")
+    check(not absent, poses.source, f"the pose needs all 14 main joints, but never has {absent}")
     # Some tools put all joints on one point where they have found nobody.
     points[(points == points[:, :1]).all((1, 2))] = np.nan
     problem = "all joints lie on one point in every frame, so there are estimates in 0 frames"

@@ -19,20 +19,21 @@ from flowpose.types.initial_estimate import InitialEstimate
 # Where a standing person's head points in the camera's axes, by the clockwise rotation that the
 # video needs. x is right, and y is down.
 _UP = {90: (-1, 0, 0), 180: (0, 1, 0), 270: (1, 0, 0)}
-# Somebody may stand if the line from the ankles to the neck is within this angle of that direction,
+# A person may be standing if the line from the ankles to the neck is within this angle of that direction,
 _MAX_TILT_DEG = 45
 # in at least this fraction of the frames. A cartwheel or a fall has other frames, too.
 _MIN_FRACTION = 0.9
 # Free upper arms hang within this angle, in at least this fraction of the frames. In a plank or a
 # handstand, they always reach to the floor.
 _MAX_ARM_ANGLE_DEG, _MIN_HANGING = 45, 0.25
-# Both the hips and the neck move this far along the image's x, as in a squat, a jump or in rising.
-# Or they move this far along its y, which is more than the arms can lift a level body.
+# A sideways person is on their legs if hips and neck travel the first distance along the image's x
+# axis, as in a squat or a jump, or the second distance along its y axis. The second is more than
+# the arms can lift a horizontal body.
 _MIN_TRAVEL_M = np.array([0.25, 0.75])
 # In walking and running, each ankle gets this far both before and behind the line of the trunk.
-# Who lies has the floor on one side.
+# A lying person cannot do that, because the floor is on one side.
 _MIN_SWING_M = 0.1
-# These quantiles stand for the two ends of a motion, so that a few wrong frames do not count.
+# These quantiles replace the minimum and the maximum, so that a few wrong frames do not count.
 _ENDS = (0.05, 0.95)
 
 _log = logging.getLogger(__name__)
@@ -47,7 +48,7 @@ def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
     if missing := find_rotation(estimate):
         message = (
             "person %d: this person seems to stand %s throughout. If the camera was turned, the "
-            "vertical, the ground and the leans are wrong (to rotate the video, %s)"
+            "vertical, the ground and the lean angles are wrong (to rotate the video, %s)"
         )
         posture = "upside down" if missing == 180 else "sideways"
         advice = advise_key("rotate", (rotate + missing) % 360)
@@ -61,12 +62,12 @@ def find_rotation(estimate: InitialEstimate) -> int:
     """
     joints = root_relative(estimate.pose.joints_3d[estimate.pose.estimated])
     body = normalize(joints[:, NECK] - joints[:, ANKLES].mean(1))
-    # In the mean of both arms, it cancels if somebody spreads them for balance.
+    # Both arms are averaged, so that spreading them for balance cancels out.
     upper_arms = normalize((joints[:, SHOULDERS] - joints[:, METRO_14.sides("elbow")]).mean(1))
     for degrees, up in _UP.items():
         if np.mean(body @ up > np.cos(np.radians(_MAX_TILT_DEG))) >= _MIN_FRACTION:
             arms_hang = upper_arms @ up > np.cos(np.radians(_MAX_ARM_ANGLE_DEG))
-            # Nobody who lies on a level floor is upside down, so that needs no motion.
+            # A lying person never looks upside down, so that case needs no evidence from motion.
             is_on_legs = degrees == 180 or _takes_steps(joints) or _travels(estimate)
             return degrees if arms_hang.mean() > _MIN_HANGING and is_on_legs else 0
     return 0
@@ -84,9 +85,9 @@ def _travels(estimate: InitialEstimate) -> bool:
     pose = replace(estimate.pose, joints_2d=estimate.header.crop.to_video(estimate.pose.joints_2d))
     points = pose.joints_2d[:, [*HIPS, NECK]]
     # Where the camera's motion alone takes these points in the next frame.
-    carried = points[:-1]
+    expected = points[:-1]
     if estimate.background is not None:
-        moved = apply_homography(estimate.background.homography[1:], carried)
-        carried = np.where(np.isnan(moved), carried, moved)
-    low, high = np.quantile(np.cumsum(points[1:] - carried, axis=0), _ENDS, axis=0)
+        moved = apply_homography(estimate.background.homography[1:], expected)
+        expected = np.where(np.isnan(moved), expected, moved)
+    low, high = np.quantile(np.cumsum(points[1:] - expected, axis=0), _ENDS, axis=0)
     return bool(np.any((high - low).min(0) > _MIN_TRAVEL_M * np.median(pose.px_per_m)))

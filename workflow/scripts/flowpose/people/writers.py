@@ -1,7 +1,8 @@
 """The function that writes each format of a pose. Snakemake reads this while it plans."""
 
-# Each takes a path and a `Person`. They are given as `module:name`, so that no format waits for
-# the imports of another. The code digests follow these names like imports.
+# Each function takes a path and a `Person`. It is named as `module:name`, so that writing one
+# format does not import the libraries of the others. The hashes of the code, which decide what
+# must be recomputed, follow these names as they follow imports.
 POSE_WRITERS = {
     "angles.csv": "flowpose.exports.pose_formats:write_angles",
     "pose.npz": "flowpose.exports.pose_formats:write_npz",

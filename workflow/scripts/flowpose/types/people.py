@@ -7,7 +7,7 @@ import numpy as np
 from jaxtyping import Float, Shaped
 
 from flowpose.arrays import Indices, Joints2D, PersonChoice, Size
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.formats import PoseAxes
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import Skeleton, is_mediapipe
@@ -133,13 +133,13 @@ class People:
         Raises:
             InputError: There is no such person.
         """
-        check(self.count, self.source, "nobody was found in the frames that are used")
+        check(self.count, self.source, "nobody was found in the frames selected for processing")
         number = 1 if person == "largest" else int(person)
-        problem, remedy = f"{self.source} has {self.count}", "the main person has the number 1"
-        check(number <= self.count, f"person: {person}", problem, remedy)
+        problem = f"{self.source} has only {format_count(self.count, 'person', 'people')}"
+        check(number <= self.count, f"person: {person}", problem, "people are numbered from 1")
         rows = self.numbers == number
-        check(rows.any(), self.source, f"it has found nothing for person {number}")
-        # A copy of an hour would take 100 MB.
+        check(rows.any(), self.source, f"there are no estimates for person {number}")
+        # Avoid a needless copy: the rows of one hour take 100 MB.
         track, start = self if rows.all() else self.select_rows(rows), 0
         for shot in self.shots:
             stop = start + len(shot.searched)

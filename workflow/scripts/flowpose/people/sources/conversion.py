@@ -83,9 +83,9 @@ def make_rows(
         InputError: The images had another size, or a score is outside the limits.
     """
     shape, size = (len(frames), len(skeleton)), header.video.size
-    problem = "estimates of a video of {} x {} px, but this one has {} x {} px"
+    problem = "the estimates are for images of {} x {} px, but the video has {} x {} px"
     if image_size not in (None, size):
-        check(False, source, problem.format(*image_size, *size), "are they from another video?")
+        check(False, source, problem.format(*image_size, *size), "run the tool on this video")
     joints_2d = np.full((*shape, 2), np.nan) if joints_2d is None else joints_2d
     joints_3d = np.full((*shape, 3), np.nan) if joints_3d is None else joints_3d
     confidence = np.ones(shape) if confidence is None else confidence
@@ -157,7 +157,7 @@ def renumber_with_video(people: People, header: FramesHeader, video: VideoInput 
     """
     if video is None or people.searched or people.count < 2:
         return people
-    # This import takes long, and most files have only one person.
+    # This import is slow, and most files have only one person.
     from flowpose.flow.sparse.measurement import track_background
 
     background = track_background(video, header, people.frames, people.keypoints)

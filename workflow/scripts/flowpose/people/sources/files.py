@@ -39,7 +39,9 @@ def read_files(
             results[call] = renumber_with_video(people, header, video) if is_keypoints else people
         if people := results[call]:
             points = people.joints_3d if kind == "pose" else people.joints_2d
-            problem = f"it has no joints_{points.shape[2]}d"
+            problem = (
+                f"the file has no joints_{points.shape[2]}d, so it cannot be used as the {kind}"
+            )
             check(is_finite(points).any() or not len(people.frames), people.source, problem)
             found[kind] = people
     return found
@@ -68,7 +70,7 @@ def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
     """Read all groups of a file. It must have one with this name, and be of this video."""
     groups, video = read_groups(file, name), timeline.header.video
     check_row_count(str(file), groups[name].header.video.n_frames, video.n_frames)
-    check(groups[name].header.video.size == video.size, file, "it is of a video with another size")
+    check(groups[name].header.video.size == video.size, file, "made from a video of another size")
     timeline.check_fingerprint(file, groups[name].header.video.fingerprint)
     return groups
 

@@ -13,7 +13,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Folder, Indices
-from flowpose.errors import check, wrap_parse_errors
+from flowpose.errors import check, format_count, wrap_parse_errors
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import BODY_25, COCO_17, OPENPOSE_18, Skeleton, find_skeleton
 from flowpose.io.conventions import PEAKS_OR_FLAGS, PROBABILITIES
@@ -32,11 +32,12 @@ _MMPOSE_SKELETONS = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
 # AlphaPose's models of Halpe may add the hands (68), and also the face (136).
 _COCO_SKELETONS = {17: COCO_17, 26: HALPE_26, 68: HALPE_26, 133: COCO_17, 136: HALPE_26}
 
-# The `info` of our own COCO files. Their image ids are frame numbers, of any part of the video.
+# This `info` marks the COCO files that flowpose exports. Their image ids are frame numbers in the
+# video, and need not start at 0.
 COCO_INFO = {"description": "Keypoints by flowpose. The frames of the video count from 0."}
 
-# The scores of RTMW, which is MMPose's model `wholebody`, are not normalised. This limit only tells
-# them from percentages.
+# The scores of RTMW, which is MMPose's model `wholebody`, are not normalised. The upper limit only
+# serves to refuse percentages.
 _MMPOSE_SCORES = PEAKS_OR_FLAGS[0], 30.0
 
 # A line of a YOLO label file has the class, 4 numbers for the box, and then the keypoints.
@@ -69,7 +70,7 @@ def read_coco(file: File, timeline: Timeline) -> People:
     with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
         content = json.loads(Path(file).read_bytes())
         people = content["annotations"] if isinstance(content, dict) else content
-        check(people, file, "there are no people in it")
+        check(people, file, "the file contains no people")
         ids = [person["image_id"] for person in people]
         track_ids = [_get_coco_track_id(person) for person in people]
         keypoints = np.array([person["keypoints"] for person in people], np.float64)
@@ -79,7 +80,7 @@ def read_coco(file: File, timeline: Timeline) -> People:
             keypoints = keypoints.reshape(len(people), len(skeleton), 3)
             names = {image["id"]: image["file_name"] for image in content["images"]}
             sizes = {(image.get("width"), image.get("height")) for image in content["images"]}
-            check(len(sizes) == 1, f"{file}: images", "they have different sizes")
+            check(len(sizes) == 1, f"{file}: images", "the images differ in size")
             size = next(filter(all, sizes), None)
         else:
             where, remedy = f"{file}: keypoints", "use a model with the joints of COCO or Halpe"
@@ -92,7 +93,7 @@ def read_coco(file: File, timeline: Timeline) -> People:
             every_frame = replace(timeline, frames=timeline.frames or {"first": 0, "step": 1})
             frames = every_frame.locate(file, np.array(ids))
             if size and info.get("video_fingerprint"):
-                # The export may describe the scaled images of the export rgb.
+                # The file may refer to the scaled images that the export `rgb` has written.
                 full = timeline.header.video.size
                 crop = CropTransform((0, 0, *full), (size[0] / full[0], size[1] / full[1]))
                 is_labelled = keypoints[..., 2:] > 0
@@ -125,7 +126,7 @@ def read_mmpose(file: File, timeline: Timeline) -> People:
             for person in item["instances"]
             if not _has_fallback_box(person)
         ]
-        check(instances, file, f"nobody was detected in any of the {len(items)} frames")
+        check(instances, file, f"nobody was detected in its {format_count(len(items), 'frame')}")
         points = np.array([person["keypoints"] for _, person in instances], np.float64)
         supported = ", ".join(map(str, _MMPOSE_SKELETONS))
         is_supported = points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS
@@ -180,7 +181,7 @@ def read_openpose(folder: Folder, timeline: Timeline) -> People:
     Raises:
         InputError: Files are missing or malformed, have no people, or have normalized coordinates.
     """
-    files = _list_files(folder, ("*_keypoints.json", "*.json"), "made by --write_json?")
+    files = _list_files(folder, ("*_keypoints.json", "*.json"), "run OpenPose with --write_json")
     rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_openpose_json)
     has_px = (np.abs(keypoints[keypoints[..., 2] > 0, :2]) > 1).any()
     problem = "expected px, found coordinates from -1 to 1"
@@ -202,7 +203,7 @@ def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
     Raises:
         InputError: Files are missing or malformed, or have no people.
     """
-    files = _list_files(folder, ("*.txt", "*.json"), "made with save_txt=True?")
+    files = _list_files(folder, ("*.txt", "*.json"), "run YOLO with save_txt=True")
     names, first = [path.stem for path in files], None
     if files[0].suffix == ".json":
         rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_yolo_json)
@@ -241,7 +242,7 @@ def _get_coco_track_id(person: dict) -> object:
 def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
     """Return the skeleton of the only category that has keypoints."""
     name_lists = [category["keypoints"] for category in categories if "keypoints" in category]
-    check(len(name_lists) == 1, where, f"expected one with keypoints, found {len(name_lists)}")
+    check(len(name_lists) == 1, where, f"expected 1 keypoint category, found {len(name_lists)}")
     return find_skeleton(name_lists[0], where)
 
 
@@ -279,7 +280,7 @@ def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Pa
     """List the files that match the first pattern, or else the second, except hidden ones."""
     check(Path(folder).is_dir(), folder, "no such folder")
     preferred, fallback = (sorted(Path(folder).glob(f"[!.]{pattern}")) for pattern in patterns)
-    check(preferred or fallback, folder, f"no files {' or '.join(patterns)}", remedy)
+    check(preferred or fallback, folder, f"found no files {' or '.join(patterns)}", remedy)
     return preferred or fallback
 
 
@@ -288,10 +289,10 @@ def _read_frame_files(
 ) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any]]:
     """Parse one file per frame. Return each row's file, the skeleton, the keypoints and the IDs."""
     instances = [(index, *person) for index, path in enumerate(files) for person in parse(path)]
-    check(instances, folder, f"nobody was detected in any of the {len(files)} files")
+    check(instances, folder, f"nobody was detected in its {format_count(len(files), 'file')}")
     indices, keypoints, ids = zip(*instances, strict=True)
     counts = sorted(set(map(len, keypoints)))
-    check(len(counts) == 1, folder, f"people with {counts} joints", "made by several models?")
+    check(len(counts) == 1, folder, f"the number of joints varies: {counts}", "use only one model")
     skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
     return np.array(indices), skeleton, np.stack(keypoints), list(ids)
 

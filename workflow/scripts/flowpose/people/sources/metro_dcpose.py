@@ -65,8 +65,8 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
         ids = [entry.get("track_id") for entry in entries]
         keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
         keypoints = keypoints.reshape(len(names), len(DCPOSE_17), 3)
-    check(names, file, "there are no people in it")
-    check(np.isfinite(keypoints).all(), file, "keypoints that are not finite")
+    check(names, file, "the file contains no people")
+    check(np.isfinite(keypoints).all(), file, "some keypoints are not finite (NaN or infinite)")
     images, rows = np.unique(names, return_inverse=True)
     frames = timeline.locate_names(file, images.tolist(), first=0)[rows]
     points = keypoints[..., :2]
@@ -105,7 +105,7 @@ def read_metro(file: File, timeline: Timeline) -> People:
     frames = sorted(people_by_frame)
     records = [_parse_first_person(people_by_frame[t], f"{source}[{t}]") for t in frames]
     if crowded := [t for t in frames if len(people_by_frame[t]) > 1]:
-        _log.warning("%s: frames %s have more than one person: the first is used", file, crowded)
+        _log.warning("%s: only the first of several people is used in frames %s", file, crowded)
     crop_size = records[0].crop_size
     for t, record in zip(frames, records, strict=True):
         where = f"{source}[{t}]: proc_param: img_size"
@@ -150,7 +150,7 @@ def _parse_first_person(people: object, where: str) -> _MetroRecord:
 
 def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) -> np.ndarray:
     """Convert an array, list or tensor of a record to finite float64, without a batch axis."""
-    check(key in record, where, f"METRO's {key} expected, found {reprlib.repr(list(record))}")
+    check(key in record, where, f"expected METRO's {key}, found {reprlib.repr(list(record))}")
     value = record[key]
     where = f"{where}: {key}"
     check(not _is_oversized(value), where, f"expected shape {shape}, found {reprlib.repr(value)}")
@@ -161,7 +161,7 @@ def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) ->
         raise InputError(f"{where}: expected numbers, found {reprlib.repr(value)}") from error
     has_shape = array.shape in (shape, (1, *shape))
     check(has_shape, where, f"expected shape {shape}, found {array.shape}")
-    check(np.isfinite(array).all(), where, "values that are not finite")
+    check(np.isfinite(array).all(), where, "some values are not finite (NaN or infinite)")
     return array.reshape(shape)
 
 

@@ -13,7 +13,7 @@ from jaxtyping import Float
 from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import name_model, open_model
 from flowpose.arrays import PersonChoice, Progress
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import Skeleton, find_skeleton
 from flowpose.io.video.decoding import probe_video
@@ -25,7 +25,7 @@ from flowpose.people.sources.model_results import KEYPOINTS_REMEDY, parse_result
 from flowpose.settings import FrameSettings
 from flowpose.types.people import People
 
-# Marks the end of the results. None is a result.
+# Marks the end of a model's results. None cannot do that, because it means that nobody was found.
 _END = object()
 # These fields of `People` describe the video and its tracks, and do not depend on the joints.
 _TRACK_FIELDS = (
@@ -102,7 +102,7 @@ def run_pose_model(
     if tracks:
         return {kind: _add_tracks(output, tracks) for kind, output in outputs.items()}
     if len(outputs) > 1:
-        # The keypoints show where each pose is.
+        # A 3D pose has no position in the image, so it takes the box of its keypoints.
         outputs["pose"] = replace(outputs["pose"], boxes=outputs["keypoints"].boxes)
     return outputs
 
@@ -148,7 +148,7 @@ def _split_result(
         problem = f"{len(people)} people, but not all have keypoints that show where they are"
         check(is_located, where, problem, KEYPOINTS_REMEDY)
         return [_Row(frame, 0, *person) for person in people]
-    check(len(people) < 2, where, f"{len(people)} people in one box", "yield only the one in it")
+    check(len(people) < 2, where, f"{len(people)} people in one box", "yield only the boxed person")
     return [_Row(frame, int(track.numbers[0]), *person) for person in people if frame in track.span]
 
 
@@ -160,7 +160,7 @@ def _join_rows(
     values = values.reshape(-1, *missing.shape)
     found = np.nan_to_num(values[np.isfinite(values).any((1, 2))])
     if len(found) > 1 and (found == found[0]).all():
-        message = "%s: it gives the same %s in all frames (does it look at the images?)"
+        message = "%s: the model gives the same %s in all frames (does it look at the images?)"
         _log.warning(message, name, kind)
     arrays: dict[str, Any] = {"joints_3d": values}
     if kind == "keypoints":
@@ -186,21 +186,21 @@ def _call_model(
     model: Callable[..., Any], arguments: list[Any], name: str, numbers: range
 ) -> Iterator[tuple[int, Any]]:
     """Yield each frame's number and result, and raise an InputError if there are more or fewer."""
-    n_frames = len(numbers)
+    count = format_count(len(numbers), "frame")
     remedy = "yield one result for each frame, and None where nobody is found"
     with explain_errors(name):
         results = model(*arguments)
-    problem = "it returns a function instead of results"
+    problem = "the model returns a function instead of results"
     check(not callable(results), name, problem, 'in Python, pass build("cpu"), and not build')
-    check(isinstance(results, Iterable), name, f"it returns {type(results).__name__}", remedy)
-    is_pair = isinstance(results, tuple) and len(results) == 2 != n_frames
+    check(isinstance(results, Iterable), name, f"the model gives {type(results).__name__}", remedy)
+    is_pair = isinstance(results, tuple) and len(results) == 2 != len(numbers)
     problem = "the model returns one tuple for the whole video, instead of one for each frame"
     check(not is_pair, name, problem, "return zip(joints, keypoints)")
     results = iter(results)
     for frame in numbers:
         with explain_errors(where := f"{name}, frame {frame}"):
             result = next(results, _END)
-        check(result is not _END, where, f"no result, but it has got {n_frames} frames", remedy)
+        check(result is not _END, where, f"no result, although the model got {count}", remedy)
         yield frame, result
     with explain_errors(name):
-        check(next(results, _END) is _END, name, f"more results than its {n_frames} frames", remedy)
+        check(next(results, _END) is _END, name, f"too many results for {count}", remedy)

@@ -13,7 +13,8 @@ from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence, is_detected
 from flowpose.io.npz import as_float_array
 
-# A pose outside this range has another unit. A single bad frame is still within it.
+# A pose whose size is outside this range is not in m. The range is wide, so that a single badly
+# estimated frame does not stop the model.
 _MIN_EXTENT_M, _MAX_EXTENT_M = 0.005, 20
 # Keypoints that are all this near to 0 are fractions of the image.
 _MAX_FRACTION = 2
@@ -59,7 +60,7 @@ def parse_result(
                 rows[kind] = np.array([parse(person, len(skeleton), name) for person in people])
     n_poses, n_keypoints = (len(rows.get(kind, ())) for kind in ("pose", "keypoints"))
     is_matched = n_poses in (0, n_keypoints) or (n_poses, n_keypoints) == (1, 0)
-    problem = f"the number of poses is {n_poses}, but that of people with keypoints {n_keypoints}"
+    problem = f"the number of poses is {n_poses}, but the number of keypoint sets is {n_keypoints}"
     check(is_matched, where, problem, KEYPOINTS_REMEDY)
     return rows
 
@@ -85,7 +86,7 @@ def _parse_keypoints(values: np.ndarray, n_joints: int, where: str) -> Float[np.
     points, scores = values[:, :2], values[:, 2] if has_confidence else np.ones(n_joints)
     seen = points[is_detected(points) & (scores > 0)]
     are_fractions = len(np.unique(seen, axis=0)) > 1 and np.abs(seen).max() < _MAX_FRACTION
-    problem = f"all coordinates are below {_MAX_FRACTION}"
+    problem = f"all coordinates are below {_MAX_FRACTION}, so they seem to be normalised"
     check(not are_fractions, where, problem, "convert them to px of the whole frame")
     confidence = clip_confidence(scores, points, PEAKS_OR_FLAGS, where)
     return np.column_stack([points, np.nan_to_num(confidence)])

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from flowpose.arrays import File
-from flowpose.errors import check, wrap_parse_errors
+from flowpose.errors import check, format_count, wrap_parse_errors
 from flowpose.formats import PoseAxes
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, find_skeleton
 from flowpose.io.conventions import PROBABILITIES, is_detected
@@ -26,7 +26,7 @@ from flowpose.people.sources.timeline import Timeline
 from flowpose.types.people import People
 
 _N_PHALP_JOINTS = 45
-# PHALP's joints begin with the 25 of OpenPose. The 14 of METRO follow.
+# PHALP lists the 25 joints of OpenPose first, and then the 14 joints of METRO.
 _METRO_IN_PHALP = slice(25, 39)
 # A row of a TRC file begins with the frame number and the time.
 _TRC_FIRST_MARKER_COLUMN = 2
@@ -71,7 +71,9 @@ def convert_arrays(
     """
     if "confidence" in arrays and "joints_2d" in arrays:
         has_nan = np.isnan(arrays["confidence"][is_detected(arrays["joints_2d"])]).any()
-        check(not has_nan, f"{source}: confidence", "NaN where joints_2d are known", "use 0")
+        check(
+            not has_nan, f"{source}: confidence", "a detected joint has the confidence NaN", "use 0"
+        )
     (length,) = set(map(len, arrays.values()))
     frames = timeline.locate(source, np.arange(length), is_array=True)
     floats = {name: array.astype(float) for name, array in arrays.items()}
@@ -122,7 +124,7 @@ def read_phalp(file: File, timeline: Timeline, axes: PoseAxes = "crop") -> Peopl
             # The tracks of occluded people continue for some frames.
             if frames_since_detection == 0
         ]
-        check(rows, file, f"nobody was found in any of the {len(results)} frames")
+        check(rows, file, f"nobody was found in its {format_count(len(results), 'frame')}")
         numbers, ids, sizes, joints_2d, joints_3d = map(np.array, zip(*rows, strict=True))
         joints_2d = joints_2d.reshape(len(rows), _N_PHALP_JOINTS, 2)[:, _METRO_IN_PHALP]
         joints_3d = joints_3d.reshape(len(rows), _N_PHALP_JOINTS, 3)[:, _METRO_IN_PHALP]
@@ -163,7 +165,7 @@ def read_trc(file: File, timeline: Timeline, axes: PoseAxes = "world") -> People
         rows = [line[start:end] for line in lines if any(cell.strip() for cell in line)]
         points = np.array([[float(cell.strip() or "nan") for cell in row] for row in rows])
         points = m_per_unit * points.reshape(len(rows), len(markers), 3)
-    check(rows, file, "no frames")
+    check(rows, file, "the file contains no frames")
     # Some tools write missing markers as zeros.
     points[(points == 0).all(-1)] = np.nan
     # Sports2D gives each marker a constant z. A real marker's varies by at least its noise.

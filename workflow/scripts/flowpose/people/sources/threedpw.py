@@ -20,8 +20,8 @@ from flowpose.types.people import People
 _MAX_DISTANCE_FRACTION = 0.2
 # Fewer joints do not show how large the person is.
 _MIN_JOINTS = 6
-# The majority of this many frames decides, one second. Frame by frame, the labels would also
-# remove our worst estimates from the scores.
+# A row is kept if its track matches the labels in most of this many frames, which is one second.
+# Deciding frame by frame would also remove our worst estimates from the scores.
 _VOTING_FRAMES = 31
 
 
@@ -56,7 +56,7 @@ def select_labelled_rows(people: People, recording: Recording, person_id: int) -
     Returns:
         The indices of the rows, in the order of their frames. Each frame has at most one.
     """
-    # The detections are also there where the camera's pose is not known.
+    # Prefer 3DPW's 2D detections, which also exist in frames without a valid camera pose.
     is_detected = is_finite(recording.keypoints).sum(-1) >= _MIN_JOINTS
     labelled = np.where(is_detected[..., None, None], recording.keypoints, recording.joints_2d)
     joints = convert_joints(people.joints_2d, people.skeleton, METRO_14)

@@ -8,13 +8,13 @@ from dataclasses import dataclass
 import numpy as np
 
 from flowpose.arrays import File, Indices
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.conventions import FRAME_COUNT_TOLERANCE
 
 _REMEDY = (
-    "is it from another video or frame rate? If not, say which frames it has with its key frames: "
-    "{first: 1, step: 5} means the frames 1, 6, 11 and so on"
+    "is the file of another video or frame rate? If not, state which frames it covers: for "
+    "example, frames: {first: 1, step: 5} beside its format means the frames 1, 6, 11 and so on"
 )
 
 _log = logging.getLogger(__name__)
@@ -48,8 +48,8 @@ class Timeline:
         """
         own = self.header.video.fingerprint
         if fingerprint and own:
-            problem = f"it was made from another video (fingerprint {fingerprint} instead of {own})"
-            remedy = "give the results of this video. A re-encoded or rotated copy needs its own"
+            problem = f"this file is of another video: its fingerprint is {fingerprint}, not {own}"
+            remedy = "use the results of this video. A re-encoded or rotated copy counts as another"
             check(fingerprint == own, source, problem, remedy)
         elif fingerprint or own:
             message = (
@@ -73,19 +73,20 @@ class Timeline:
         Raises:
             InputError: The file has nobody, or too many frames for the video, or too few.
         """
-        check(len(numbers), source, "there are no people in it")
+        check(len(numbers), source, "the file contains no people")
         first, step = (self.frames["first"], self.frames["step"]) if self.frames else (0, 1)
         n_frames = self.header.video.n_frames
         expected, found = len(range(first, n_frames, step)), length or int(numbers.max()) + 1
-        problem = f"it has {found} frames, but the video has {n_frames}"
+        problem = f"the file has {format_count(found, 'frame')}, but the video has {n_frames}"
         if self.frames:
-            problem += f", of which its key frames selects {expected}"
+            problem += f", of which the file's setting frames selects {expected}"
         check(found <= expected + FRAME_COUNT_TOLERANCE, source, problem, _REMEDY)
         if found < expected - FRAME_COUNT_TOLERANCE:
             check(not is_array, source, problem, f"{_REMEDY}. Give NaN for frames without a pose")
             if not self.frames:
-                # Without a length, the last person may have left. A step would halve the file.
-                remedy = f"{_REMEDY}. If it only ends early, set {{step: 1}}"
+                # If the file does not state its length, it may end early because the last person
+                # has left. But if it has at most half of the frames, a step is more likely.
+                remedy = f"{_REMEDY}. If the file only ends early, set frames: {{step: 1}}"
                 check(length is None and found > expected / 2 + 1, source, problem, remedy)
                 _log.warning("%s: %s (%s)", source, problem, remedy)
         return first + step * numbers
@@ -112,13 +113,17 @@ class Timeline:
         if not self.frames and set(video.stems) & set(names):
             return _match_images(names, video.stems, source)
         is_shifted_twice = first == 1 and self.frames and self.frames["first"] < 0
-        check(not is_shifted_twice, source, "this format counts from 1", "leave frames.first out")
+        check(
+            not is_shifted_twice, source, "flowpose already counts it from 1", "omit frames.first"
+        )
         numbers = _parse_numbers(names, source) - (first or 0)
         low, high = numbers.min(), numbers.max()
-        # Names that end at the number of frames may be of images that count from 1.
+        # If the highest number equals the number of frames, the names may count from 1.
         is_clear = low == 0 or first == 1 or (first == 0 and high != video.n_frames)
-        problem = f"its numbers begin at {low}, so it is not clear which is the first frame"
-        remedy = "set its key frames to {first: 0} if they count from 0, or {first: -1} if from 1"
+        problem = f"the frame numbers begin at {low}, so it is unclear whether they count from 0"
+        remedy = (
+            "set the file's key frames to {first: 0} if so, or {first: -1} if they count from 1"
+        )
         check(is_clear or self.frames, source, problem, remedy)
         return self.locate(source, numbers, int(high) + 1 if has_all else None)
 
@@ -127,7 +132,7 @@ def _match_images(names: Sequence[str], images: Sequence[str], source: File) -> 
     # Either may be a subset of the other. If neither is, they may be numbered differently.
     extra, missing = sorted(set(names) - set(images)), sorted(set(images) - set(names))
     problem = f"the file for {extra[:1]} has no image, and the image {missing[:1]} has no file"
-    check(not (extra and missing), source, problem, "give the files made from these images")
+    check(not (extra and missing), source, problem, "run the tool on these images")
     frame_by_name = {name: frame for frame, name in enumerate(images)}
     return np.array([frame_by_name.get(name, -1) for name in names])
 
@@ -136,8 +141,8 @@ def _parse_numbers(names: Sequence[str], source: File) -> Indices:
     matches = [re.search(r"\d+$", name) for name in names]
     numbers = np.array([int(match[0]) for match in matches if match], int)
     problem = f"file names must end in a frame number, found {names[0]}"
-    remedy = "or match the image names, if the video is a folder of images"
+    remedy = "if the video is a folder of images, the names may instead be those of the images"
     check(len(numbers) == len(names), source, problem, remedy)
     are_unique = len(set(numbers)) == len(names)
-    check(are_unique, source, "several files for one frame", "are they from several videos?")
+    check(are_unique, source, "several files have one frame number", "are videos mixed up?")
     return numbers

@@ -16,12 +16,13 @@ from flowpose.people.plausibility import compute_max_shift
 from flowpose.tracking.boxes import box_size
 from flowpose.types.people import People
 
-# The distances are in sizes of a person. Two rows that are nearer than this show the same person.
+# Two detections show the same person if their keypoints are nearer than this, in sizes of a person.
 _SAME_PERSON = 0.11
-# An ID has left its person if it moves by more than this fraction of the farthest possible way.
-# People who stand side by side are nearer to each other than that whole way.
+# An ID may have leapt to another person if it moves by more than this fraction of the distance that
+# a human can cover in that time. The fraction is below 1, because people may stand close together.
 _LEAP_FRACTION = 0.6
-# An ID is false if more than this fraction of its rows share their frame with another of its rows.
+# An ID is ignored if more than this fraction of its detections share a frame with another person
+# who has the same ID.
 _MAX_DOUBLED = 0.1
 
 ToolIds = Shaped[np.ndarray, "n"]  # text; "" for a row without an ID

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.arrays import Progress
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.io.video.decoding import probe_video
@@ -102,7 +102,7 @@ def find_people(
         log_people(people)
     remedy = "try another value of the key detector, or set crop"
     remedy = _REMEDY_FOR_NOBODY if settings.detector == "mediapipe" else remedy
-    problem = f"nobody was found in {len(people.searched)} frames"
+    problem = f"nobody was found in {format_count(len(people.searched), 'frame')}"
     check(people.count or allow_nobody, video, problem, remedy)
     return people
 
@@ -140,7 +140,7 @@ def plan_tracking(
     cuts = find_cuts(video, span, settings, progress=progress)
     shots = _split_frames([span.start, *cuts, span.stop], used.step)
     if n_short := len(cuts) + 1 - len(shots):
-        message = "%d of %d shots are too short for a pose, which needs %d used frames"
+        message = "skipping %d of %d shots, because a pose needs at least %d selected frames"
         _log.warning(message, n_short, len(cuts) + 1, MIN_FRAMES)
     return TrackingPlan(whole.with_cuts(cuts), used, shots, region)
 
@@ -194,14 +194,12 @@ def log_people(people: People) -> None:
         frames = people.frames[people.numbers == number]
         first, last = frames[0], frames[-1]
         count = f"{len(frames)} of the {(last - first) // people.searched.step + 1} frames"
-        _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
+        _log.info("person %d is visible in %s from %d to %d", number, count, first, last)
         if number in people.spectators:
-            _log.info("person %d is a spectator", number)
+            _log.info("person %d is small and hardly moves, so counts as a spectator", number)
             continue
         if number in people.motionless:
-            _log.warning(
-                "person %d does not move at all, and may be a picture or an object", number
-            )
+            _log.warning("person %d never moves, and may be a poster or an object", number)
         if number in people.ending_at_crossing:
             message = (
                 "person %d cannot be distinguished from somebody else after %.1f s, so the track "

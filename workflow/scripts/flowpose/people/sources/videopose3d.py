@@ -16,13 +16,13 @@ from flowpose.people.sources.poses import convert_arrays
 from flowpose.people.sources.timeline import Timeline
 from flowpose.types.people import People
 
-# The file has float32. So an interpolated frame is this near to its line, as a fraction of the
-# largest coordinate. That is below 0.001 px, and no detector is so steady.
+# The file stores float32, so an interpolated keypoint deviates from a straight line by at most this
+# fraction of the largest coordinate. That is below 0.001 px, and no real detector is so steady.
 _ROUNDING = 4 * float(np.finfo(np.float32).eps)
 # From rest, the second step of a smooth motion is at least 3 times as long as the first. This
 # factor leaves a margin.
 _MIN_STEP_GROWTH = 2
-# Both steps also have the same direction. The jitter of a detector has not.
+# Both steps of a smooth motion also have about the same direction, unlike a detector's jitter.
 _MIN_STEP_COSINE = 0.9
 
 _log = logging.getLogger(__name__)
@@ -64,14 +64,14 @@ def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None
         videos = {name: item["custom"] for name, item in read_pickled(file, "positions_2d").items()}
         name = next(iter(videos)) if video is None and len(videos) == 1 else video
         remedy = f"set the key video to one of {', '.join(videos)}"
-        problem = f"no video {video}" if video else f"{len(videos)} videos"
+        problem = f"there is no video {video}" if video else f"the file has {len(videos)} videos"
         check(name in videos, where, problem, remedy)
         points = as_float_array(videos[name][0], f"{where}: {name}", "frames", len(COCO_17), 2)
         size = read_pickled(file, "metadata")["video_metadata"][name]
         image_size = int(size["w"]), int(size["h"])
     points = points.astype(np.float64)
     if (points == points[:1]).all():
-        _log.warning("%s: all frames are the same. Was somebody found in only one of them?", where)
+        _log.warning("%s: all frames have equal keypoints (was there only one detection?)", where)
     is_filled = _find_interpolated(points)
     is_filled[: _count_copies(points)] = True
     is_filled[len(points) - _count_copies(points[::-1]) :] = True
