@@ -1,7 +1,8 @@
-"""The formats of estimates and ground truth, and their readers.
+"""The table of all file formats of estimates and ground truth, with the function that reads each.
 
-Snakemake must know the formats while it plans, where NumPy may not even be installed. So a reader
-is imported only when it is used. CONTRIBUTING.md says how to add one.
+Snakemake must know the formats while it plans, where NumPy may not even be installed. A reader is
+therefore named by a string, and imported only when it is used. CONTRIBUTING.md explains how to add
+a format.
 """
 
 from collections.abc import Callable, Mapping
@@ -24,15 +25,17 @@ FOLDER_KEYS = ("folder", "persons", "occlusions")
 
 @dataclass(frozen=True)
 class Format:
-    """A file format.
+    """A format of input files, with the function that reads it and the config keys that it takes.
 
     Attributes:
-        reader: Its function in `flowpose`, as `module:function`. That returns `People` for a pose
-            and for keypoints, `Labels` for the truth, and `FlowFiles` for a true flow.
-        required: The parameters of that function, which are keys of the config.
-        optional: Those that may be left out. The key `frames` reaches it in its `Timeline`.
-        is_single: Whether its files never have more than one person.
-        needs_torch: Whether it needs the conda environment with PyTorch.
+        reader: The reading function as `module:function`, relative to the package `flowpose`.
+            Readers of poses and keypoints return `People`, readers of ground-truth joints return
+            `Labels`, and readers of ground-truth flow return `FlowFiles`.
+        required: The config keys that the user must set. Each is a parameter of the reader.
+        optional: The config keys that the user may leave out. Each is a parameter of the reader,
+            except `frames`, which the reader gets as part of its `Timeline`.
+        is_single: Whether files of this format never hold more than one person.
+        needs_torch: Whether the reader needs the conda environment with PyTorch.
     """
 
     reader: str
@@ -43,16 +46,23 @@ class Format:
 
     @property
     def module(self) -> str:
-        """The full name of the reader's module."""
+        """The importable name of the reader's module, such as `flowpose.people.sources.poses`."""
         return f"flowpose.{self.reader.partition(':')[0]}"
 
     def load(self) -> Callable[..., Any]:
-        """Import the reader."""
+        """Import and return the function that reads files of this format."""
         return resolve_name(f"flowpose.{self.reader}")
 
 
 def _tool(reader: str, *optional: str, required: str = "file", **flags: bool) -> Format:
-    """Describe the file of another tool. Its reader is in `flowpose.people.sources`."""
+    """Build the `Format` entry for the output files of another pose estimation tool.
+
+    Args:
+        reader: The reading function as `module:function`, relative to `flowpose.people.sources`.
+        *optional: The optional config keys. The key `frames` is always added.
+        required: The required config keys, separated by spaces.
+        **flags: Values for `is_single` and `needs_torch`.
+    """
     keys = tuple(required.split())
     return Format(f"people.sources.{reader}", keys, ("frames", *optional), **flags)
 
@@ -114,10 +124,15 @@ FORMATS: dict[str, dict[str, Format]] = {
 
 
 def read_source(kind: Literal["truth", "true_flow"], source: SourceKeys) -> Any:
-    """Read a ground truth with the reader of its format.
+    """Read ground-truth joints or ground-truth flow with the reader of the configured format.
 
     Args:
-        source: The `format`, and the arguments of its reader.
+        kind: "truth" for labelled joints, or "true_flow" for ground-truth optical flow.
+        source: The config's entry for the file: the name of its `format`, and the reader's
+            arguments, such as `{"format": "npz", "file": "labels.npz"}`.
+
+    Returns:
+        The reader's result: `Labels` for joints, or `FlowFiles` for flow.
 
     Raises:
         InputError: A file is missing, or is not of this format.

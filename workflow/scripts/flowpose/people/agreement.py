@@ -1,8 +1,8 @@
-"""Another tool's estimates must agree with the video.
+"""Test whether another tool's estimates agree with each other and with the video.
 
-A pose is compared with its keypoints, and keypoints are compared with the motion in the images.
-What cannot be right is refused, and what is doubtful gets a warning. The person's size is the
-diagonal of the box around their joints in the image.
+A 3D pose is compared with the 2D keypoints, and the keypoints are compared with the optical flow.
+Clear contradictions are errors, and likely ones get a warning. In this module, a person's size is
+the diagonal of the bounding box of their joints in the image.
 """
 
 import logging
@@ -88,10 +88,16 @@ _log = logging.getLogger(__name__)
 
 
 def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> None:
-    """Check that keypoints are near a pose's own joints in the image, px of the frames.
+    """Check that 2D keypoints and a 3D pose show the same person, by their distance in the image.
+
+    Args:
+        keypoints: The detected keypoints in px of the cropped and scaled frames.
+        pose_2d: The pose's 2D joints in the same px, shape (T, 14, 2).
+        where: The file or the model of the keypoints, for the message.
 
     Raises:
-        InputError: They are far apart in most frames.
+        InputError: In the median frame, the mean distance is at least 0.2 times the diagonal of the
+            person's bounding box.
     """
     distances = norm(keypoints.detected_joints() - pose_2d)
     # Use one size for all frames, because a frame with a single joint would have the size 0.
@@ -105,14 +111,22 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
 def check_pose_fits_keypoints(
     joints: Joints3D, keypoints: Keypoints, camera: PinholeCamera, where: str
 ) -> None:
-    """Check that a 3D pose has the shape of the keypoints to which it was fitted.
+    """Check that a 3D pose has a small reprojection error against the 2D joints it was fitted to.
+
+    In each frame, the pose is translated to fit the confident 2D joints. A median error above 6 %
+    of the person's height gets a warning. So does a single joint that is usually far off, or a fit
+    that clearly improves when left and right are swapped.
 
     Args:
-        joints: The pose in the camera's axes, m, with any origin; NaN in frames without one.
-        where: The files of both, for the messages.
+        joints: The METRO_14 joints in the axes of the camera, in m, with any origin, shape (T, 14,
+            3); NaN in frames without a pose.
+        keypoints: The 2D joints in px of the cropped and scaled frames.
+        camera: The camera of these frames.
+        where: The files or models of the pose and the 2D joints, for the messages.
 
     Raises:
-        InputError: In most frames, no camera projects the pose onto the keypoints.
+        InputError: The error reaches 10 % of the person's height, or swapping left and right
+            removes most of it.
     """
     points = mask_points(keypoints.joints_2d, keypoints.confidence >= _MIN_CONFIDENCE)
     distances = _measure_misfit(joints, points, camera)
@@ -137,17 +151,24 @@ def check_pose_fits_keypoints(
 
 
 def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, where: str) -> None:
-    """Warn if the posture of the keypoints changes, but a pose does not change in the same way.
+    """Warn if the 2D keypoints change their posture over time, but the 3D pose does not follow.
+
+    This reveals a pose that is frozen, or that belongs to other frames or another person. Both are
+    centred and scaled in each frame, so only the posture counts. Nothing is tested if the keypoints
+    hardly change their posture.
 
     Args:
-        pose_2d: The projected pose, px of the frames, shape (T, 14, 2); NaN in frames without one.
-        where: Its file or model, for the message.
+        pose_2d: The projected pose in px of the cropped and scaled frames, shape (T, 14, 2); NaN in
+            frames without a pose.
+        keypoints: The detected keypoints in the same px.
+        where: The file or the model of the pose, for the message.
     """
     is_known = _is_confident(keypoints) & is_finite(pose_2d)
     frames = is_known.any(1)
     size = measure_person_size(pose_2d[frames])[:, None, None]
 
     def measure_change(points: Joints2D) -> Values:
+        """Measure how far each frame's posture is from the mean one, in sizes of the person."""
         centred = subtract_mean(mask_points(points, is_known)[frames], 1) / size
         return np.asarray(np.nanmean(norm(subtract_mean(centred, 0)), axis=1))
 
@@ -167,13 +188,17 @@ def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, whe
 def check_keypoints(
     keypoints: Keypoints, flow: JointFlow, header: FramesHeader, where: str
 ) -> None:
-    """Warn if keypoints do not move with the pixels under them.
+    """Warn if the motion of 2D keypoints disagrees with the optical flow at these keypoints.
 
-    This is never certain, because the flow may fail on a person without any texture.
+    This reveals keypoints that are frozen or random, or that were detected at another frame rate or
+    in another video. It is never an error, because the flow itself may fail on a person without
+    texture.
 
     Args:
-        flow: The flow at the keypoints.
-        where: Their file, for the message.
+        keypoints: The detected keypoints in px of the cropped and scaled frames.
+        flow: The optical flow that starts at the keypoints.
+        header: The crop and the frame rate of the frames.
+        where: The file or the model of the keypoints, for the messages.
     """
     tracks = _scale_tracks(keypoints, flow, header)
     if problem := _describe_frozen_or_random(tracks):
@@ -199,14 +224,21 @@ def check_keypoints(
 
 
 def _is_confident(keypoints: Keypoints) -> Bool[np.ndarray, "T 14"]:
-    """Find the confident keypoints. If a detector is hardly ever sure, its best quarter counts."""
+    """Find the keypoints with a confidence of at least 0.5, as a mask of shape (T, 14).
+
+    If a detector's scores are nearly all lower, the best quarter of its detections counts instead.
+    """
     scores = keypoints.confidence
     best = np.quantile(scores[scores > 0], 0.75) if scores.any() else 1.0
     return scores >= min(_MIN_CONFIDENCE, best)
 
 
 def _measure_misfit(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> Weights:
-    """Move a pose to its keypoints, and measure the distance of each, in heights of the person."""
+    """Measure each joint's reprojection error after translating a 3D pose to fit 2D keypoints.
+
+    The joints are in m, and the keypoints in px. The result has the shape (T, 14), is a fraction of
+    the person's height, and is NaN where a joint or a keypoint is missing.
+    """
     placed = joints + solve_translation(joints, keypoints, is_finite(keypoints), camera)[:, None]
     depth = placed[..., 2:].mean(1, keepdims=True)
     errors_m = (camera.unproject(keypoints) - camera.unproject(camera.project(placed))) * depth
@@ -214,11 +246,19 @@ def _measure_misfit(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera
 
 
 def _try_swaps(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> tuple[float, str]:
-    """Exchange left and right keypoints. Return the lowest ratio of misfits, and its limbs."""
+    """Test whether a 3D pose fits its 2D keypoints better if their left and right are swapped.
+
+    The legs, the arms and both together are tried, each with its best rotation of the pose.
+
+    Returns:
+        The lowest ratio of the reprojection error with a swap to the error without one, and the
+        name of that swap: "legs", "arms" or "sides".
+    """
     # This import is slow, and a pose that fits its keypoints does not need it.
     from flowpose.geometry.orientation import solve_rotation
 
     def fit(points: Joints2D) -> float:
+        """Measure the typical reprojection error after rotating the pose to fit these points."""
         rotated = joints @ solve_rotation(joints, points, camera).as_matrix().T
         return _summarise(_measure_misfit(rotated, points, camera))
 
@@ -228,13 +268,25 @@ def _try_swaps(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> 
 
 
 def _summarise(distances: Weights) -> float:
-    """Take the mean over the joints, and the median over the frames. It is 0 if all are NaN."""
+    """Reduce distances of shape (T, 14) to the median over frames of the mean over joints.
+
+    NaN is ignored. The result is 0 if all distances are NaN.
+    """
     known = distances[np.isfinite(distances).any(1)]
     return float(np.median(np.nanmean(known, axis=1))) if len(known) else 0.0
 
 
 class _Tracks(NamedTuple):
-    """Keypoints in the video, in sizes of the person, and where the flow leads from them."""
+    """A person's keypoints, and the positions to which the optical flow moves them.
+
+    All positions are in the original video, divided by the diagonal of the person's bounding box.
+
+    Attributes:
+        points: The confident keypoints, shape (T, 14, 2); NaN elsewhere.
+        ends: The position that the flow predicts for each keypoint in the next frame, shape (T-1,
+            14, 2).
+        is_reliable: Where the flow's forward-backward error is small, shape (T-1, 14).
+    """
 
     points: Joints2D
     ends: Float[np.ndarray, "pairs 14 2"]
@@ -242,6 +294,10 @@ class _Tracks(NamedTuple):
 
 
 def _scale_tracks(keypoints: Keypoints, flow: JointFlow, header: FramesHeader) -> _Tracks:
+    """Convert keypoints and their optical flow to video coordinates, divided by the person's size.
+
+    This undoes a moving crop, and makes the thresholds independent of the video's resolution.
+    """
     detected = header.crop.to_video(keypoints.detected_joints())
     size = np.median(measure_person_size(detected[np.isfinite(detected).any((1, 2))]))
     points = mask_points(detected, _is_confident(keypoints))
@@ -253,7 +309,12 @@ def _scale_tracks(keypoints: Keypoints, flow: JointFlow, header: FramesHeader) -
 
 
 def _describe_frozen_or_random(tracks: _Tracks) -> str:
-    """Say how keypoints ignore the images altogether. The text is empty if they do not."""
+    """Detect keypoints that jump at random or never move although the optical flow says otherwise.
+
+    Returns:
+        The end of a sentence that begins with "the keypoints" and describes the fault. The text is
+        empty if there is no such fault, or too little reliable flow to tell.
+    """
     points, ends, is_reliable = tracks
     jumps = norm(ends - points[1:])
     jumps = jumps[is_reliable & np.isfinite(jumps)]
@@ -269,11 +330,19 @@ def _describe_frozen_or_random(tracks: _Tracks) -> str:
 
 
 def _measure_following(tracks: _Tracks, fps: float) -> tuple[Values, Values]:
-    """Compare each motion of a keypoint with the flow under it, in the order of time.
+    """Measure how well the optical flow follows each large, steady motion of a keypoint.
+
+    A motion is the displacement of one keypoint within a sliding window of 0.3 s.
+
+    Args:
+        tracks: The keypoints, and the positions that the flow predicts for them.
+        fps: The rate of the frames in Hz.
 
     Returns:
-        How far the pixels move along with it, and how far in any direction. Both are fractions of
-        the keypoint's way.
+        Two arrays with one value for each motion, in the order of time. The first is the flow's
+        displacement along the motion, as a fraction of the motion: 1 is full agreement, and a
+        negative value is the opposite direction. The second is the length of the flow's path,
+        divided by the length of the keypoint's path.
     """
     points, ends, is_reliable = tracks
     steps = np.array([ends - points[:-1], np.diff(points, axis=0)])

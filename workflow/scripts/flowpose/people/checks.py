@@ -1,4 +1,8 @@
-"""Checking that estimates cover the frames, and lie inside them."""
+"""Check that the keypoints and the poses of another tool are plausible and belong to the video.
+
+`check_estimates` runs all checks in their order, once for each person. Most of the individual tests
+are in the modules `plausibility`, `agreement` and `placement`.
+"""
 
 import logging
 from collections.abc import Callable
@@ -139,7 +143,13 @@ def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
 
 
 def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
-    """Raise an InputError if a pose lacks most frames. Keypoints only get a warning."""
+    """Complain if estimates exist in fewer than half of the frames selected for processing.
+
+    Args:
+        is_covered: The mask of the frames that have an estimate, shape (T,).
+        where: The file or the model of the estimates, for the message.
+        strict: Whether to raise an InputError. Otherwise, a warning is logged.
+    """
     counts = f"{is_covered.sum()} of the {len(is_covered)} frames selected for processing"
     problem = f"there are estimates in only {counts}, which is fewer than half"
     if is_covered.mean() < _MIN_COVERED_FRACTION:
@@ -148,7 +158,11 @@ def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
 
 
 def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
-    """Raise an InputError if the pose is only a few px large, or mostly outside the frames."""
+    """Raise an InputError if the projected pose is tiny, or mostly outside the cropped frames.
+
+    A tiny pose usually means that the 2D joints are not in px. `where` names the pose's source in
+    the message.
+    """
     joints_2d = pose.joints_2d
     size = np.array(header.crop.size)
     frames = f"frames of {size[0]} x {size[1]} px"

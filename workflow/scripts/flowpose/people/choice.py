@@ -1,4 +1,8 @@
-"""Choosing the people of a video who get a pose."""
+"""Choose which of the people in a video get a refined pose.
+
+The refinement takes time for each person, so their number is limited, and spectators are left out
+by default.
+"""
 
 import logging
 from collections import Counter
@@ -21,18 +25,26 @@ _log = logging.getLogger(__name__)
 def choose_people(
     people: People, header: FramesHeader, limit: int | None, person: int | None
 ) -> list[int]:
-    """Take only `person`, or everybody for whom there is room for long enough.
+    """Choose the people whose poses are estimated, up to a maximum number of people per frame.
+
+    People are considered in the order of their numbers, with spectators (small people who hardly
+    move) last. A person is accepted with their whole track if the limit is not yet reached in most
+    of their frames, or in at least two seconds of them. So the limit may be exceeded in some
+    frames. A warning says if people are left out.
 
     Args:
-        header: The frames that are used.
-        limit: How many people have room at the same time. Spectators come last. None means five,
-            and leaves the spectators out.
+        people: The tracks of all people in the video.
+        header: The frames selected for processing. Other frames are ignored.
+        limit: The maximum number of people per frame. None means five, and leaves out all
+            spectators.
+        person: The number of the only person to choose, or None to apply the limit.
 
     Returns:
-        Their numbers, ascending. A warning says if somebody is left out.
+        The numbers of the chosen people, ascending.
 
     Raises:
-        InputError: There is no such person, or the people are only in other frames.
+        InputError: `person` does not appear in the selected frames, or all estimates are in other
+            frames.
     """
     is_used = np.isin(people.frames, header.index)
     frames, numbers = people.frames[is_used], people.numbers[is_used]
@@ -65,7 +77,15 @@ def choose_people(
 
 
 def choose_main_people(people: People, numbers: list[int]) -> list[int]:
-    """Keep the first of these people who has keypoints in each shot."""
+    """Choose the most prominent person of each shot among some candidates.
+
+    Args:
+        people: The keypoints of all people in the video.
+        numbers: The numbers of the candidates. Candidates without keypoints are skipped.
+
+    Returns:
+        For each shot that has a candidate, the lowest number among its candidates.
+    """
     numbers_by_shot: dict[range, int] = {}
     for number in np.intersect1d(numbers, people.numbers).tolist():
         first = int(people.frames[people.numbers == number][0])

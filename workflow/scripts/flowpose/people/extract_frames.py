@@ -1,4 +1,4 @@
-"""The stage that decodes the frames that are used."""
+"""The first stage of the workflow: select, crop and scale the frames of a video."""
 
 import logging
 
@@ -25,20 +25,28 @@ def extract_frames(
     threads: int = 1,
     progress: Progress = iter,
 ) -> FrameExtraction:
-    """Choose the frames of a video, and crop and scale them. Cuts and slow motion get a warning.
+    """Select the frames of a video that are to be processed, and prepare to crop and scale them.
+
+    A warning is logged if the video has cuts, or seems to be in slow motion.
 
     Args:
-        video: A video file, or a folder of images.
-        keypoints: Those that the frames follow; see `choose_frames`.
-        settings: Its keys `fps`, `frames`, `cuts`, `crop` and `person` are used.
-        only_with_person: Whether to use only the part of the video that has the person.
-        threads: Number of decoder threads.
+        video: A video file, a folder of images, or images in memory.
+        keypoints: The 2D keypoints of all people. They are needed for `only_with_person` and for
+            `crop: person`, and may otherwise be None. If they come from flowpose's tracker, its
+            cuts are reused.
+        settings: The keys `fps`, `frames`, `cuts`, `crop` and `person` are used.
+        only_with_person: Whether to leave out the frames before the selected person enters and
+            after they leave.
+        threads: The number of threads that decode the video.
+        progress: Shows the progress of the loops over the frames.
 
     Returns:
-        The RGB frames. They are decoded while they are read.
+        The cropped and scaled RGB frames, with their numbers and timestamps. The frames are decoded
+        only when they are read.
 
     Raises:
-        InputError: The video is damaged, too short or too small, or the crop does not fit.
+        InputError: The video is damaged, too short or too small, the crop does not fit, or there is
+            no such person.
     """
     whole = probe_video(video, threads, settings.fps)
     header = choose_frames(video, whole, keypoints, settings, only_with_person=only_with_person)
@@ -53,6 +61,7 @@ def extract_frames(
 
 
 def _warn_of_cuts(video: VideoInput, header: FramesHeader) -> None:
+    """Warn if the selected frames span a cut, or cover only one of the video's several shots."""
     remedy = "choose a shot with frames.start and frames.end, or set cuts to [] if there is no cut"
     if header.is_cut.any():
         message = "%s: this sequence has %d shots, and the second begins at %.2f s. The flow and "

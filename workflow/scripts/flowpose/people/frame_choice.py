@@ -1,4 +1,4 @@
-"""Choosing the frames of a person, and their crop."""
+"""Choose the frames of a video and their crop for one person, without decoding any image."""
 
 from functools import partial
 
@@ -18,14 +18,21 @@ def choose_frames(
     *,
     only_with_person: bool,
 ) -> FramesHeader:
-    """Choose the frames that are used, and their crop. Nothing is decoded.
+    """Choose which frames of a video are processed, and how they are cropped and scaled.
+
+    No image is decoded.
 
     Args:
-        whole: The header of all frames of the video.
-        keypoints: They are needed for `only_with_person` and for `crop: person`.
-        settings: Its keys `frames`, `crop` and `person` are used.
-        only_with_person: Whether to leave out the frames before the person enters, and after they
-            leave.
+        video: The video, which error messages name.
+        whole: The size of the video and the timestamps of all its frames.
+        keypoints: The 2D keypoints of all people. They are needed for `only_with_person` and for
+            `crop: person`, and may otherwise be None.
+        settings: The keys `frames`, `crop` and `person` are used.
+        only_with_person: Whether to leave out the frames before the selected person enters and
+            after they leave.
+
+    Returns:
+        The numbers, the timestamps and the crop of the chosen frames.
 
     Raises:
         InputError: The video is too short or too small, the crop does not fit, or there is no such

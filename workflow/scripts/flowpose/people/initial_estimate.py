@@ -1,7 +1,8 @@
-"""Making one person's pose and keypoints in the frames that are used, and checking them.
+"""Compute one person's initial 3D pose and 2D keypoints in the frames selected for processing.
 
-The joints are converted to METRO_14 and to px of the frames, gaps are filled, and the pose is
-placed in front of the camera.
+The joints are converted to the 14 joints of METRO_14 and to px of the cropped and scaled frames,
+gaps are interpolated, and the pose is placed in front of the camera. `checks.check_estimates` then
+judges the result.
 """
 
 from dataclasses import replace
@@ -34,7 +35,7 @@ _FILLED_CONFIDENCE = 0.5
 
 
 class GivenPose(NamedTuple):
-    """An estimator's 3D pose of one person in T frames, as the checks need it.
+    """The 3D pose that an estimator has supplied for one person in T frames, before it is placed.
 
     Attributes:
         rows: The estimator's output for this person, with its `source` and its `axes`.
@@ -118,7 +119,15 @@ def assemble_pose(person: People, poses: People | None, header: FramesHeader) ->
 
 
 def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
-    """Make the estimates if nobody was found: every frame is missing, and the confidence is 0."""
+    """Create a placeholder pose and placeholder keypoints for a sequence without any person.
+
+    Args:
+        n_frames: The length of the sequence.
+
+    Returns:
+        A pose whose joints are NaN and whose frames are all `missing`, and keypoints with the
+        confidence 0.
+    """
     joints = np.full((n_frames, len(METRO_14), 3), np.nan)
     pose = Pose(joints, joints[:, 0], joints[..., :2], missing=tuple(range(n_frames)))
     return pose, Keypoints(joints[..., :2], np.zeros(joints.shape[:2]))
@@ -168,14 +177,25 @@ def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> Pose
 
 
 def _mark_bad_frames(pose: Pose, jumps: Jumps) -> Pose:
-    """Count impossible frames as missing. They keep their joints, which are scored as they are."""
+    """Mark the frames in which a person jumps impossibly far as missing in a copy of their pose.
+
+    The joints in these frames stay unchanged, so the initial estimate is scored with its outliers.
+    """
     bad_frames = tuple(np.flatnonzero(jumps.is_bad).tolist())
     missing = tuple(sorted({*pose.missing, *bad_frames}))
     return replace(pose, missing=missing, traits=replace(pose.traits, bad_frames=bad_frames))
 
 
 def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
-    """Put the pose's own 2D joints (px) into frames without keypoints, for the lifting network."""
+    """Fill frames that have no keypoints at all with the pose estimator's own 2D joints.
+
+    Without them, the lifting network would hold the last pose that has keypoints. Only joints that
+    the keypoint detector finds in some other frame are filled, and they get the confidence 0.5.
+
+    Args:
+        keypoints: The detected keypoints in px of the cropped and scaled frames.
+        pose_2d: The pose estimator's 2D joints in the same px, shape (T, 14, 2); NaN if missing.
+    """
     is_detected = keypoints.confidence > 0
     is_filled = ~is_detected.any(1, keepdims=True) & is_detected.any(0) & is_finite(pose_2d)
     joints_2d, confidence = keypoints.joints_2d.copy(), keypoints.confidence.copy()
@@ -186,7 +206,11 @@ def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
 
 
 def _lift_keypoints(person: People, header: FramesHeader) -> PoseFit:
-    """Lift keypoints to a pose. Gaps are interpolated; joints that are never detected are NaN."""
+    """Predict a person's 3D pose from their 2D keypoints alone, and place it before the camera.
+
+    flowpose's lifting network predicts the pose after gaps in the keypoints have been interpolated.
+    Joints that are never detected are NaN in the result.
+    """
     # PoseTrack's neck, head and hips are not quite METRO's, but there is nothing better here.
     names = tuple(name.removesuffix("_posetrack") for name in person.skeleton.joints)
     person = replace(person, skeleton=replace(person.skeleton, joints=names))

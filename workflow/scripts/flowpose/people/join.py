@@ -1,4 +1,8 @@
-"""Joining the keypoints and the poses of one person. Nothing after this knows their sources."""
+"""Combine one person's 2D keypoints and 3D poses into the initial estimate that a method refines.
+
+This step, also called the join, comes between the sources of estimates and the refinement. Later
+steps do not know which tools the keypoints and the poses came from.
+"""
 
 import logging
 from dataclasses import replace
@@ -38,22 +42,33 @@ def assemble_estimates(
     calibrated_size: Size | None = None,
     progress: Progress = iter,
 ) -> InitialEstimate:
-    """Take one person's keypoints, find their poses, and check that both are plausible.
+    """Build one person's initial estimate from the 2D keypoints and 3D poses of all people.
+
+    The function selects the person among the keypoints, finds the 3D poses that overlap them,
+    places the pose in front of the camera, and checks that the result is plausible. It then adds
+    the feet, the optical flow at the keypoints, and information about the person's track.
 
     Args:
-        keypoints: Everybody's. They give the people their numbers.
-        poses: Everybody's. If None, the pose is lifted from the keypoints.
-        settings: Its key `person` says who is taken. Its key `height` only prevents a warning.
-        header: The frames that are used.
-        video: Without it, there is a sparse flow only if the keypoints bring one.
-        calibrated_size: The size of the video to which `intrinsics` belong, px, if that is known.
+        keypoints: The 2D keypoints of all people. Their numbering defines who is person 1, 2 and so
+            on.
+        poses: The 3D poses of all people, possibly from another source. If None, the pose is lifted
+            from the keypoints by flowpose's network.
+        settings: The key `person` selects the person, and `focal_length` or `intrinsics` describe
+            the camera. `fps` is needed to read a folder of images. `height` and `rotate` only
+            affect warnings.
+        header: The numbers, the timestamps and the crop of the frames selected for processing.
+        video: The video, in which the optical flow at the keypoints is measured. Without it, the
+            result has such a flow only if flowpose's tracker has already measured it.
+        calibrated_size: The width and height in px for which `intrinsics` were calibrated, if
+            known. If the video has another size, the intrinsics are ignored with a warning.
+        progress: Shows the progress of measuring the optical flow.
 
     Returns:
-        The pose in m and the keypoints in px of the frames, with the flow at these. If the tracker
-        has found nobody, no frame has an estimate.
+        The 3D pose in m, and the keypoints and their optical flow in px of the cropped and scaled
+        frames. If flowpose's tracker has found nobody, all frames of the pose are missing.
 
     Raises:
-        InputError: There is no such person, or the estimates are of another video or person, or
+        InputError: There is no such person, or the estimates belong to another video or person, or
             are not plausible.
     """
     header = _add_intrinsics(header, settings, calibrated_size)
@@ -102,7 +117,11 @@ def _count_people_in_shot(everybody: People, person: People) -> int:
 
 
 def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) -> None:
-    """Warn if the tracker is unsure of most poses, and name the likely cause."""
+    """Warn if the tracker has low confidence in a person's poses, and name the likely cause.
+
+    The cause is either that the shoulders are outside the image in most frames, or that the track
+    may be an animal or an object.
+    """
     joints, size = header.crop.to_video(pose.joints_2d), header.video.size
     is_cut_off = find_cut_off_trunks(joints, track.scores, size) & pose.estimated
     if is_cut_off.sum() > pose.estimated.sum() / 2:
@@ -119,9 +138,17 @@ def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) ->
 def _describe_track(
     everybody: People, person: People, poses: People | None, header: FramesHeader
 ) -> TrackInfo:
-    """Collect what the page and the exports say about a person in these frames."""
+    """Collect a person's number, ID, per-frame scores and face keypoints for reports and exports.
+
+    Args:
+        everybody: The keypoints of all people, used to count the others.
+        person: The keypoints of this person.
+        poses: The 3D poses of this person. Their scores are used if the keypoints have none.
+        header: The frames for which scores and face keypoints are returned.
+    """
 
     def spread(people: People, values: np.ndarray) -> np.ndarray:
+        """Rearrange values from one per row to one per selected frame, with 0 in the gaps."""
         result = np.zeros((len(header.index), *values.shape[1:]), np.float32)
         result[np.isin(header.index, people.frames)] = values[np.isin(people.frames, header.index)]
         return np.nan_to_num(result)
@@ -144,12 +171,14 @@ def _describe_track(
 def _add_intrinsics(
     header: FramesHeader, settings: VideoSettings, calibrated_size: Size | None
 ) -> FramesHeader:
-    """Give the video the focal length or the intrinsics of the settings."""
+    """Return a copy of the frames' header with the focal length or intrinsics that the user set.
+
+    Intrinsics that were calibrated for another image size than the video's (`calibrated_size`, px)
+    are ignored with a warning.
+    """
     video = header.video
     if any(video.bars):
-        _log.info(
-            "the video has black bars: %d px left and right, %d px above and below", *video.bars
-        )
+        _log.info("black bars: %d px left and right, and %d px above and below", *video.bars)
     if settings.focal_length is not None:
         video = replace(video, focal_length=settings.focal_length)
     if calibrated_size not in (None, video.size):

@@ -1,4 +1,7 @@
-"""Finding the poses that belong to a person's keypoints."""
+"""Match 3D poses to a person's 2D keypoints when the two come from different sources.
+
+Each source numbers its people on its own, so the match is made by the overlap of bounding boxes.
+"""
 
 import numpy as np
 
@@ -12,16 +15,23 @@ _MIN_COVERED = 0.3
 
 
 def match_poses(poses: People, keypoints: People, number: int) -> People:
-    """Select the poses of the person who has this number among the keypoints.
+    """Select the 3D poses that belong to one person of the 2D keypoints, by bounding-box overlap.
 
-    A track of poses belongs to them if it lies on them in most of their common frames, and on
-    nobody else better. Poses without boxes are of one person, and are taken as they are.
+    A track of poses belongs to the person if, in most of their common frames, the pose and the
+    person's keypoints are each other's best overlap. Several tracks may match, for example before
+    and after an occlusion. Poses without bounding boxes are assumed to be of one person, and are
+    returned unchanged.
+
+    Args:
+        poses: The 3D poses of all people.
+        keypoints: The 2D keypoints of all people.
+        number: The number of the person among the keypoints, from 1.
 
     Returns:
-        At most one row for each frame.
+        The person's poses, with at most one row for each frame.
 
     Raises:
-        InputError: No track belongs to this person.
+        InputError: No track of poses matches this person.
     """
     if poses is keypoints:
         return poses.select_person(number)
@@ -45,7 +55,18 @@ def match_poses(poses: People, keypoints: People, number: int) -> People:
 
 
 def _find_overlapping(people: People, rows: Indices, others: People, fraction: float) -> Indices:
-    """For some rows, find the best row of `others` that covers this fraction of it, or else -1."""
+    """For each given detection, find the best-overlapping box of another source in the same frame.
+
+    Args:
+        people: The first source, with one row for each person in each frame.
+        rows: The indices of the rows of `people` to match.
+        others: The second source.
+        fraction: A candidate must cover more than this fraction of the box in `people`.
+
+    Returns:
+        For each of the `rows`, the index of the candidate in `others` with the highest intersection
+        over union, or -1 if there is no candidate.
+    """
     frames, boxes = people.frames[rows], people.boxes[rows, None]
     starts, stops = np.searchsorted(others.frames, [frames, frames + 1])
     candidates = starts[:, None] + np.arange((stops - starts).max(initial=1))

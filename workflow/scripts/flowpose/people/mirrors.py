@@ -1,9 +1,10 @@
-"""Noticing that a person is the mirror image of another one.
+"""Detect that a tracked person is the reflection of another person in a mirror.
 
-A mirror image has left and right exchanged. The line from each joint to its reflection is at right
-angles to the mirror. So in the picture, all these lines meet in one vanishing point, whatever the
-person does (Fang et al., CVPR 2021). The same holds for two people who move exactly alike side by
-side, but with left to left. So the sides tell a mirror from an exercise in a group.
+In a mirror image, left and right are swapped. The line from each joint to its reflection is
+perpendicular to the mirror, so in the image all these lines meet in one vanishing point, whatever
+the person does (Fang et al., CVPR 2021). The same holds for two people who move exactly alike side
+by side, but there the lines join left joints to left joints. This tells a mirror from a group
+exercise.
 """
 
 import logging
@@ -31,7 +32,15 @@ _log = logging.getLogger(__name__)
 
 
 def warn_of_mirror_image(everybody: People, number: int) -> None:
-    """Warn if the person with this number seems to be the reflection of somebody else."""
+    """Warn if a person seems to be the reflection of another person in a mirror.
+
+    The person is compared with everybody who is visible at the same time. The warning says how to
+    select the real person instead.
+
+    Args:
+        everybody: The 2D keypoints of all people in the video.
+        number: The number of the person to test, from 1.
+    """
     frames, numbers = everybody.frames, everybody.numbers
     own = np.flatnonzero(numbers == number)
     for other in np.setdiff1d(numbers[np.isin(frames, frames[own])], number).tolist():
@@ -48,11 +57,20 @@ def warn_of_mirror_image(everybody: People, number: int) -> None:
 
 
 def is_reflection(joints: Joints2D, original: Joints2D) -> bool:
-    """Tell whether one person is the mirror image of another one, for a camera at rest.
+    """Tell from 2D keypoints whether one person is the mirror image of another.
+
+    For a mirror, the lines from each joint to the opposite side's joint of the reflection meet in
+    one vanishing point. The reflection must also not be noticeably larger than the original. The
+    camera is assumed to be still.
 
     Args:
-        joints: The possible reflection in px, shape (T, 14, 2); NaN where a joint is missing.
-        original: The other person in the same frames.
+        joints: The METRO_14 joints of the possible reflection in px, shape (T, 14, 2); NaN where a
+            joint is missing.
+        original: The joints of the other person in the same frames, with the same shape.
+
+    Returns:
+        True if the lines fit a vanishing point well, and clearly better than they do without
+        swapping the sides or with a shift in time.
     """
     height = person_height(original)
     if not person_height(joints) < _MAX_SIZE_RATIO * height:
@@ -65,11 +83,11 @@ def is_reflection(joints: Joints2D, original: Joints2D) -> bool:
 
 
 def _measure_misfit(first: Joints2D, second: Joints2D) -> float:
-    """Measure how far pairs of points are from lines through one point; NaN if they are too few.
+    """Measure how well the lines through corresponding points meet in one vanishing point.
 
     Returns:
-        The mean distance of the first point from the line between the second and the vanishing
-        point, in the unit of the points.
+        The mean distance of each point in `first` from the line between its partner in `second` and
+        the fitted vanishing point, in the unit of the points. NaN if there are too few pairs.
     """
     pairs = np.stack([first, second], -2)[is_finite(first + second)]
     if len(pairs) < _MIN_PAIRS:

@@ -1,4 +1,7 @@
-"""One person's result, as users, exports and pictures get it."""
+"""The `Person` class: one person's final pose, joint angles and uncertainties.
+
+Users of the Python API, the exports and the figures all get their data from this class.
+"""
 
 from copy import copy
 from dataclasses import replace
@@ -37,35 +40,47 @@ if TYPE_CHECKING:
 
 
 class Person:
-    """One person in T frames, with J joints: 14, or 18 with the feet.
+    """The estimated motion of one person: 3D and 2D joints, joint angles and their reliability.
+
+    `video_poses` returns a `Person` for everybody in a video, so you need to construct one only for
+    your own experiments. A person has T frames and J joints: 14, or 18 with the heels and toes.
 
     Args:
-        clip: A `Clip`. You need this call only for your own experiments.
-        pose: A result for that clip, such as that of `refine_pose`.
+        clip: The `Clip` with the person's initial estimate.
+        pose: A pose for the frames of that clip, such as the result of `refine_pose`.
 
     Attributes:
         joints: The names of the J joints.
-        joints_camera: The joints in m, shape (T, J, 3), from the camera of the person's first
-            frame: x right, y down and z forward.
-        joints_2d: The joints in px of the video, shape (T, J, 2).
-        initial_joints_camera: `joints_camera` before the refinement.
-        initial_joints_2d: `joints_2d` before the refinement.
-        time: The time of each frame, s after the first one of the video.
-        estimated: False for frames without an estimate, in which the pose is interpolated.
-        confidence: The detector's, from 0 to 1, shape (T, J). It is NaN for joints that the
-            detector does not have, and 0 outside the image and in frames without an estimate.
-        camera_to_world: The transform from `joints_camera` to `joints_world`, shape (4, 4).
-        carried: Which joints the detector has lost, and the flow has carried, shape (T, J).
-        pose: The given `Pose`, which guides the flow. It is not scaled to fit other people.
-        header: Where the frames of `pose` are in the video.
-        track: Who this is among the people of the video. `track.tool_id` is the person's ID in
-            the keypoints of another tool, as text.
-        is_refined: False if `pose` is the initial estimate.
-        is_lifted: Whether the depth is from MediaPipe or our network alone.
+        joints_camera: The 3D joints in m, shape (T, J, 3). They are relative to the camera in the
+            person's first frame, with x right, y down and z forward.
+        joints_2d: The projected joints in px of the original video, shape (T, J, 2).
+        initial_joints_camera: The 3D joints before the refinement, in the same form as
+            `joints_camera`.
+        initial_joints_2d: The 2D joints before the refinement, in the same form as `joints_2d`.
+        time: The time of each frame in s after the start of the video, shape (T,).
+        estimated: Which frames have an estimate, shape (T,). In the other frames, the pose is
+            interpolated.
+        confidence: The keypoint detector's confidence in each joint, from 0 to 1, shape (T, J). The
+            value is NaN for joints that the detector does not have, and 0 outside the image and in
+            frames without an estimate.
+        camera_to_world: The rigid transform from `joints_camera` to `joints_world`, shape (4, 4).
+        carried: Which joints the detector has lost, so that they were tracked by optical flow
+            instead, shape (T, J).
+        pose: The `Pose` that was passed in, which also guides the optical flow. Unlike
+            `joints_camera`, it is never rescaled to stand on the same ground as other people.
+        header: The numbers, the timestamps and the crop of the T frames.
+        track: The identity of the person within the video. `track.person` is their number, and
+            `track.tool_id` is their ID in another tool's keypoints, as text.
+        is_refined: Whether `pose` is the result of a refinement, and not the initial estimate.
+        is_lifted: Whether the depth of the joints comes only from MediaPipe or from flowpose's
+            2D-to-3D lifting network, and not from another 3D estimator.
 
     Examples:
-        >>> angles = flowpose.Person(clip, pose).angles
-        >>> bool(0 < angles["left shoulder elevation"].mean() < 90)
+        >>> clip = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.5})
+        >>> person = flowpose.Person(clip, flowpose.refine_pose(clip))
+        >>> person.joints_world.shape[1:]
+        (18, 3)
+        >>> bool(0 < person.angles["left shoulder elevation"].mean() < 90)
         True
     """
 
@@ -108,12 +123,21 @@ class Person:
 
     @property
     def joints_world(self) -> Points3D:
-        """The joints in m, shape (T, J, 3). A shot's people share the axes. The ground is y = 0."""
+        """The 3D joints in world coordinates, in m, shape (T, J, 3).
+
+        The y axis points up, and the ground is at y = 0. In the result of `video_poses`, all people
+        of one shot share the same axes.
+        """
         return transform_points(self.joints_camera, self.camera_to_world)
 
     @cached_property
     def seen(self) -> JointMask:
-        """Which joints are detected and near their keypoints, shape (T, J). Others are guessed."""
+        """The mask of the joints that were really observed in each frame, shape (T, J).
+
+        A joint counts as observed if it is inside the image, is detected or tracked with enough
+        confidence, and lies near its 2D keypoint. The positions of the other joints are only
+        inferred.
+        """
         confidence = np.where(self.carried, 1, self.confidence)
         return find_visible_joints(
             self.joints_camera, self.time, self.observable, confidence, self.pose.residual
@@ -121,12 +145,16 @@ class Person:
 
     @property
     def is_cut_off(self) -> FrameMask:
-        """The frames in which the picture seems to end below the shoulders, shape (T,)."""
+        """The mask of the frames that seem to show the legs but not the shoulders, shape (T,)."""
         return find_cut_off_trunks(self.joints_2d, self.track.scores, self.header.video.size)
 
     @cached_property
     def expected_errors(self) -> dict[str, Float[np.ndarray, "T J"]]:
-        """The expected error of each of the `ANGLES` at each joint, degrees, shape (T, J)."""
+        """The expected error of every joint angle, in degrees.
+
+        The dictionary has an array of shape (T, J) for each kind of angle in `ANGLES`, such as
+        "flexion".
+        """
         joints, residual, seen = self.joints_camera, self.pose.residual, self.seen.copy()
         if self.pose.feet is not None:
             # The optical flow can track an ankle that the detector has lost, but not its foot.
@@ -139,10 +167,10 @@ class Person:
 
     @property
     def angle_error(self) -> Float[np.ndarray, "T J"]:
-        """The expected error of each joint's main angle, degrees, shape (T, J).
+        """The expected error of the main angle at each joint, in degrees, shape (T, J).
 
-        The main angle is a shoulder's elevation, the trunk's forward lean at the neck, and the
-        flexion elsewhere.
+        The main angle is the elevation at a shoulder, the trunk's forward lean at the neck, and the
+        flexion at all other joints.
         """
         errors = self.expected_errors["flexion"].copy()
         errors[:, SHOULDERS] = self.expected_errors["elevation"][:, SHOULDERS]
@@ -151,48 +179,72 @@ class Person:
 
     @property
     def frames(self) -> Indices:
-        """The numbers of the T frames in the video."""
+        """The number of each of the person's T frames in the video, counted from 0."""
         # Return a copy, so that a user cannot change the header, on which flows and exports depend.
         return self.header.index.copy()
 
     @property
     def shot(self) -> int:
-        """The number of the person's shot, from 1."""
+        """The number of the shot in which the person appears, from 1. Cuts separate the shots."""
         return int(self.header.shot[0])
 
     @property
     def score(self) -> Float[np.ndarray, "T"]:
-        """How sure the tracker is of each frame's pose, from 0 to 1 (docs/detectors.md).
+        """The tracker's confidence in the pose of each frame, from 0 to 1, shape (T,).
 
-        It is 0 in frames without a pose, and NaN if another tool has found the person.
+        The score is 0 in frames without a pose, and NaN if another tool has found the person.
+        docs/detectors.md explains how it is computed.
         """
         scores = self.track.scores
         return np.full(len(self.estimated), np.nan, np.float32) if scores is None else scores
 
     @property
     def sure(self) -> bool:
-        """False if the track may be of an animal or an object. A warning then says why."""
+        """Whether the tracker is confident that this track is a human.
+
+        If this is False, the track may be an animal or an object, and a warning has given the
+        reason.
+        """
         return not self.track.doubt
 
     @property
     def angles(self) -> "pd.DataFrame":
-        """The joint angles in degrees, with a row for each time. Unknown ones are NaN."""
+        """A table of the joint angles in degrees, with one row for each frame.
+
+        The index is the time in s, and the columns have names such as "left knee flexion". An angle
+        is NaN where its joint is outside the image or has no estimate.
+        """
         return self._tabulate(self.compute_angles(self.joints_camera)).astype(float)
 
     @property
     def uncertain(self) -> "pd.DataFrame":
-        """Which `angles` have a large expected error. `angles.mask(uncertain)` leaves them out."""
+        """A boolean table that marks the unreliable values in `angles`.
+
+        An angle is uncertain if its expected error exceeds 10 degrees, or 7 for an adduction.
+        `person.angles.mask(person.uncertain)` replaces these values by NaN.
+        """
         return self._tabulate(self.find_uncertain_angles())
 
     def save(self, path: File) -> None:
-        """Write the pose in the format that the suffix names (docs/exports.md).
+        """Export the person's motion to a file, in the format that the end of its name indicates.
+
+        docs/exports.md describes the formats.
 
         Args:
-            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or `.coco.json`. A name that
-                ends with `angles.csv` gets the `angles`, and one with `openpose` is a new folder.
+            path: The file to write. A name that ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or
+                `.coco.json` gets the pose in that format. A name that ends with `angles.csv` gets
+                the table of joint angles instead. A name that ends with `openpose` becomes a new
+                folder of OpenPose's JSON files.
 
         Raises:
-            InputError: The suffix is unknown, or its format needs joints that are missing.
+            InputError: The name indicates no known format, the format needs joints that are
+                missing, or the folder for OpenPose's files already has content.
+
+        Examples:
+            >>> clip = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.5})
+            >>> person = flowpose.Person(clip, flowpose.refine_pose(clip))
+            >>> person.save("walk.bvh")
+            >>> person.save("walk_angles.csv")
         """
         path = Path(path)
         writers = {name.removeprefix("pose"): writer for name, writer in POSE_WRITERS.items()}
@@ -205,25 +257,31 @@ class Person:
 
     @property
     def up(self) -> Float[np.ndarray, "3"]:
-        """The vertical in the axes of the camera."""
+        """The world's upward direction as a unit vector in camera axes, shape (3,)."""
         return self.camera_to_world[1, :3]
 
     @property
     def in_image(self) -> JointMask:
-        """The mask of the joints that are inside the image."""
+        """The mask of the joints whose projection lies inside the video's image, shape (T, J)."""
         return is_in_image(self.joints_2d, self.header.video.size)
 
     @property
     def observable(self) -> JointMask:
-        """The mask of the joints that are inside the image, in frames with an estimate."""
+        """Which joints are inside the image and in an estimated frame, shape (T, J)."""
         return self.in_image & self.estimated[:, None]
 
     def place(self, camera_to_world: Transform, scale: float = 1) -> "Person":
-        """Copy the person into another world frame.
+        """Copy the person with another world coordinate system, and optionally another body size.
+
+        This is used to put several people on a common ground.
 
         Args:
-            camera_to_world: The new transform, shape (4, 4).
-            scale: The 3D joints are scaled by this about the camera, so the 2D joints stay.
+            camera_to_world: The new rigid transform from camera to world coordinates, shape (4, 4).
+            scale: The factor by which the 3D joints are scaled about the camera's centre. The
+                person becomes larger and more distant, so the 2D joints do not change.
+
+        Returns:
+            The copy. Its attribute `pose` is not scaled.
         """
         placed = copy(self)
         placed.camera_to_world = camera_to_world
@@ -234,14 +292,16 @@ class Person:
         return placed
 
     def compute_angles(self, joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
-        """Compute the angles of all joints in the image.
+        """Compute the joint angles from this person's refined or initial 3D joints.
 
         Args:
-            joints: `joints_camera` or `initial_joints_camera`.
+            joints: Either `joints_camera` or `initial_joints_camera`, in m, shape (T, J, 3).
 
         Returns:
-            The result of `joint_angles` in degrees, unwrapped over time. An angle is NaN if its
-            joint is not `observable`, or if it needs a joint that is never detected.
+            For each kind of angle in `ANGLES`, such as "flexion", the values in degrees, shape (T,
+            J). They are unwrapped over time, so they do not jump by 360 degrees. An angle is NaN if
+            its joint is outside the image, if the frame has no estimate, or if the angle needs a
+            joint that is never detected.
         """
         is_given, is_known = self.observable, (self.confidence != 0).any(0)
         # One visible hip is enough, because it shows where the other hip is.
@@ -258,10 +318,11 @@ class Person:
         return {name: np.apply_along_axis(unwrap_degrees, 0, angles[name]) for name in ANGLES}
 
     def find_uncertain_angles(self) -> dict[str, JointMask]:
-        """Find the angles that are given, but have a large expected error.
+        """Find the joint angles that have a value, but whose expected error is too large to trust.
 
         Returns:
-            For each of the `ANGLES`, a mask of shape (T, J).
+            For each kind of angle in `ANGLES`, such as "flexion", a mask of shape (T, J). The mask
+            is False where the angle is NaN.
         """
         angles, errors = self.compute_angles(self.joints_camera), self.expected_errors
         return {
@@ -270,6 +331,7 @@ class Person:
         }
 
     def _tabulate(self, angles: dict[str, np.ndarray]) -> "pd.DataFrame":
+        """Turn per-joint arrays of angles into a table with named columns, indexed by time in s."""
         # Export jobs need no tables, and should not wait for this import.
         import pandas as pd
 
@@ -277,12 +339,17 @@ class Person:
 
 
 def read_person(before: File, keypoints: File, after: File) -> Person:
-    """Read the person of a sequence in a study.
+    """Load a `Person` from the HDF5 files that the Snakemake workflow writes for one sequence.
 
     Args:
-        before: pose_0.h5, which also has the header of the frames.
-        keypoints: keypoints.h5. Its sparse flow is large, and is not read.
-        after: The last pose_k.h5.
+        before: The file of the initial pose, `pose_0.h5`. It also has the frame numbers, the
+            timestamps and the crop.
+        keypoints: The file `keypoints.h5`. The optical flow in it is large, and is not read.
+        after: The file of the last refined pose, `pose_<k>.h5`. It is the same as `before` if the
+            pose was not refined.
+
+    Returns:
+        The person, with the initial and the refined pose.
 
     Raises:
         InputError: A file is missing or damaged.
@@ -296,7 +363,10 @@ def read_person(before: File, keypoints: File, after: File) -> Person:
 
 
 def _to_single_precision(pose: Pose) -> Pose:
-    """Halve the memory of the arrays that a person needs. They stay exact to a micrometre."""
+    """Convert a pose's large arrays to float32 and drop its `fused_2d`, to save memory.
+
+    The 3D joints stay accurate to about a micrometre.
+    """
     names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
     arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
     single = {name: array.astype(np.float32, copy=False) for name, array in arrays.items()}
@@ -304,7 +374,10 @@ def _to_single_precision(pose: Pose) -> Pose:
 
 
 def _project_to_video(pose: Pose, header: FramesHeader) -> Points2D:
-    """Give the 2D joints in px of the video. The feet, if any, follow them."""
+    """Get a pose's 2D joints in px of the original video, shape (T, 14 or 18, 2).
+
+    If the pose has feet, their heels and toes are projected and appended to the 14 joints.
+    """
     joints_2d = header.crop.to_video(pose.joints_2d)
     if pose.feet is not None:
         feet = pose.in_moving_camera().joints_and_feet[:, len(METRO_14) :]

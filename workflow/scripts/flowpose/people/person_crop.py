@@ -1,4 +1,8 @@
-"""Choosing the crop around a person's keypoints: a fixed box, or one that tracks them."""
+"""Choose the image region around a person that is processed: a fixed box, or a moving one.
+
+This module implements the setting `crop: person`. The region is computed from the person's 2D
+keypoints.
+"""
 
 from contextlib import suppress
 
@@ -33,22 +37,24 @@ _MIN_TRACKING_ZOOM = 1.25
 def choose_person_crop(
     person: People, used: range, whole: FramesHeader, *, max_side: int | None
 ) -> Box | TrackingCrop:
-    """Choose between a fixed box around a person and a crop that tracks them.
+    """Choose a crop that contains a person: a fixed box, or a box that follows them over time.
 
-    A person who walks far would be small in a fixed box, once that is scaled down to `max_side`.
+    A person who walks far would be small in a fixed box once that box is scaled down to `max_side`.
+    The crop follows the person if that shows them at least 1.25 times as large.
 
     Args:
-        person: The rows of one person.
-        used: The numbers of the frames that are used.
-        whole: The header of all frames of the video.
-        max_side: The longer side of the frames after scaling, px. If None, they are not scaled down
-            and the box is fixed.
+        person: The 2D keypoints of one person.
+        used: The numbers of the frames selected for processing.
+        whole: The size of the video and the timestamps of all its frames.
+        max_side: The longer side of the frames after scaling, in px. If None, the frames are not
+            scaled down, and the box is always fixed.
 
     Returns:
-        The result of `find_person_box`, or a crop with a box for each used frame.
+        Either one box as x, y, width and height in px of the original video, or a `TrackingCrop`
+        with a box for each selected frame.
 
     Raises:
-        InputError: The person is in none of these frames, or is outside the image.
+        InputError: The person is in none of the selected frames, or is outside the image.
     """
     fixed_box = find_person_box(person, used, whole)
     fixed_side = max(fixed_box[2:])
@@ -74,12 +80,21 @@ def choose_person_crop(
 
 
 def find_person_box(person: People, used: range, whole: FramesHeader) -> Box:
-    """Find the box that contains a person in all used frames, with a margin. Outliers are ignored.
+    """Find one bounding box that contains a person's keypoints in all selected frames.
 
-    The arguments and the errors are those of `choose_person_crop`.
+    Outlier keypoints are ignored, and a margin of 20 % of the person's height is added on each
+    side.
+
+    Args:
+        person: The 2D keypoints of one person.
+        used: The numbers of the frames selected for processing.
+        whole: The size of the video and the timestamps of all its frames.
 
     Returns:
-        x, y, width and height in px of the video. The box lies inside the image.
+        x, y, width and height in px of the original video. The box is clipped to the image.
+
+    Raises:
+        InputError: The person is in none of the selected frames, or is outside the image.
     """
     rows = np.flatnonzero(np.isin(person.frames, used) & person.confidence.any(1))
     problem = f"nobody was found in the {format_count(len(used), 'frame')} selected for processing"
@@ -100,7 +115,15 @@ def find_person_box(person: People, used: range, whole: FramesHeader) -> Box:
 def _find_keyframe_boxes(
     person: People, used: range, whole: FramesHeader, keyframe_times: Values
 ) -> Float[np.ndarray, "n 4"]:
-    """Find left, top, right and bottom of the person's box around each keyframe, px."""
+    """Find, for each keyframe of a moving crop, a box that contains the person around that time.
+
+    Each box covers the time from the previous keyframe to the next. Where the person was not found,
+    the box is interpolated.
+
+    Returns:
+        Left, top, right and bottom in px of the original video, with one row for each of the
+        `keyframe_times` (s).
+    """
     person_times = whole.time.take(person.frames, mode="clip")
     used_times = whole.time[used]
     boxes = {}
@@ -118,16 +141,22 @@ def _find_keyframe_boxes(
 
 
 def _find_near(sorted_times: Values, time: float) -> slice:
-    """Find the times that are at most two keyframe intervals from a given one."""
+    """Return the slice of `sorted_times` (s) within two keyframe intervals (1 s) of `time`."""
     reach = 2 * _KEYFRAME_INTERVAL_S
     first = np.searchsorted(sorted_times, time - reach, "left")
     return slice(first, np.searchsorted(sorted_times, time + reach, "right"))
 
 
 def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.ndarray, "n 2"]:
-    """Enlarge widths and heights (px) so that they have one aspect ratio and change slowly.
+    """Enlarge the boxes of a moving crop to one aspect ratio and a slowly changing size.
 
-    No crop is smaller than the frames, because it would have to be scaled up.
+    Args:
+        required: The width and height that each keyframe needs at least, in px, shape (n, 2).
+        max_side: The longer side of the output frames in px. The boxes are enlarged to this size,
+            but not beyond the largest required box, so that no box has to be scaled up.
+
+    Returns:
+        The new widths and heights in px, shape (n, 2).
     """
     largest = required.max(0)
     fraction = np.maximum((required / largest).max(1), min(1, max_side / largest.max()))
@@ -140,18 +169,26 @@ def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np
 
 
 def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance: float) -> Pixels:
-    """Find the bounding box of the keypoints in some rows, without outliers.
+    """Find the bounding box of a person's keypoints over several frames, ignoring outliers.
 
-    Keypoints are tested from the outside inward, until one is an inlier. If none is, all count.
+    On each side, keypoints are tested from the outside inward, until one fits the trajectory of its
+    joint. If none does, the outermost keypoint counts.
+
+    Args:
+        points: The keypoints in px, shape (n, J, 2); NaN where undetected.
+        rows: The indices of the frames to enclose. The other frames only help to find outliers.
+        time: The time of each frame in s, ascending, shape (n,).
+        tolerance: The largest distance of an inlier from its joint's trajectory, in px.
 
     Returns:
-        The upper left and the lower right corner, px.
+        The upper left and the lower right corner in px, shape (2, 2).
     """
     detected = is_finite(points)
     selected, joints = np.nonzero(detected[rows])
     rows = rows[selected]
 
     def is_inlier(n: int) -> bool:
+        """Tell whether the n-th candidate keypoint fits its joint's positions in nearby frames."""
         row, joint = rows[n], joints[n]
         nearby = np.r_[_find_near(time, time[row])]
         others = nearby[detected[nearby, joint] & (nearby != row)]
@@ -169,12 +206,20 @@ def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance:
 def _fits_trajectory(
     point: Float[np.ndarray, "2"], others: Pixels, time_offsets: Values, tolerance: float
 ) -> bool:
-    """Tell whether a keypoint is near a line through the same joint's keypoints at other times.
+    """Tell whether a keypoint agrees with the positions of the same joint in neighbouring frames.
 
-    Three lines are fitted: to the keypoints before it, after it, and around it.
+    Three straight-line motions are fitted robustly: to the positions before the keypoint, after it,
+    and around it.
+
+    Args:
+        point: The keypoint in px.
+        others: The joint's positions in other frames, in px, shape (n, 2).
+        time_offsets: The times of these frames relative to the keypoint's frame, in s, shape (n,).
+        tolerance: The largest allowed distance from a predicted position, in px.
 
     Returns:
-        True if any line is within the tolerance (px), or if there are too few keypoints for a line.
+        True if any of the lines predicts the keypoint within the tolerance, or if there are too few
+        positions to fit a line.
     """
     # The windows are slightly widened, because the times of frames are rounded.
     windows = _LINEAR_MOTION_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)]) + [-1e-6, 1e-6]
@@ -190,7 +235,11 @@ def _fits_trajectory(
 
 
 def _fit_intercept(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarray, "2"]:
-    """Fit a line by the repeated median (Siegel 1982), and return its position at time 0."""
+    """Estimate a moving 2D point's position at time 0 by a robust straight-line fit.
+
+    The slope is the repeated median (Siegel 1982), which tolerates nearly half of the points being
+    outliers.
+    """
     dt = times[None] - times[:, None]
     slopes = (points[None] - points[:, None]) / np.where(dt == 0, np.nan, dt)[..., None]
     slope = np.median(np.nanmedian(slopes, axis=1), axis=0)

@@ -1,4 +1,8 @@
-"""Placing estimated joints in front of the camera: their axes and their root translation."""
+"""Place a 3D pose in front of the camera, and check that it has the axes that the user stated.
+
+Most estimators give joints relative to the body. The position of the body is found by fitting the
+projected pose to 2D joints.
+"""
 
 import logging
 from typing import NamedTuple
@@ -61,7 +65,21 @@ class Placement(NamedTuple):
 def turn_from_crop_camera(
     joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera, time: Times
 ) -> Joints3D:
-    """Turn a pose (m) from the axes of a camera that looks at `joints_2d` (px) to the real ones."""
+    """Rotate a 3D pose from the axes of a virtual camera aimed at the person to the real camera's.
+
+    A network that sees only a crop around a person estimates the pose as if the camera looked
+    straight at them. Here, that viewing direction is the mean of the rays through the 2D joints.
+
+    Args:
+        joints_3d: The joints in the axes of the virtual camera, m, shape (T, 14, 3).
+        joints_2d: The joints in px of the cropped and scaled frames, shape (T, 14, 2). Gaps (NaN)
+            are interpolated.
+        camera: The real camera of the frames.
+        time: The time of each frame in s, shape (T,).
+
+    Returns:
+        The joints in the axes of the real camera, m, shape (T, 14, 3).
+    """
     rays = camera.unproject(fill_gaps(joints_2d, time))
     centres = np.ma.masked_invalid(rays).mean(1).filled(0)
     return rotate_from_crop_camera(joints_3d, np.column_stack([centres, np.ones(len(centres))]))
@@ -96,9 +114,7 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
     if axes == "world":
         return
     angle_deg = np.degrees(rotation.magnitude())
-    problem = (
-        f"the pose {DOES_NOT_FIT}: it is rotated by {angle_deg:.0f} degrees from its 2D joints"
-    )
+    problem = f"the pose {DOES_NOT_FIT}: it is turned by {angle_deg:.0f} degrees from its 2D joints"
     remedy = (
         "do the 3D and the 2D joints have the same order, the same frames and the same person? "
         f"The pose was read with axes: {axes}. If it has the axes of the room, such as y along "
@@ -113,7 +129,17 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
 def warn_of_turning_camera(
     background: BackgroundFlow | None, header: FramesHeader, where: str
 ) -> None:
-    """Warn that a pose in the axes of the world needs a camera at rest, if this one turns."""
+    """Warn if the camera pans or tilts by more than 8 degrees although the pose has `axes: world`.
+
+    Such a pose is brought into the camera's axes by one rotation for the whole sequence, which is
+    only right for a still camera. Call this function only for such poses.
+
+    Args:
+        background: The optical flow of the background, which shows how the camera turns. If None,
+            nothing is tested.
+        header: The frames selected for processing, with the camera's intrinsics.
+        where: The file or the model of the pose, for the message.
+    """
     if background is None:
         return
     homographies = background.homography[1:]
@@ -167,9 +193,8 @@ def report_placement(placement: Placement, header: FramesHeader, *, strict: bool
     solved, failed, where = placement.is_solved, placement.is_failed, placement.source
     problem = "the 3D pose cannot be placed in front of the camera so that it matches its keypoints"
     if failed.any():
-        problem += (
-            f" in {format_count(failed.sum(), 'frame')}, from frame {header.index[failed][0]}"
-        )
+        count = format_count(failed.sum(), "frame")
+        problem += f" in {count}, first in frame {header.index[failed][0]}"
     is_usable = solved.sum() > (failed.sum() if strict else 0)
     check(is_usable, where, problem, "are both of the same person, with the same order of joints?")
     if not solved.all():

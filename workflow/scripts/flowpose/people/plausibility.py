@@ -1,6 +1,7 @@
-"""Checks that estimates are of one person, in m, and not mirrored.
+"""Test whether pose estimates are physically plausible: in metres, not mirrored, and continuous.
 
-All joints are those of METRO_14, and may be NaN.
+These tests look at one pose or one set of keypoints on its own, whereas `agreement` compares two
+inputs. All joints are the 14 of METRO_14, and may be NaN.
 """
 
 import logging
@@ -92,9 +93,8 @@ class Jumps(NamedTuple):
 
     Attributes:
         is_bad: The mask of the outlier frames, shape (T,). Later steps treat them as missing.
-        segments: The positions among the T frames at which the remaining estimates are, split
-            wherever they seem to switch to another person. Two or more segments mean that too many
-            frames disagree to be dropped as outliers.
+        segments: The remaining frames, as indices among the T frames, split wherever the estimates
+            seem to switch to another person or shot. One segment is the normal case.
         source: The file or the model of the estimates, for messages.
     """
 
@@ -104,14 +104,18 @@ class Jumps(NamedTuple):
 
 
 def check_size(joints: Joints3D, where: str) -> None:
-    """Check that a pose has the size of a person in m.
+    """Check that 3D joints are in metres, by comparing their limb lengths with a human's.
+
+    The mean length of the bones in the arms and legs must be between 0.06 and 0.55 m. The check
+    passes if no limb is known.
 
     Args:
-        joints: Shape (T, 14, 3). They pass if all limbs are NaN.
-        where: Their file, for the message.
+        joints: The METRO_14 joints, shape (T, 14, 3); NaN where missing.
+        where: The file or the model of the joints, for the message.
 
     Raises:
-        InputError: The joints have another unit, such as mm.
+        InputError: The limbs are too long or too short. The message suggests the likely unit, such
+            as mm.
     """
     limb_m = measure_limb_length(joints)
     if np.isnan(limb_m):
@@ -124,7 +128,15 @@ def check_size(joints: Joints3D, where: str) -> None:
 
 
 def warn_of_small_body(joints: Joints3D, where: str) -> None:
-    """Warn if joints (m, shape (T, 14, 3)) are of a small child, or else have another unit."""
+    """Warn if a 3D pose is smaller than a six-year-old child, which suggests a wrong unit.
+
+    Some estimators normalise the body to the height 1, or use a unit of 2.2 m. Such poses are too
+    close to a human's size to be refused.
+
+    Args:
+        joints: The METRO_14 joints, supposedly in m, shape (T, 14, 3).
+        where: The file or the model of the joints, for the message.
+    """
     limb_m = measure_limb_length(joints)
     if limb_m < _MIN_USUAL_LIMB_M:
         message = (
@@ -135,21 +147,27 @@ def warn_of_small_body(joints: Joints3D, where: str) -> None:
 
 
 def warn_of_flat_pose(joints: Joints3D, where: str) -> None:
-    """Warn if all joints (m, shape (T, 14, 3)) have the same x, y or z in every frame."""
+    """Warn if a 3D pose has no extent along one axis in any frame, so that it is really 2D.
+
+    Args:
+        joints: The METRO_14 joints in m, shape (T, 14, 3).
+        where: The file or the model of the joints, for the message.
+    """
     if (np.ptp(joints, axis=1).max(0) < _MIN_THICKNESS_M).any():
         _log.warning("%s: all joints have the same depth. %s", where, FLAT_POSE_REMEDY)
 
 
 def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str) -> None:
-    """Check that a pose is not mirrored, and warn if it seems to be in fractions of the image.
+    """Check that a 3D pose is not mirrored, and warn if it is in normalised image coordinates.
 
     Args:
-        joints: The pose in the camera's axes, m, shape (T, 14, 3).
-        joints_2d: Its joints in px of the frames, shape (T, 14, 2).
-        where: The file of the pose, for the message.
+        joints: The METRO_14 joints in the axes of the camera, supposedly in m, shape (T, 14, 3).
+        joints_2d: The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2).
+        header: The crop of the frames and the size of the video.
+        where: The file or the model of the pose, for the messages.
 
     Raises:
-        InputError: The knees flex backward.
+        InputError: The knees bend backward, which means that the pose is mirrored.
     """
     problem = "the knees bend backward, so the pose is mirrored"
     remedy = "use right-handed axes, such as x right, y down and z forward, or swap left and right"
@@ -160,23 +178,24 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
 def find_jumps(
     joints_2d: Joints2D, header: FramesHeader, people: People, px_per_m: Values | None = None
 ) -> Jumps:
-    """Find the frames in which the person jumps, or changes size, faster than anybody can.
+    """Find the frames in which a person moves, or changes size, faster than a human can.
 
-    The log names them. They must be few: otherwise, the video has several people or shots.
+    Such jumps are outliers of the estimator, or switches to another person or shot. Spikes and very
+    short segments are marked as outliers. So are longer segments, as long as at most a fifth of the
+    frames is lost. If jumps remain after that, the result has several segments. `report_jumps`
+    turns the result into messages.
 
     Args:
-        joints_2d: The joints in px of the frames, shape (T, 14, 2).
-        people: Where the joints are from.
-        px_per_m: The scale of the person in each frame, shape (T,). NaN marks a frame as bad. If
-            None, only the position is checked.
+        joints_2d: The METRO_14 joints in px of the cropped and scaled frames, shape (T, 14, 2).
+            Frames without both hips are skipped.
+        header: The timestamps of the T frames.
+        people: The source of the joints. Unless it `may_have_bad_frames`, no frame is marked as an
+            outlier, and only switches are found.
+        px_per_m: The scale of the person in each frame, shape (T,). NaN makes a frame an outlier.
+            If None, only the position is tested.
 
     Returns:
-        The mask of these frames, shape (T,). People who need no checks have none.
-
-    Raises:
-        InputError: More than a few frames do not fit the others. The message gives the settings
-            that select the longest segments with one person. For people who need no checks, it is
-            only a warning.
+        The outlier frames, and the segments between switches.
     """
     has_hips = np.isfinite(joints_2d[:, HIPS]).all((1, 2))
     scale = np.ones(len(joints_2d)) if px_per_m is None else px_per_m
@@ -215,7 +234,11 @@ def report_jumps(jumps: Jumps, header: FramesHeader, effect: str, *, strict: boo
 
 
 def format_frames(index: Indices, mask: FrameMask) -> str:
-    """List the numbers of some frames for a message.
+    """Format a set of frame numbers for a message, writing consecutive frames as a range.
+
+    Args:
+        index: The frame number of each of T frames in the video.
+        mask: Which of these frames to list, shape (T,).
 
     Examples:
         >>> format_frames(np.arange(0, 25, 5), np.array([True, False, True, True, True]))
@@ -226,12 +249,23 @@ def format_frames(index: Indices, mask: FrameMask) -> str:
 
 
 def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
-    """Compute how far a person can move in the image within times in s, in their heights."""
+    """Compute the largest plausible displacement of a person in the image within a given time.
+
+    Args:
+        dt: The time intervals in s, of any shape.
+
+    Returns:
+        The displacement for each interval, as a multiple of the person's height in the image.
+    """
     return _MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt
 
 
 def _describe_switches(segments: _Segments, header: FramesHeader) -> str:
-    """Say where the person changes, and what to do."""
+    """Write the message that the estimates switch between people or shots.
+
+    The message names the first three switches between the `segments` (arrays of frame indices), and
+    the values of `frames.start` and `frames.end` that select each of the three longest segments.
+    """
     time = header.time
     switches = [
         f"{header.index[before[-1]]} and {header.index[after[0]]} "
@@ -253,14 +287,34 @@ def _describe_switches(segments: _Segments, header: FramesHeader) -> str:
 
 
 def measure_limb_length(joints: Joints3D) -> float:
-    """Average the median lengths of the limbs' bones, in the unit of the joints; NaN if unknown."""
+    """Measure a person's size as the mean length of their thighs, shanks, upper arms and forearms.
+
+    Each bone's length is its median over the frames. Unlike the height, this measure does not
+    depend on the posture. It is about 0.35 m for an adult.
+
+    Args:
+        joints: The METRO_14 joints, shape (T, 14, 3); NaN where missing.
+
+    Returns:
+        The length in the unit of the joints, or NaN if no bone is ever known.
+    """
     lengths = norm(np.diff(joints[:, LIMBS], axis=2)).reshape(len(joints), -1).T
     medians = [np.median(bone[np.isfinite(bone)]) for bone in lengths if np.isfinite(bone).any()]
     return float(np.mean(medians)) if medians else float("nan")
 
 
 def is_mirrored(joints: Joints3D) -> bool:
-    """Tell whether the knees flex backward. The joints are in m, with the shape (T, 14, 3)."""
+    """Tell whether a 3D pose is a mirror image, which shows in knees that bend backward.
+
+    "Forward" is derived from the spine and the left and right hips, so it flips if the axes are
+    left-handed or if left and right are swapped.
+
+    Args:
+        joints: The METRO_14 joints in m, shape (T, 14, 3).
+
+    Returns:
+        True if the knees mostly point backward. False if the legs are too straight to tell.
+    """
     spine = root_relative(joints)[:, NECK]
     forward = normalize(np.cross(spine, left_to_right(joints, HIPS)))[:, None]
     leg_axes = normalize(joints[:, ANKLES] - joints[:, HIPS])
@@ -276,7 +330,12 @@ def is_mirrored(joints: Joints3D) -> bool:
 def _warn_of_image_fractions(
     joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str
 ) -> None:
-    """Warn if the 3D joints seem to be fractions of the image's width or height."""
+    """Warn if 3D joints seem to be in normalised image coordinates instead of metres.
+
+    The sign is that one 3D unit spans the image's width or height, or half of it, in nearly all
+    frames. `joints_2d` are the same joints in px of the cropped and scaled frames, and `where`
+    names their source.
+    """
     # The scale of each frame is the least-squares slope of y in the video against y in 3D.
     y_px = header.crop.to_video(joints_2d)[..., 1]
     y = subtract_mean(mask_points(joints, is_finite(joints_2d))[..., 1], 1)
@@ -302,10 +361,20 @@ def _warn_of_image_fractions(
 def _split_at_switches(
     joints_2d: Joints2D, scale: Values, time: Times, max_dropped: float
 ) -> _Segments:
-    """Split the frames into segments with one person each.
+    """Split a track into continuous segments, where the person jumps or changes size.
 
-    Spikes and very short segments are left out. So are longer segments, the shortest first, as long
-    as no more than `max_dropped` frames are lost.
+    Spikes and very short segments are dropped as outliers. Longer segments are also dropped, the
+    shortest first, as long as the total loss stays within `max_dropped` frames.
+
+    Args:
+        joints_2d: The METRO_14 joints in px, shape (T, 14, 2). Both hips must be finite.
+        scale: The positive scale of the person in each frame, px per m, shape (T,).
+        time: The time of each frame in s, shape (T,).
+        max_dropped: The limit on the number of lost frames.
+
+    Returns:
+        The indices of the frames in each remaining segment. The list is empty if fewer than two
+        frames remain.
     """
     if len(time) < 2:
         return []
@@ -338,7 +407,10 @@ def _split_at_switches(
 
 
 def _filter_median(values: Series, time: Times, window_s: float) -> Series:
-    """Compute a running median. It removes spikes of up to half the window, and keeps steps."""
+    """Smooth a time series with a running median over `window_s` seconds, or at least five frames.
+
+    The median removes spikes that last up to half of the window, but preserves lasting jumps.
+    """
     width = max(_MIN_WINDOW_FRAMES, round(window_s * frame_rate(time)) | 1)
     return scipy.ndimage.median_filter(values, width, mode="nearest", axes=0)
 
@@ -346,7 +418,20 @@ def _filter_median(values: Series, time: Times, window_s: float) -> Series:
 def _find_switches(
     root: Float[np.ndarray, "T 2"], log_scale: Values, heights: Values, time: Times
 ) -> Bool[np.ndarray, "pairs"]:
-    """Find the pairs of frames between which the position or the scale changes too fast."""
+    """Find the pairs of consecutive frames between which a person moves or scales impossibly fast.
+
+    A fast motion passes if the velocity is similar to that of the neighbouring frames, as for a
+    cyclist.
+
+    Args:
+        root: The midpoint of the hips in px, shape (T, 2).
+        log_scale: The logarithm of the person's scale in px per m, shape (T,).
+        heights: The person's height in the image in px, shape (T,).
+        time: The time of each frame in s, shape (T,).
+
+    Returns:
+        A mask of shape (T-1,).
+    """
     dt = np.diff(time)
     velocity = np.diff(root, axis=0) / dt[:, None]
     # A velocity is plausible if it is small, or similar to those before and after it.

@@ -1,4 +1,8 @@
-"""Converting a refined pose to the skeleton of its estimator."""
+"""Transfer a refined pose back to the skeleton of the estimator that gave the initial pose.
+
+flowpose refines only the 14 joints of METRO_14. With this module, a user gets all of their
+estimator's joints back, for example the 17 of Human3.6M.
+"""
 
 import numpy as np
 from jaxtyping import Float
@@ -19,19 +23,22 @@ _MIN_DISTANCE_M = 1e-6
 def retarget_pose(
     given: Points3D, skeleton: Skeleton, estimate: Pose, refined: Pose, time: Times
 ) -> Points3D:
-    """Move the joints of any skeleton as the refinement has moved its METRO_14 joints.
+    """Apply the corrections that a refinement made to 14 joints to the estimator's full skeleton.
 
-    A joint outside METRO_14 gets the same repairs as its limb. It is then rotated and scaled with
-    the whole body, and shifted like the nearest METRO_14 joints.
+    Each joint first gets the same repairs as its limb, such as undoing a left/right swap. It is
+    then rotated and scaled with the whole body, and shifted like the nearest of the 14 METRO_14
+    joints. Frames without an estimate are interpolated.
 
     Args:
-        given: The estimator's joints, m, shape (T, J, 3); NaN where they are missing.
-        estimate: The initial estimate that was made of them.
-        refined: The result of a refinement.
-        time: The time of each frame, s, shape (T,).
+        given: The estimator's original joints in m, shape (T, J, 3); NaN where they are missing.
+        skeleton: The names of these J joints.
+        estimate: The initial 14-joint pose that was made from `given`.
+        refined: The refinement of that pose.
+        time: The time of each frame in s, shape (T,).
 
     Returns:
-        The joints in m, shape (T, J, 3). The axes and the hip centre are those of `given`.
+        The corrected joints in m, shape (T, J, 3), with the same axes and the same midpoint of the
+        hips as `given`.
     """
     is_used = estimate.estimated & refined.estimated
     given = mask_points(given, is_used[:, None])
@@ -58,7 +65,11 @@ def retarget_pose(
 
 
 def _measure_distances(joints: Points3D, skeleton: Skeleton) -> Float[np.ndarray, "J 14"]:
-    """Measure the median distance of each joint from each of METRO_14, m; infinite if unknown."""
+    """Measure how far each joint of a skeleton is from each of the 14 METRO_14 joints.
+
+    The result is the median over the frames in m, shape (J, 14). It is infinite for a pair of
+    joints that is never known.
+    """
     distances = norm(joints[:, :, None] - convert_joints(joints, skeleton, METRO_14)[:, None])
     return np.asarray(np.ma.median(np.ma.masked_invalid(distances), axis=0).filled(np.inf))
 
@@ -66,9 +77,10 @@ def _measure_distances(joints: Points3D, skeleton: Skeleton) -> Float[np.ndarray
 def _repair(
     joints: Points3D, skeleton: Skeleton, repairs: Repairs, distances: Float[np.ndarray, "J 14"]
 ) -> Points3D:
-    """Undo left/right swaps and mirrored depths.
+    """Undo in a full skeleton the left/right swaps and depth flips that the refinement has found.
 
-    Each joint belongs to the same limb as the nearest METRO_14 joint.
+    The swaps are known for each group of limbs. Each joint is assigned to the group of its nearest
+    METRO_14 joint, according to `distances` (m, shape (J, 14)).
     """
     repaired, mirror, nearest = joints.copy(), skeleton.mirror_permutation(), distances.argmin(1)
     for members, swapped in zip(LIMB_GROUPS.values(), repairs.pose_swapped.T, strict=True):

@@ -1,4 +1,8 @@
-"""Placing the people of a video. Each shot has its own world frame."""
+"""Put all people of a shot into one world coordinate system, standing on the same ground.
+
+Each person is refined on their own, so this step comes after the refinement. Each shot of a video
+has its own coordinate system.
+"""
 
 from collections.abc import Collection, Mapping
 from statistics import median_low
@@ -23,13 +27,19 @@ _MAX_SCALE = 2.0
 def place_people(
     people: Mapping[int, Person], with_height: Collection[int] = ()
 ) -> dict[int, Person]:
-    """Give the people of each shot a common world frame. A single person keeps theirs.
+    """Give all people in each shot of a video one world coordinate system and one ground plane.
 
-    One image does not tell a tall person from a near one. So those who stand are scaled about the
-    camera, until their feet are on the same ground.
+    A single camera cannot tell a tall person from a near one. So people who stand are scaled about
+    the camera's centre until their feet are on the same ground, which does not change their 2D
+    joints. A person who is alone in their shot stays unchanged.
 
     Args:
-        with_height: The people whose size is known, and stays.
+        people: The refined people by their numbers.
+        with_height: The numbers of the people whose height the user has stated. They are not
+            scaled.
+
+    Returns:
+        The people by the same numbers, with new transforms to the world and rescaled 3D joints.
     """
     shots: dict[int, dict[int, Person]] = {}
     for number, person in people.items():
@@ -42,6 +52,11 @@ def place_people(
 
 
 def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
+    """Give the people of one shot a common vertical, and scale them onto a common ground.
+
+    The vertical is estimated from the poses of all high-confidence tracks together. People whose
+    numbers are in `with_height` keep their size.
+    """
     if len(found) < 2:
         return found
     to_common = _align_cameras(found)
@@ -61,12 +76,18 @@ def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> di
 
 
 def _prefer_confident(people: Mapping[int, Person]) -> Mapping[int, Person]:
-    """Select the sure people, if there are any. A false one must not tilt or scale them."""
+    """Select the tracks that are confidently human, or all tracks if there is no such track.
+
+    This prevents a false detection from tilting or rescaling the real people.
+    """
     return {number: person for number, person in people.items() if person.sure} or people
 
 
 def _group_by_time(people: Mapping[int, Person]) -> list[dict[int, Person]]:
-    """Begin a new group with each person who enters after all others have left."""
+    """Split people into groups whose times on screen overlap, directly or through other people.
+
+    A new group begins with each person who enters after all earlier people have left.
+    """
     groups: list[dict[int, Person]] = []
     end = -1
     for number, person in sorted(people.items(), key=lambda item: item[1].frames[0]):
@@ -77,7 +98,12 @@ def _group_by_time(people: Mapping[int, Person]) -> list[dict[int, Person]]:
 
 
 def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
-    """Scale the people until the camera has the same height above everybody's feet."""
+    """Scale people about the camera so that all their feet rest on the same ground plane.
+
+    The ground is set by the people with a known height (`with_height`) if any of them stands, and
+    otherwise by the median of the standing people. A person keeps their size if their height is
+    known, if they never stand, or if they would need a factor of 2 or more in either direction.
+    """
     measured = {number: _measure_camera_height(person) for number, person in people.items()}
     heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
     if not heights:
@@ -99,7 +125,10 @@ def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> d
 
 
 def _measure_camera_height(person: Person) -> float:
-    """Measure the camera's height above somebody's resting feet, m; 0 if they never rest."""
+    """Measure how high the camera is above a person's feet while these rest on the ground, in m.
+
+    The result is 0 if the feet are not seen at rest for long enough.
+    """
     joints, time = person.joints_camera, person.time
     speeds = norm(np.gradient(joints[:, ANKLES], time, axis=0))
     rests = (person.seen[:, ANKLES] & (speeds < _MAX_RESTING_SPEED_M_S)).any(1)
@@ -109,10 +138,14 @@ def _measure_camera_height(person: Person) -> float:
 
 
 def _align_cameras(people: Mapping[int, Person]) -> dict[int, Transform]:
-    """Find the rotation from each pose's axes to those of the earliest one.
+    """Compute the rotation from each person's camera axes to those of the earliest person.
 
-    A pose has the axes of its own first frame, and the camera may have turned by then. Those who
-    were there before show how far. While nobody is seen, the camera is taken to rest.
+    Each pose is in the axes of the camera in that person's first frame, and the camera may have
+    turned by then. The turn is taken from the camera motion that was estimated for an earlier
+    person. While nobody is visible, the camera is assumed to be still.
+
+    Returns:
+        A 4 x 4 transform without translation for each person's number.
     """
     to_common: dict[int, Transform] = {}
     for name in sorted(people, key=lambda name: people[name].frames[0]):
@@ -126,7 +159,11 @@ def _align_cameras(people: Mapping[int, Person]) -> dict[int, Transform]:
 
 
 def _get_rotation(person: Person, frame: int) -> Float[np.ndarray, "3 3"]:
-    """Get the camera's rotation in a frame of the video, or in the pose's last one before that."""
+    """Get the camera's rotation between a person's first frame and a later frame of the video.
+
+    If the person has no such frame, their last frame before it is used. The result is the identity
+    if the camera was estimated to be still.
+    """
     if (rotation := person.pose.camera_estimate.rotation) is None:
         return np.eye(3)
     return np.asarray(rotation[np.searchsorted(person.frames, frame, "right") - 1])

@@ -1,4 +1,9 @@
-"""Taking the rows of one person in the frames that are used."""
+"""Convert one person's rows of a `People` table into arrays over the selected frames.
+
+A source has rows only where it found the person, in its own skeleton and in px of the original
+video. The functions here return one entry for each frame selected for processing, in flowpose's
+skeleton and in px of the cropped and scaled frames.
+"""
 
 import logging
 from functools import partial
@@ -40,13 +45,34 @@ _log = logging.getLogger(__name__)
 
 
 def check_any_frame(people: People, header: FramesHeader) -> None:
-    """Raise an InputError if none of these rows is in a frame that is used."""
+    """Check that a source has estimates in at least one of the frames selected for processing.
+
+    Args:
+        people: The estimates, with one row for each person in each frame.
+        header: The numbers of the selected frames.
+
+    Raises:
+        InputError: All estimates are in other frames, or there are none.
+    """
     problem = f"there are estimates in 0 of the {len(header.index)} frames selected for processing"
     check(np.isin(people.frames, header.index).any(), people.source, problem, FEW_FRAMES_REMEDY)
 
 
 def select_keypoints(person: People, header: FramesHeader) -> Keypoints:
-    """Take a person's keypoints and feet. Those at the edge of the video get the confidence 0."""
+    """Extract one person's 2D keypoints of the body and the feet in the selected frames.
+
+    If the detector puts joints that are outside the image at its edge (`clamped_to_image`),
+    keypoints near the edge get the confidence 0. Their original confidence stays available as
+    `raw_confidence`.
+
+    Args:
+        person: The rows of one person, with at most one row for each frame.
+        header: The T frames selected for processing, with their crop.
+
+    Returns:
+        The 14 METRO_14 keypoints, and the feet if any were detected, in px of the cropped and
+        scaled frames.
+    """
     points, raw = select_points(person, header, WITH_FEET, person.confidence)
     inside = np.where(_is_at_edge(person), 0, person.confidence)
     _, confidence = select_points(person, header, WITH_FEET, inside)
@@ -59,9 +85,17 @@ def select_keypoints(person: People, header: FramesHeader) -> Keypoints:
 def select_points(
     person: People, header: FramesHeader, skeleton: Skeleton, scores: Float[np.ndarray, "n K"]
 ) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
-    """Convert a person's 2D joints to a skeleton and to px of the frames, with a score for each.
+    """Convert one person's 2D joints and their scores to another skeleton, in the selected frames.
 
-    Frames in which none of these joints is detected have NaN, and the score 0.
+    Args:
+        person: The rows of one person, with K joints.
+        header: The T frames selected for processing, with their crop.
+        skeleton: The J joints to return.
+        scores: The confidence of each of the person's joints, shape (n, K).
+
+    Returns:
+        The joints in px of the cropped and scaled frames, shape (T, J, 2), and their scores, shape
+        (T, J). Frames in which none of these joints is detected have NaN and the score 0.
     """
     converted = convert_confidence(scores, person.skeleton, skeleton)
     rows = np.isin(person.frames, header.index) & converted.any(1)
@@ -74,7 +108,18 @@ def select_points(
 
 
 def select_pose_rows(poses: People, header: FramesHeader) -> People:
-    """Keep the used frames with a joint of METRO_14 in 3D, and also in 2D if the poses have any."""
+    """Keep the rows of a person's 3D poses that are in the selected frames and are not empty.
+
+    A row is retained if it has at least one of the 14 METRO_14 joints in 3D. If the source also
+    gives 2D joints, the row must have one of them in 2D as well.
+
+    Args:
+        poses: The rows of one person.
+        header: The numbers of the frames selected for processing.
+
+    Returns:
+        A copy with the remaining rows.
+    """
     joints = [joint for ends in find_sources(poses.skeleton, METRO_14) for joint in ends]
     rows = np.isin(poses.frames, header.index) & is_finite(poses.joints_3d[:, joints]).any(1)
     if poses.confidence.any():
@@ -83,10 +128,21 @@ def select_pose_rows(poses: People, header: FramesHeader) -> People:
 
 
 def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, FrameMask]:
-    """Convert the rows of `select_pose_rows` to METRO_14, and tell which frames are interpolated.
+    """Convert a person's 3D poses to METRO_14, and interpolate them over all selected frames.
+
+    If the estimator has no head joint, one is added above the neck, with a warning. A frame whose
+    joints all lie on one point counts as having no pose.
+
+    Args:
+        poses: The rows of one person, all within the selected frames (see `select_pose_rows`).
+        header: The T frames selected for processing.
+
+    Returns:
+        The joints in m, shape (T, 14, 3), and the mask of the frames in which at least one joint
+        had to be interpolated, shape (T,).
 
     Raises:
-        InputError: One of these joints is missing in all frames.
+        InputError: One of the 14 joints is missing in all frames, or no frame has a pose.
     """
     points = np.full((len(header.index), len(METRO_14), 3), np.nan, poses.joints_3d.dtype)
     used = np.searchsorted(header.index, poses.frames)
@@ -106,10 +162,19 @@ def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, Fram
 def resample_projection(
     poses: People, header: FramesHeader, joints_3d: Joints3D
 ) -> tuple[Joints2D | None, WeakCamera | None]:
-    """Find where an estimator has seen the result of `resample_joints`, if it says so.
+    """Get a 3D pose estimator's own 2D joints in all selected frames, if it provides any.
+
+    The 2D joints are either stored with the poses, or computed by projecting `joints_3d` with the
+    estimator's weak-perspective camera, as for METRO. Frames without a pose are interpolated.
+
+    Args:
+        poses: The rows of one person, all within the selected frames (see `select_pose_rows`).
+        header: The T frames selected for processing, with their crop.
+        joints_3d: The interpolated METRO_14 joints of these poses, m, shape (T, 14, 3).
 
     Returns:
-        The joints in px of the frames, and its weak-perspective camera in each frame.
+        The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2), and the
+        weak-perspective camera of each frame. Each is None if the estimator does not provide it.
     """
     times = header.time[np.searchsorted(header.index, poses.frames)]
     resample = partial(resample_linear, sample_times=times, query_times=header.time)
@@ -124,9 +189,11 @@ def resample_projection(
 
 
 def _is_at_edge(person: People) -> Bool[np.ndarray, "n K"]:
-    """Tell which keypoints are near an edge of the image, on either side of it.
+    """Find the keypoints that a detector may have pushed to the edge of the image.
 
-    A detector with heatmaps cannot put a joint outside the image, so it puts it at the edge.
+    A heatmap detector cannot place a joint outside the image, so it places it at the edge. A
+    keypoint counts if it is within 3 % of the person's size of an edge, on either side of it. For a
+    source that is not `clamped_to_image`, no keypoint counts.
     """
     points, size = person.keypoints, person.header.video.size
     has_points = is_finite(points).any(1)

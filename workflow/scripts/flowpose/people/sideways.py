@@ -1,7 +1,8 @@
-"""Noticing a video that lies on its side or is upside down, from the way a person moves in it.
+"""Detect a video that is rotated by 90 or 180 degrees, from the way a person moves in it.
 
-One posture does not tell. Somebody who stands still in a video on its side looks like somebody who
-lies in an upright video. So the warning needs signs that the legs carry the body.
+A single posture is not enough: a person who stands still in a sideways video looks like a person
+who lies in an upright video. So the warning also needs evidence that the legs support the body,
+such as walking or jumping.
 """
 
 import logging
@@ -19,12 +20,12 @@ from flowpose.types.initial_estimate import InitialEstimate
 # Where a standing person's head points in the camera's axes, by the clockwise rotation that the
 # video needs. x is right, and y is down.
 _UP = {90: (-1, 0, 0), 180: (0, 1, 0), 270: (1, 0, 0)}
-# A person may be standing if the line from the ankles to the neck is within this angle of that direction,
+# A person may be standing if the line from ankles to neck is within this angle of that direction,
 _MAX_TILT_DEG = 45
 # in at least this fraction of the frames. A cartwheel or a fall has other frames, too.
 _MIN_FRACTION = 0.9
-# Free upper arms hang within this angle, in at least this fraction of the frames. In a plank or a
-# handstand, they always reach to the floor.
+# A standing person's upper arms point toward the feet within this angle, in at least this fraction
+# of the frames. In a plank or a handstand, the arms always reach for the floor instead.
 _MAX_ARM_ANGLE_DEG, _MIN_HANGING = 45, 0.25
 # A sideways person is on their legs if hips and neck travel the first distance along the image's x
 # axis, as in a squat or a jump, or the second distance along its y axis. The second is more than
@@ -40,10 +41,13 @@ _log = logging.getLogger(__name__)
 
 
 def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
-    """Warn if a person stands sideways or upside down throughout, and name the key `rotate`.
+    """Warn if a person seems to stand sideways or upside down throughout the video.
+
+    The warning suggests the value of the config key `rotate` that makes the video upright.
 
     Args:
-        rotate: The clockwise rotation that the video has already got, degrees.
+        estimate: The person's initial 3D pose, with the motion of the background.
+        rotate: The clockwise rotation that has already been applied to the video, in degrees.
     """
     if missing := find_rotation(estimate):
         message = (
@@ -56,9 +60,18 @@ def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
 
 
 def find_rotation(estimate: InitialEstimate) -> int:
-    """Find the clockwise rotation that makes a standing person upright: 0, 90, 180 or 270 degrees.
+    """Find the rotation of the video that would make a standing person upright.
 
-    The result is 0 if the person may as well lie, or rest on the hands.
+    A rotation is proposed if the body points sideways or down in nearly all frames, and the arms
+    often hang toward the feet. A sideways person must also walk or move their whole body, because
+    they could otherwise be lying down.
+
+    Args:
+        estimate: The person's initial 3D pose, with the motion of the background.
+
+    Returns:
+        The clockwise rotation in degrees: 90, 180 or 270. The result is 0 if the person is upright,
+        or may be lying or resting on the hands.
     """
     joints = root_relative(estimate.pose.joints_3d[estimate.pose.estimated])
     body = normalize(joints[:, NECK] - joints[:, ANKLES].mean(1))
@@ -74,14 +87,20 @@ def find_rotation(estimate: InitialEstimate) -> int:
 
 
 def _takes_steps(joints: Joints3D) -> bool:
-    """Tell whether each ankle swings before and behind the trunk. The hips are at the origin."""
+    """Tell whether a person walks or runs: each ankle swings in front of and behind the trunk.
+
+    The joints are in m, relative to the midpoint of the hips, with the shape (T, 14, 3).
+    """
     forward = body_axes(joints[:, NECK], left_to_right(joints, HIPS))[:, 0]
     behind, before = np.quantile(np.vecdot(joints[:, ANKLES], forward[:, None]), _ENDS, axis=0)
     return bool(behind.max() < -_MIN_SWING_M and before.min() > _MIN_SWING_M)
 
 
 def _travels(estimate: InitialEstimate) -> bool:
-    """Tell whether the hips and the neck of a sideways person both move against the background."""
+    """Tell whether a sideways person's hips and neck move too far for a person who is lying down.
+
+    The motion is measured in the image, relative to the background, and converted to m.
+    """
     pose = replace(estimate.pose, joints_2d=estimate.header.crop.to_video(estimate.pose.joints_2d))
     points = pose.joints_2d[:, [*HIPS, NECK]]
     # Where the camera's motion alone takes these points in the next frame.

@@ -1,4 +1,7 @@
-"""The function that writes each format of a pose. Snakemake reads this while it plans."""
+"""The table of export formats for a person's pose, with the function that writes each.
+
+Snakemake imports this module while it plans, so the module must not import anything itself.
+"""
 
 # Each function takes a path and a `Person`. It is named as `module:name`, so that writing one
 # format does not import the libraries of the others. The hashes of the code, which decide what

@@ -1,4 +1,8 @@
-"""The people whom a source has found in a video. CONTRIBUTING.md draws their way."""
+"""The `People` table, which holds the 2D keypoints and 3D poses of everybody in a video.
+
+Every source of estimates returns this type: flowpose's own tracker, a user's pose model, and the
+readers of other tools' files. Later steps therefore need not know which tool the data came from.
+"""
 
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
@@ -17,7 +21,13 @@ from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
 
 
 class Shot(NamedTuple):
-    """The numbers of the frames that were searched in a shot, and its black bars in px."""
+    """The frames in which the tracker has looked for people between two cuts of a video.
+
+    Attributes:
+        searched: The numbers of these frames in the video.
+        bars: The width of the black bars at the left and right edge of the image, and the height of
+            those at the top and bottom, in px.
+    """
 
     searched: range
     bars: Size
@@ -25,45 +35,65 @@ class Shot(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class People:
-    """Everybody in a video, with one row for each person in each frame. Unknown values are NaN.
+    """A table of the 2D keypoints and 3D poses of all people in a video.
+
+    Each of the n rows describes one person in one frame, with J joints. Unknown values are NaN. The
+    fields from `flow` on are filled mainly by flowpose's own tracker.
 
     Attributes:
-        source: The video, the file or the model, for messages.
-        header: The video, and the times of at least the frames that are used.
-        skeleton: The J joints.
+        source: The name of the video, file or model that the data came from, for messages.
+        header: The properties of the video, and the timestamps of at least the frames selected for
+            processing.
+        skeleton: The names of the J joints.
         frames: The frame number of each row in the video, ascending, shape (n,).
-        numbers: The person of each row, from 1. People who are larger, move more, are more
-            central or are visible for longer have smaller numbers.
-        boxes: Left, top, right and bottom in px of the video, shape (n, 4).
-        joints_2d: Positions in px of the video, shape (n, J, 2).
-        confidence: Theirs, from 0 to 1, shape (n, J). It is 0 for joints that are not detected.
-        joints_3d: Positions in m with any origin, shape (n, J, 3).
-        scores: How sure each pose is, from 0 to 1, shape (n,); see docs/detectors.md.
-        tool_ids: The ID that another tool has given to the person of each row, as text, shape (n,).
-            It is "" for a row without an ID. None if the source promises to follow one person, or
-            is flowpose's tracker.
-        axes: Those of `joints_3d`: of each frame's "camera"; of a virtual camera that looks at the
-            person, if the estimator saw only a "crop"; or any fixed ones of the "world".
-        weak_camera: The estimator's own camera for each row, which projects `joints_3d`.
-        needs_checks: False if the rows are known to be of this video, to have the right units and
-            axes, and to follow one person each.
-        clamped_to_image: Whether the detector may put a joint that is outside the image at the
-            image's edge.
-        may_have_bad_frames: Whether single frames may show an outlier or another person.
-        flow: How far the optical flow has moved the METRO_14 joints after 1, 2, ... of the frames
-            that were searched, px of the video, shape (n, steps, 14, 2).
-        fb_error: The forward-backward error of its first step, px of the video, shape (n, 14).
-        votes: How far the votes move each doubtful keypoint, px of the video, shape (n, 14, 2).
-        background: The flow of the background, with a row for each searched frame of the shots.
-        searched: The numbers of the frames that the key `frames` selects.
-        shots: Those that were searched, if the cuts and the black bars are known.
+        numbers: The number of the person in each row, from 1, shape (n,). People who are larger,
+            move more, are more central or are visible for longer have smaller numbers.
+        boxes: The bounding boxes as left, top, right and bottom in px of the original video, shape
+            (n, 4).
+        joints_2d: The 2D joint positions in px of the original video, shape (n, J, 2).
+        confidence: The confidence of each 2D joint, from 0 to 1, shape (n, J). Undetected joints
+            have the confidence 0.
+        joints_3d: The 3D joint positions in m, with any origin, shape (n, J, 3).
+        scores: The tracker's confidence in each whole pose, from 0 to 1, shape (n,).
+            docs/detectors.md explains how it is computed.
+        tool_ids: The ID that another tool has given to the person in each row, as text, shape (n,).
+            A row without an ID has "". The field is None for flowpose's tracker, and for formats
+            that hold only one person.
+        axes: The coordinate axes of `joints_3d`. "camera" means the camera of each frame. "crop"
+            means a virtual camera that looks straight at the person, as for an estimator that saw
+            only a crop. "world" means any axes that are fixed in the scene.
+        weak_camera: The estimator's own weak-perspective camera for each row, which projects
+            `joints_3d` into the image. Only METRO's files have one.
+        needs_checks: Whether the data must be checked for mistakes such as a wrong unit, wrong axes
+            or another video. Only flowpose's tracker sets this to False. The flag decides about
+            errors and warnings, and changes no result.
+        clamped_to_image: Whether the detector puts joints that are outside the image at the image's
+            edge, as heatmap detectors do. Keypoints near the edge are then ignored. flowpose's
+            tracker can place joints beyond the edge, so it sets this to False.
+        may_have_bad_frames: Whether some frames may hold an outlier or another person. Frames in
+            which the person jumps impossibly far are then treated as missing. flowpose's tracker
+            follows each person from frame to frame, so it sets this to False.
+        flow: The displacement of the 14 METRO_14 joints by optical flow, after 1, 2, ... of the
+            searched frames, in px of the original video, shape (n, steps, 14, 2).
+        fb_error: The forward-backward error of the flow to the next frame, in px of the original
+            video, shape (n, 14).
+        votes: The correction of each low-confidence keypoint, as predicted by tracking confident
+            keypoints from neighbouring frames, in px of the original video, shape (n, 14, 2).
+        background: The optical flow of the background, with one entry for each searched frame of
+            the `shots`.
+        searched: The numbers of the frames in which the tracker has looked for people, as selected
+            by the config key `frames`. The range is empty if the tracker was not involved.
+        shots: The searched frames and the black bars of each shot, if the cuts are known.
         estimator: The name, version and licence of the pose estimator.
-        ending_at_crossing: The people whose track ends where they cannot be told from another one.
-        doubts: Why a track may be no person, by the numbers of the unsure ones. These come last.
-        spectators: The numbers of those who are small beside the main person of their shot, and
-            hardly move.
-        motionless: The numbers of those who do not move at all.
-        prominence: That of each person, summed over their frames. It gives their order.
+        ending_at_crossing: The numbers of the people whose track ends where they can no longer be
+            distinguished from another person.
+        doubts: For each low-confidence ("unsure") track, by its number, the reason why it may not
+            be a person. These tracks have the highest numbers.
+        spectators: The numbers of the people who hardly move and are small compared with the main
+            person of their shot.
+        motionless: The numbers of the people who do not move at all.
+        prominence: How prominent each person is, summed over their frames. People are numbered in
+            the order of this value.
     """
 
     source: str
@@ -97,41 +127,63 @@ class People:
 
     @property
     def count(self) -> int:
-        """The number of people, with the spectators and with those who have no rows here."""
+        """The number of people, including spectators and people whose rows were left out."""
         return max(int(self.numbers.max(initial=0)), len(self.prominence))
 
     @property
     def span(self) -> range:
-        """The frames from the first row to the last."""
+        """The range of frame numbers from the first row to the last row, both included."""
         return range(self.frames[0], self.frames[-1] + 1)
 
     @property
     def keypoints(self) -> Float[np.ndarray, "n J 2"]:
-        """`joints_2d`, with NaN where the confidence is 0."""
+        """The 2D joints in px of the video, shape (n, J, 2), with NaN for undetected joints."""
         return mask_points(self.joints_2d, self.confidence > 0)
 
     @property
     def has_boxes(self) -> bool:
-        """Whether the source says where the people are. If not, it has only one in each shot."""
+        """Whether the source says where in the image the people are.
+
+        This is False for 3D poses without any 2D joints. Such a source can hold only one person in
+        each shot. An empty table counts as having boxes.
+        """
         return not (len(self.boxes) and np.isnan(self.boxes).all())
 
     @property
     def needs_lifting(self) -> bool:
-        """Whether the 3D joints are as MediaPipe gives them. They are then lifted anew."""
+        """Whether flowpose's lifting network must estimate the depth of the 3D joints again.
+
+        This is the case for MediaPipe's raw 3D landmarks, which are recognised by their skeleton
+        and by the axes "crop".
+        """
         return self.axes == "crop" and is_mediapipe(self.skeleton)
 
     def get_tool_id(self, number: int) -> str:
-        """Get the ID that another tool has given to the person with this number, if any."""
+        """Look up the ID that another tool has given to one of the people.
+
+        Args:
+            number: flowpose's number of the person, from 1.
+
+        Returns:
+            The tool's ID as text, or "" if the person has none.
+        """
         return "" if self.tool_ids is None else str(max(self.tool_ids[self.numbers == number]))
 
     def select_person(self, person: PersonChoice) -> "People":
-        """Copy the rows of one person. `searched`, `background` and the bars are their shot's.
+        """Extract the rows of one person into a table of their own.
+
+        If the shots are known, the searched frames, the background flow and the black bars are also
+        narrowed to the shot in which the person appears.
 
         Args:
-            person: Their number, or "largest" for number 1.
+            person: The person's number, from 1, or "largest" for number 1, the most prominent
+                person.
+
+        Returns:
+            A table with only this person's rows. The person keeps their number.
 
         Raises:
-            InputError: There is no such person.
+            InputError: There is no such person, or the table has no rows for them.
         """
         check(self.count, self.source, "nobody was found in the frames selected for processing")
         number = 1 if person == "largest" else int(person)
@@ -156,20 +208,30 @@ class People:
         return track
 
     def select_rows(self, rows: np.ndarray) -> "People":
-        """Copy some rows, given by their indices or by a boolean mask of shape (n,)."""
+        """Copy some rows of the table. Fields that do not have one value per row stay as they are.
+
+        Args:
+            rows: The indices of the rows, or a boolean mask of shape (n,).
+        """
         arrays = {name: x[rows] for name, x in vars(self).items() if isinstance(x, np.ndarray)}
         camera = self.weak_camera and self.weak_camera.apply(lambda values: values[rows])
         return replace(self, weak_camera=camera, **arrays)
 
     def select_flow(self, keypoints: Joints2D, header: FramesHeader) -> SparseFlow | None:
-        """Select the flow of a sequence, after `select_person`.
+        """Extract the optical flow that the tracker has measured for one person in some frames.
+
+        Call this method on the result of `select_person`. Reusing the tracker's flow saves decoding
+        the video again.
 
         Args:
-            keypoints: This person's joints in px of the frames, shape (T, 14, 2).
+            keypoints: The person's 2D joints in px of the cropped and scaled frames, shape (T, 14,
+                2). The flow starts at these points.
+            header: The T frames for which the flow is needed, with their crop.
 
         Returns:
-            The flow at the keypoints in px of the frames, and that of the background. None if it
-            was not measured in exactly these frames.
+            The flow at the keypoints, in px of the cropped and scaled frames, and the flow of the
+            background. None if the source has no flow, or has measured it between other frames, for
+            example at another frame rate.
         """
         if self.flow is None or self.background is None:
             return None

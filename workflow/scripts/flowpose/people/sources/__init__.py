@@ -1,4 +1,11 @@
-"""The sources of people: the tracker, a user's model, and the files of other tools.
+"""The sources of 2D keypoints and 3D poses. Each source returns a `People` table.
 
-Each is a function that returns `People`. `flowpose.formats` names the readers of files.
+* `estimator` opens the sources that the config names, for the command and the Python API.
+* `tracker` is flowpose's own source, which is based on MediaPipe Pose.
+* `model` runs a user's pose model, and `model_results` validates what the model yields.
+* `files` reads a file of any format. The readers of other tools' files are in `keypoints`, `poses`,
+  `metro_dcpose` and `videopose3d`, and `flowpose.formats` lists them. `threedpw` selects the tracks
+  that the 3DPW data set has labelled.
+* The readers share `timeline`, which maps a file's frame numbers to the video's, `tool_ids`, which
+  validates a tool's track IDs, and `conversion`, which builds the table.
 """

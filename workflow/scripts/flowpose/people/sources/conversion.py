@@ -1,4 +1,8 @@
-"""Turning the arrays of another tool into `People`. Every reader ends with `make_people`."""
+"""Convert the arrays of another pose estimation tool into a `People` table.
+
+Every reader of another tool's files ends by calling `make_people`, which validates the arrays,
+groups the detections by person, and numbers the people.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -37,9 +41,26 @@ _MAX_HIP_OFFSET_M = 0.03
 def make_people(
     source: File, header: FramesHeader, frames: Indices, skeleton: Skeleton, **arrays: Any
 ) -> People:
-    """Check the rows of a tool, and give the people their numbers.
+    """Build a `People` table from another tool's detections, and number the people in it.
 
-    The arguments and the errors are those of `make_rows`.
+    The detections are validated, empty ones are dropped, and the rest are grouped into tracks. The
+    people are then numbered from 1 by their prominence.
+
+    Args:
+        source: The file or the model of the detections, for messages.
+        header: The video, and the frames selected for processing.
+        frames: The frame number in the video of each of the n detections, shape (n,).
+        skeleton: The names of the J joints.
+        **arrays: The detections, as the keyword arguments of `make_rows`. The main ones are
+            `joints_2d` (px, shape (n, J, 2)), `confidence` (shape (n, J)), `joints_3d` (m, shape
+            (n, J, 3)) and the tool's track `ids`.
+
+    Returns:
+        A table with one row for each person in each frame.
+
+    Raises:
+        InputError: The tool's images had another size than the video, or a confidence is out of
+            range.
     """
     rows = make_rows(source, header, frames, skeleton, **arrays)
     return number_people(drop_empty_rows(rows), header)
@@ -60,27 +81,37 @@ def make_rows(
     axes: PoseAxes | None = None,
     weak_camera: WeakCamera | None = None,
 ) -> People:
-    """Check the rows of a tool: one for each person in each frame, in any order.
+    """Validate another tool's detections, and put them into a `People` table without identities.
+
+    Each of the n detections is one person in one frame. They may come in any order.
 
     Args:
-        source: The file or the model, for messages.
-        header: The frames that are used.
-        frames: The frame of each row in the video; see `Timeline`.
-        ids: The tool's ID for the person of each row, as the file has it; see `parse_ids`. Without
-            this argument, rows that are alone in their frames are all taken to be of one person.
-        joints_2d: In px of the video. Missing joints are NaN, (0, 0) or (-1, -1).
-        confidence: Their scores. If None, all have 1.
+        source: The file or the model of the detections, for messages.
+        header: The video, and the frames selected for processing.
+        frames: The frame number in the video of each detection, shape (n,).
+        skeleton: The names of the J joints.
+        ids: The tool's track ID of each detection, as the file has it. Placeholders such as None or
+            -1 are allowed. Leave this argument out if the format holds one person: detections that
+            are alone in their frames are then all taken to be that person.
+        joints_2d: The keypoints in px of the original video, shape (n, J, 2). Missing joints are
+            NaN, (0, 0) or (-1, -1).
+        confidence: The score of each keypoint, shape (n, J), which is clipped to the range from 0
+            to 1. If None, all keypoints have the score 1.
         limits: The lowest and the highest score that the format allows.
-        image_size: Width and height of the tool's input in px, if the file says so.
-        joints_3d: In m, with any origin. Missing joints are NaN or (0, 0, 0).
-        axes: Theirs. None is "crop" for MediaPipe's landmarks, and otherwise "camera".
-        weak_camera: It projects them, if there are no `joints_2d`.
+        image_size: The width and height of the tool's input images in px, if the file states them.
+        joints_3d: The 3D joints in m, with any origin, shape (n, J, 3). Missing joints are NaN or
+            (0, 0, 0).
+        axes: The axes of `joints_3d`: "camera", "crop" or "world". None means "crop" for
+            MediaPipe's landmarks, and "camera" for any other skeleton.
+        weak_camera: A weak-perspective camera for each detection, for tools that give no
+            `joints_2d`. It projects `joints_3d` into the image.
 
     Returns:
-        The rows in the order of their frames. Their people have the number 0.
+        The detections, sorted by frame. All have the person number 0 until `number_people` is
+        called.
 
     Raises:
-        InputError: The images had another size, or a score is outside the limits.
+        InputError: `image_size` differs from the video's size, or a score is outside the `limits`.
     """
     shape, size = (len(frames), len(skeleton)), header.video.size
     problem = "the estimates are for images of {} x {} px, but the video has {} x {} px"
@@ -111,22 +142,37 @@ def make_rows(
 
 
 def drop_empty_rows(people: People) -> People:
-    """Keep the rows with a keypoint. If there are none, keep those with a 3D joint."""
+    """Remove the detections in which no joint is known.
+
+    A detection needs at least one 2D keypoint. If the whole source has no 2D keypoints, a detection
+    needs at least one 3D joint instead.
+
+    Args:
+        people: The detections, with one row for each person in each frame.
+
+    Returns:
+        A copy with the remaining rows.
+    """
     is_known = people.confidence > 0 if people.confidence.any() else is_finite(people.joints_3d)
     return people.select_rows(np.any(is_known, axis=1))
 
 
 def number_people(rows: People, header: FramesHeader, keypoints: People | None = None) -> People:
-    """Group the rows of each shot by person, and number the people as flowpose's tracker does.
+    """Group another tool's detections into tracks, and number the people by their prominence.
 
-    An ID that goes on after a cut gets a new number there, as every person does.
+    Within each shot, the tool's track IDs are followed where they are credible, and the other
+    detections are linked by their bounding boxes. The numbering has the same rules as in flowpose's
+    own tracker. After a cut, everybody gets a new number, even if the tool's ID continues.
 
     Args:
-        header: The frames that are used.
-        keypoints: The same rows with keypoints, if these rows have none.
+        rows: The detections, with one row for each person in each frame.
+        header: The frames selected for processing, and the cuts between shots.
+        keypoints: The 2D keypoints of the same detections, row by row. If given, they are tracked
+            instead of `rows`, which may have only 3D joints.
 
     Returns:
-        The rows that belong to somebody, between the first and the last used frame of a shot.
+        The detections with their people's numbers. False detections are dropped, as are those
+        before the first or after the last selected frame of a shot.
     """
     located = replace(keypoints or rows, header=header)
     labels = np.zeros(len(rows.frames), int)
@@ -145,15 +191,21 @@ def number_people(rows: People, header: FramesHeader, keypoints: People | None =
 
 
 def renumber_with_video(people: People, header: FramesHeader, video: VideoInput | None) -> People:
-    """Number the people of a file or a model again, now that the camera's motion can be measured.
+    """Rank and number the people of a file or a model again, taking camera motion into account.
 
-    Keypoints alone do not tell somebody who rolls through the picture from a spectator whom a pan
-    sweeps through it. The video is read for that, unless there is only one person to number.
+    People who move through the scene rank higher than spectators. But keypoints alone cannot tell a
+    person who rolls through the image from a spectator whom a camera pan sweeps through it. So the
+    motion of the background is measured in the video.
 
     Args:
-        people: The result of `number_people`. The people of flowpose's tracker stay as they are.
-        header: The frames that are used.
-        video: A video file, or a folder of images. With None, the people stay as they are.
+        people: The people, as numbered from their keypoints alone.
+        header: The frames selected for processing.
+        video: A video file, a folder of images, or None.
+
+    Returns:
+        The people with their new numbers. They are returned unchanged, without reading the video,
+        if `video` is None, if there are fewer than two people, or if flowpose's tracker has
+        numbered them.
     """
     if video is None or people.searched or people.count < 2:
         return people
@@ -168,10 +220,11 @@ def renumber_with_video(people: People, header: FramesHeader, video: VideoInput 
 def _mask_placeholders(
     points: Float[np.ndarray, "n J 3"], skeleton: Skeleton
 ) -> Float[np.ndarray, "n J 3"]:
-    """Replace by NaN the joints that are (0, 0, 0) because they were not estimated.
+    """Replace 3D joints that are (0, 0, 0) by NaN, unless that joint is the root of the skeleton.
 
-    A root joint is (0, 0, 0), too. It is the only joint that is zero in every frame with a person.
-    If the pose is centred on the hips, no joint of METRO_14 can be the root.
+    Many tools write zeros for a joint that they have not estimated, but a root joint is zero as
+    well. A joint counts as the root if it is the only one that is zero in every frame with a
+    person. If the pose is centred between the hips, none of the METRO_14 joints can be the root.
     """
     is_zero = (points == 0).all(-1)
     has_person = (is_finite(points) & ~is_zero).any(1)

@@ -1,4 +1,8 @@
-"""Reading the people in a file of any format, and in flowpose's own files."""
+"""Read keypoints and poses from a file of any supported format.
+
+This module calls the reader that `flowpose.formats` lists for a format. It also has the readers of
+the HDF5 files that flowpose itself writes for its tracker and for a user's model.
+"""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -19,15 +23,25 @@ from flowpose.types.people import People
 def read_files(
     sources: Mapping[str, SourceKeys], header: FramesHeader, video: VideoInput | None = None
 ) -> dict[str, People]:
-    """Read the "keypoints", the "pose" or both. A file that has both is read once.
+    """Read the configured files of 2D keypoints and of 3D poses, each with its format's reader.
+
+    A file that is given for both is read only once.
 
     Args:
-        sources: The `format` of each, with its other keys. The format `none` gives no result.
-        header: The frames that are used. People are numbered within each of its shots.
-        video: It shows who moves past the background, which counts for the people's numbers.
+        sources: The config's entries under "keypoints", "pose" or both. Each has a `format` and the
+            keys of that format, such as `{"format": "coco", "file": "walk.json"}`.
+        header: The frames selected for processing. People are numbered within each shot of these
+            frames.
+        video: The video. If given, the camera's motion is taken into account when several people in
+            the keypoints are numbered.
+
+    Returns:
+        The people in each file, under the same keys as in `sources`. The format `none` gives no
+        entry.
 
     Raises:
-        InputError: A file is missing, is not of its format, or does not fit the video.
+        InputError: A file is missing, is not of its format, lacks the needed 2D or 3D joints, or
+            does not fit the video.
     """
     found, results = {}, {}
     for kind, source in sources.items():
@@ -39,35 +53,68 @@ def read_files(
             results[call] = renumber_with_video(people, header, video) if is_keypoints else people
         if people := results[call]:
             points = people.joints_3d if kind == "pose" else people.joints_2d
-            problem = (
-                f"the file has no joints_{points.shape[2]}d, so it cannot be used as the {kind}"
-            )
+            problem = f"the file has no joints_{points.shape[2]}d, so it cannot give the {kind}"
             check(is_finite(points).any() or not len(people.frames), people.source, problem)
             found[kind] = people
     return found
 
 
 def read_tracks(file: File, timeline: Timeline) -> People:
-    """Read the `people.h5` of an earlier run.
+    """Read the people that flowpose's tracker saved as `people.h5` in an earlier run.
+
+    Args:
+        file: The HDF5 file.
+        timeline: The video from which the file must have been made.
+
+    Returns:
+        The keypoints and the poses of all tracked people, with the tracker's numbers.
 
     Raises:
-        InputError: The file is missing or damaged, or is of another video.
+        InputError: The file is missing or damaged, or was made from another video.
     """
     return replace(_read_own(file, "tracks", timeline)["tracks"], source=str(file))
 
 
 def read_model_poses(file: File, timeline: Timeline, axes: PoseAxes | None = None) -> People:
-    """Read the poses in `models/<name>.h5` of an earlier run."""
+    """Read the 3D poses of a user's model, saved as `models/<name>.h5` in an earlier run.
+
+    Args:
+        file: The HDF5 file.
+        timeline: The video from which the file must have been made, and the selected frames.
+        axes: The axes of the poses: "camera", "crop" or "world". None keeps the stored axes.
+
+    Returns:
+        The poses of all people, numbered from 1.
+
+    Raises:
+        InputError: The file is missing or damaged, has no poses, or was made from another video.
+    """
     return select_output(_read_own(file, "pose", timeline), "pose", timeline.header, axes)
 
 
 def read_model_keypoints(file: File, timeline: Timeline) -> People:
-    """Read the keypoints in `models/<name>.h5` of an earlier run."""
+    """Read the 2D keypoints of a user's model, saved as `models/<name>.h5` in an earlier run.
+
+    Args:
+        file: The HDF5 file.
+        timeline: The video from which the file must have been made, and the selected frames.
+
+    Returns:
+        The keypoints of all people, numbered from 1.
+
+    Raises:
+        InputError: The file is missing or damaged, has no keypoints, or was made from another
+            video.
+    """
     return select_output(_read_own(file, "keypoints", timeline), "keypoints", timeline.header)
 
 
 def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
-    """Read all groups of a file. It must have one with this name, and be of this video."""
+    """Read all `People` tables in one of flowpose's HDF5 files, if it was made from this video.
+
+    The file must have a group called `name`: "tracks", "pose" or "keypoints". Its length, its image
+    size and its fingerprint are compared with the video's.
+    """
     groups, video = read_groups(file, name), timeline.header.video
     check_row_count(str(file), groups[name].header.video.n_frames, video.n_frames)
     check(groups[name].header.video.size == video.size, file, "made from a video of another size")
@@ -78,14 +125,21 @@ def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
 def select_output(
     outputs: Mapping[str, People], kind: str, header: FramesHeader, axes: PoseAxes | None = None
 ) -> People:
-    """Number the people of a model in some frames. In the tracker's boxes, they have its numbers.
+    """Take the poses or the keypoints from a user's model's output, and number the people in it.
 
-    This is not done by `run_pose_model`, so that other frames or axes do not repeat a model.
+    If the model ran in the tracker's bounding boxes, the people keep the tracker's numbers. This
+    step is separate from `run_pose_model`, so that selecting other frames or axes does not run the
+    model again.
 
     Args:
-        outputs: The result of `run_pose_model`.
-        kind: "pose" or "keypoints".
-        axes: Those of the pose, if they are stated.
+        outputs: The model's raw detections under "pose", "keypoints" or both, from
+            `run_pose_model`.
+        kind: Which output to take: "pose" or "keypoints".
+        header: The frames selected for processing.
+        axes: The axes of the poses, if the user has stated them: "camera", "crop" or "world".
+
+    Returns:
+        The numbered people, without empty detections.
     """
     rows = replace(outputs[kind], axes=axes or outputs[kind].axes)
     if not rows.numbers.all():

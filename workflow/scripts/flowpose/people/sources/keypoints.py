@@ -1,4 +1,8 @@
-"""The files of 2D keypoint detectors."""
+"""Readers of the files that 2D keypoint detectors write.
+
+They cover COCO and AlphaPose, MMPose, movement, OpenPose and Pose2Sim, and Ultralytics YOLO. Each
+reader returns a `People` table.
+"""
 
 import json
 import re
@@ -52,19 +56,25 @@ _FramePeople = list[tuple[Float[np.ndarray, "K 3"], object]]
 
 
 def read_coco(file: File, timeline: Timeline) -> People:
-    """Read COCO's results or annotations, or AlphaPose's `alphapose-results.json`.
+    """Read 2D keypoints from COCO results, COCO annotations or `alphapose-results.json`.
 
-    https://cocodataset.org/#format-data describes the JSON format.
+    https://cocodataset.org/#format-data describes the JSON format. A person's ID is their
+    `track_id`, which may also be among CVAT's `attributes`, or AlphaPose's `idx`.
 
     Args:
-        file: Either results, `[{"image_id": 0, "keypoints": [x, y, confidence, ...]}]`, whose image
-            ids are frame numbers from 0 or file names. Or annotations, `{"images", "annotations",
-            "categories"}`, whose file names identify the frames. Their flags above 0 count as 1.
-            A person's ID is their `track_id`, also among CVAT's `attributes`, or AlphaPose's `idx`.
+        file: A JSON file of one of two kinds. Results are a list such as `[{"image_id": 0,
+            "keypoints": [x, y, confidence, ...]}]`, whose image ids are frame numbers from 0 or
+            file names. Annotations have the entries `images`, `annotations` and `categories`. Their
+            file names identify the frames, and their visibility flags above 0 count as the
+            confidence 1.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+
+    Returns:
+        The keypoints of all people in px of the original video, numbered from 1.
 
     Raises:
-        InputError: The file is malformed, or has no people, an unknown number of joints, or images
-            of different sizes.
+        InputError: The file is malformed, does not fit the video, or has no people, an unknown
+            number of joints, or images of different sizes.
     """
     remedy = "if it is AlphaPose's, write it with --format coco"
     with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
@@ -107,14 +117,19 @@ def read_coco(file: File, timeline: Timeline) -> People:
 
 
 def read_mmpose(file: File, timeline: Timeline) -> People:
-    """Read MMPose's JSON for a video, with 2D keypoints.
+    """Read 2D keypoints from the JSON file that MMPose writes for a video.
 
     Args:
-        file: The JSON of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of a demo script.
-            An instance may have a `track_id`.
+        file: The output of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of one of MMPose's
+            demo scripts, with 17, 26 or 133 joints. An instance may have a `track_id`.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+
+    Returns:
+        The keypoints of all people in px of the original video, numbered from 1.
 
     Raises:
-        InputError: The file is malformed, has no people, or has another skeleton.
+        InputError: The file is malformed, does not fit the video, has no people, or has another
+            skeleton.
     """
     with wrap_parse_errors(file, "an MMPose JSON file for a video"):
         content = json.loads(Path(file).read_bytes())
@@ -140,15 +155,22 @@ def read_mmpose(file: File, timeline: Timeline) -> People:
 
 
 def read_movement(file: File, timeline: Timeline) -> People:
-    """Read the netCDF file into which movement converts DeepLabCut, SLEAP or Lightning Pose.
+    """Read 2D keypoints of DeepLabCut, SLEAP or Lightning Pose from a netCDF file of movement.
 
-    https://movement.neuroinformatics.dev describes its datasets of 2D poses.
+    The Python package movement (https://movement.neuroinformatics.dev) converts the output of these
+    tools into one kind of data set.
 
     Args:
-        file: The netCDF4 file of `to_netcdf`. The names of its individuals are the IDs.
+        file: The netCDF4 file that the data set's `to_netcdf` writes. The names of its individuals
+            are used as track IDs.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+
+    Returns:
+        The keypoints of all people in px of the original video, numbered from 1.
 
     Raises:
-        InputError: The file is malformed, is not 2D, or has no keypoint with a known name.
+        InputError: The file is malformed, does not fit the video, is not 2D, or has no keypoint
+            with a known name.
     """
     with (
         wrap_parse_errors(file, "a netCDF4 pose file from the movement package"),
@@ -171,15 +193,20 @@ def read_movement(file: File, timeline: Timeline) -> People:
 
 
 def read_openpose(folder: Folder, timeline: Timeline) -> People:
-    """Read OpenPose's `--write_json` (BODY_25, COCO), or that of Pose2Sim (HALPE_26).
+    """Read 2D keypoints from OpenPose's `--write_json` (BODY_25, COCO) or Pose2Sim (HALPE_26).
 
     Args:
-        folder: Has a file for every frame, counted from 0. These are OpenPose's
-            `<video>_000000000012_keypoints.json`, or Pose2Sim's `<video>_000012.json`. A
-            `person_id` other than -1 is the person's ID.
+        folder: A folder with one JSON file for every frame, counted from 0. The names are like
+            OpenPose's `<video>_000000000012_keypoints.json` or Pose2Sim's `<video>_000012.json`. A
+            `person_id` other than -1 is used as the track ID.
+        timeline: The video to which the files belong, and the mapping of their frames to it.
+
+    Returns:
+        The keypoints of all people in px of the original video, numbered from 1.
 
     Raises:
-        InputError: Files are missing or malformed, have no people, or have normalized coordinates.
+        InputError: The files are missing or malformed, do not fit the video, have no people, or
+            have normalised coordinates.
     """
     files = _list_files(folder, ("*_keypoints.json", "*.json"), "run OpenPose with --write_json")
     rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_openpose_json)
@@ -193,15 +220,19 @@ def read_openpose(folder: Folder, timeline: Timeline) -> People:
 
 
 def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
-    """Read YOLO's `save_txt=True` or `to_json()`.
+    """Read 2D keypoints from the files of Ultralytics YOLO's `save_txt=True` or `to_json()`.
 
     Args:
-        folder: Has the `.txt` files of `save_txt=True`, which count a video's frames from 1. Or it
-            has `.json` files with the text of `to_json()`, which count from 0. Both have IDs if
-            they were made by `model.track`.
+        folder: A folder with one file for each frame. The `.txt` files of `save_txt=True` count a
+            video's frames from 1, and `.json` files with the text of `to_json()` count from 0. Both
+            have track IDs if they were made by `model.track`.
+        timeline: The video to which the files belong, and the mapping of their frames to it.
+
+    Returns:
+        The keypoints of all people in px of the original video, numbered from 1.
 
     Raises:
-        InputError: Files are missing or malformed, or have no people.
+        InputError: The files are missing or malformed, do not fit the video, or have no people.
     """
     files = _list_files(folder, ("*.txt", "*.json"), "run YOLO with save_txt=True")
     names, first = [path.stem for path in files], None
@@ -227,20 +258,33 @@ def _make_people(
     ids: list[Any],
     **keys: Any,
 ) -> People:
-    """Split x, y and confidence. Keypoints beyond those of the skeleton are left out."""
+    """Build a `People` table from an array of x, y (px) and confidence of each keypoint.
+
+    Keypoints beyond the length of the skeleton, such as those of the hands and the face, are
+    dropped. `frames` and `ids` have one entry for each detection, and `keys` are passed on to
+    `make_people`.
+    """
     used = keypoints[:, : len(skeleton)]
     keys |= {"joints_2d": used[..., :2], "confidence": used[..., 2]}
     return make_people(source, timeline.header, frames, skeleton, ids=ids, **keys)
 
 
 def _get_coco_track_id(person: dict) -> object:
-    """Get the ID of a person's track. COCO's own field `id` only numbers the annotations."""
+    """Get the track ID of one COCO annotation, or None if it has none.
+
+    The ID is the field `track_id`, also among CVAT's `attributes`, or AlphaPose's `idx`. COCO's own
+    field `id` only numbers the annotations.
+    """
     fields = person | (person.get("attributes") or {})
     return fields.get("track_id", fields.get("idx"))
 
 
 def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
-    """Return the skeleton of the only category that has keypoints."""
+    """Get the skeleton from the keypoint names in the `categories` of a COCO annotation file.
+
+    Raises:
+        InputError: Not exactly one category has keypoints. The message begins with `where`.
+    """
     name_lists = [category["keypoints"] for category in categories if "keypoints" in category]
     check(len(name_lists) == 1, where, f"expected 1 keypoint category, found {len(name_lists)}")
     return find_skeleton(name_lists[0], where)
@@ -260,24 +304,34 @@ def _look_up_skeleton(
 
 
 def _is_alphapose_frame(image_id: int | str) -> bool:
-    """Tell whether an id is AlphaPose's name for a frame of a video: `0.jpg`, `1.jpg` and so on."""
+    """Tell whether an image id is AlphaPose's name for a video frame, such as `12.jpg`."""
     return bool(re.fullmatch(r"(0|[1-9]\d*)\.jpg", str(image_id)))
 
 
 def _has_fallback_box(person: dict) -> bool:
-    """Tell whether MMPose detected nobody, and ran its pose model on the whole image instead."""
+    """Tell whether an MMPose instance is a stand-in for a frame in which nobody was detected.
+
+    In such a frame, MMPose runs its pose model on the whole image, and gives that box the score 1.
+    """
     return person.get("bbox_score") == 1 and person["bbox"][0][:2] == [0, 0]
 
 
 def _read_transposed(dataset: h5py.Dataset, *axes: str) -> Float[np.ndarray, "..."]:
-    """Read a netCDF variable with its axes in the given order."""
+    """Read a netCDF variable as float64, with its named dimensions in the order given by `axes`."""
     # Older versions of movement name some axes in the plural.
     stored_axes = [axis[0].name.strip("/").removesuffix("s") for axis in dataset.dims]
     return dataset[()].transpose([stored_axes.index(axis) for axis in axes]).astype(np.float64)
 
 
 def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Path]:
-    """List the files that match the first pattern, or else the second, except hidden ones."""
+    """List the files of a folder that match the first glob pattern, or else the second, by name.
+
+    Hidden files are skipped.
+
+    Raises:
+        InputError: The folder does not exist, or no file matches. In the second case, the message
+            ends with `remedy`.
+    """
     check(Path(folder).is_dir(), folder, "no such folder")
     preferred, fallback = (sorted(Path(folder).glob(f"[!.]{pattern}")) for pattern in patterns)
     check(preferred or fallback, folder, f"found no files {' or '.join(patterns)}", remedy)
@@ -287,7 +341,20 @@ def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Pa
 def _read_frame_files(
     folder: File, files: list[Path], parse: Callable[[Path], _FramePeople]
 ) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any]]:
-    """Parse one file per frame. Return each row's file, the skeleton, the keypoints and the IDs."""
+    """Parse a list of keypoint files, one for each frame, and stack all their detections.
+
+    Args:
+        folder: The folder of the files, for messages.
+        files: The files, in any order.
+        parse: Returns the keypoints and the ID field of each person in one file.
+
+    Returns:
+        The index in `files` of each of the n detections; the skeleton; x, y and confidence of the
+        keypoints, shape (n, K, 3); and the ID field of each detection.
+
+    Raises:
+        InputError: No file has a person, or the number of joints varies.
+    """
     instances = [(index, *person) for index, path in enumerate(files) for person in parse(path)]
     check(instances, folder, f"nobody was detected in its {format_count(len(files), 'file')}")
     indices, keypoints, ids = zip(*instances, strict=True)
@@ -298,7 +365,12 @@ def _read_frame_files(
 
 
 def _parse_openpose_json(path: Path) -> _FramePeople:
-    """Parse the file of one frame, in px."""
+    """Parse OpenPose's JSON file for one frame.
+
+    Returns:
+        For each person, x, y (px) and confidence of the keypoints, shape (K, 3), and the
+        `person_id`.
+    """
     with wrap_parse_errors(path, "an OpenPose JSON file"):
         entries = json.loads(path.read_bytes())["people"]
         flat_arrays = [np.array(entry["pose_keypoints_2d"], np.float64) for entry in entries]
@@ -315,7 +387,13 @@ def _parse_openpose_json(path: Path) -> _FramePeople:
 
 
 def _parse_yolo_labels(path: Path) -> _FramePeople:
-    """Parse the text file of one frame, in normalized coordinates. Keep the end of each line."""
+    """Parse the text file that Ultralytics YOLO writes for one frame.
+
+    Returns:
+        For each person, x, y and confidence of the 17 keypoints, with x and y as fractions of the
+        image size, and a list of the remaining numbers in the line. These are the box's confidence,
+        the track ID, both or neither.
+    """
     with wrap_parse_errors(path, "an Ultralytics label file"):
         lines = path.read_text(encoding="utf-8-sig").splitlines()
         rows = [np.array(line.split(), np.float64) for line in lines if line.strip()]
@@ -328,7 +406,12 @@ def _parse_yolo_labels(path: Path) -> _FramePeople:
 
 
 def _parse_yolo_json(path: Path) -> _FramePeople:
-    """Parse the JSON file of one frame, in px."""
+    """Parse the JSON file of Ultralytics YOLO's `to_json()` for one frame.
+
+    Returns:
+        For each person, x, y (px) and confidence of the keypoints, shape (17, 3), and the
+        `track_id`, if any.
+    """
     with wrap_parse_errors(path, "an Ultralytics JSON file"):
         entries, get_columns = json.loads(path.read_bytes()), itemgetter("x", "y", "visible")
         people = [

@@ -1,6 +1,6 @@
-"""The files of METRO and DCPose, the estimators of the paper.
+"""Readers of the two estimators that the paper uses: METRO (3D poses) and DCPose (2D keypoints).
 
-Both count from 0. The authors' files have the frames 1, 6, 11 and so on.
+Both formats count frames from 0. The authors' files cover the video's frames 1, 6, 11 and so on.
 """
 
 import json
@@ -37,27 +37,41 @@ _log = logging.getLogger(__name__)
 
 
 class _MetroRecord(NamedTuple):
-    """METRO's estimate for one person in one frame."""
+    """METRO's 3D pose of one person in one frame, with the camera and the crop that it belongs to.
 
-    joints: np.ndarray  # (14, 3), m
-    camera: np.ndarray  # s, tx, ty of the weak-perspective camera
-    crop_scale: float  # crop px per image px
-    crop_start: np.ndarray  # x, y in the scaled image, px
-    crop_size: int  # px
+    Attributes:
+        joints: The METRO_14 joints in m, shape (14, 3).
+        camera: The scale s and the translation tx, ty of the weak-perspective camera.
+        crop_scale: The factor by which the image was scaled before it was cropped.
+        crop_start: x and y at which the crop starts in the scaled image, in px.
+        crop_size: The side of the square crop, in px.
+    """
+
+    joints: np.ndarray
+    camera: np.ndarray
+    crop_scale: float
+    crop_start: np.ndarray
+    crop_size: int
 
 
 def read_dcpose(file: File, timeline: Timeline) -> People:
-    """Read DCPose's JSON.
+    """Read 2D keypoints from the JSON file of DCPose, the paper's keypoint detector.
 
-    DCPose is by Liu et al. (CVPR 2021); see docs/paper.md, 3 and B5.
+    DCPose is by Liu et al. (CVPR 2021). Sections 3 and B5 of docs/paper.md describe how the paper
+    uses it.
 
     Args:
-        file: JSON like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`. Each
-            entry has one person with 17 x `[x, y, score]`. The image's name is the frame number.
-            DCPose's demo writes no IDs, but an entry may have PoseTrack's `track_id`.
+        file: A JSON file like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`.
+            Each entry has one person, with `[x, y, score]` for 17 joints. The image's name is the
+            frame number. DCPose's demo writes no IDs, but an entry may have PoseTrack's `track_id`.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+
+    Returns:
+        The keypoints of all people in px of the original video, numbered from 1.
 
     Raises:
-        InputError: The file is malformed, or has no people or values that are not finite.
+        InputError: The file is malformed, does not fit the video, or has no people or values that
+            are not finite.
     """
     with wrap_parse_errors(file, "a DCPose result file"):
         entries = json.loads(Path(file).read_bytes())["Info"]
@@ -80,18 +94,21 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
 
 
 def read_metro(file: File, timeline: Timeline) -> People:
-    """Read the npz in which the paper's authors have saved METRO's poses.
+    """Read METRO's 3D poses from the npz file in which the paper's authors saved them.
 
-    METRO is by Lin et al. (CVPR 2021), and itself writes no such file; see docs/paper.md, 2.
+    METRO is by Lin et al. (CVPR 2021), and writes no such file itself. Section 2 of docs/paper.md
+    describes how the paper uses it.
 
     Args:
-        file: An npz whose pickled entry `results` has a record for each frame and person.
+        file: An npz file whose pickled entry `results` has a record for each frame and person.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
 
     Returns:
-        The first person, with METRO's weak-perspective cameras.
+        The poses of the first person in each frame, in m, with METRO's weak-perspective cameras.
+        Further people are ignored with a warning.
 
     Raises:
-        InputError: The file is malformed, or its crops differ in size.
+        InputError: The file is malformed, does not fit the video, or has crops of different sizes.
     """
     source = f"{file}: results"
     results = read_pickled(file, "results")
@@ -129,7 +146,12 @@ def read_metro(file: File, timeline: Timeline) -> People:
 
 
 def _parse_first_person(people: object, where: str) -> _MetroRecord:
-    """Validate and convert the first record of a frame."""
+    """Validate METRO's records for one frame, and return the pose and camera of the first person.
+
+    Raises:
+        InputError: There is no record, or a field is missing or invalid. The message begins with
+            `where`.
+    """
     record = people[0] if isinstance(people, list | Mapping) and len(people) > 0 else None
     if not isinstance(record, Mapping):
         raise InputError(f"{where}: expected a record of at least one person")
@@ -149,7 +171,14 @@ def _parse_first_person(people: object, where: str) -> _MetroRecord:
 
 
 def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) -> np.ndarray:
-    """Convert an array, list or tensor of a record to finite float64, without a batch axis."""
+    """Get one field of a METRO record as a finite float64 array of the expected shape.
+
+    The field may be an array, a list or a tensor. A leading batch axis of length 1 is removed.
+
+    Raises:
+        InputError: The field is missing, is not numeric and finite, or has another shape. The
+            message begins with `where`.
+    """
     check(key in record, where, f"expected METRO's {key}, found {reprlib.repr(list(record))}")
     value = record[key]
     where = f"{where}: {key}"
@@ -166,7 +195,11 @@ def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) ->
 
 
 def _is_oversized(value: object) -> bool:
-    """Tell whether nested lists have too many elements, without converting them."""
+    """Tell whether nested lists have more elements than any field of a METRO record should.
+
+    The size is estimated from the first item at each level, without converting the lists to an
+    array.
+    """
     # A small pickle can describe lists that fill the memory when they become an array.
     size = 1
     while isinstance(value, list | tuple) and len(value) > 0 and size <= _MAX_ARRAY_SIZE:

@@ -1,4 +1,7 @@
-"""A user's pose model as a source of people (docs/own-model.md)."""
+"""Run a user's own pose model on a video, and collect its 2D keypoints and 3D poses.
+
+docs/own-model.md describes how to write such a model.
+"""
 
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -37,12 +40,15 @@ _log = logging.getLogger(__name__)
 
 
 class _Row(NamedTuple):
-    """One person in one frame.
+    """What a user's model has estimated for one person in one frame.
 
     Attributes:
-        number: The person's number among the tracks whose boxes the model gets, or else 0.
-        tool_id: The ID that the model has given to the person, if any.
-        values: The "pose", the "keypoints" or both.
+        frame: The number of the frame in the video.
+        number: The person's number in flowpose's tracker if the model got their box, and otherwise
+            0.
+        tool_id: The track ID that the model has given to the person, if any.
+        values: The 3D joints under "pose", and x, y and confidence of the 2D joints under
+            "keypoints". Each has the shape (J, 3), and may be absent.
     """
 
     frame: int
@@ -64,23 +70,34 @@ def run_pose_model(
     device: str = "cpu",
     progress: Progress = iter,
 ) -> dict[str, People]:
-    """Build a model, give it the frames of a video, and collect what it yields.
+    """Run a user's pose model on the frames of a video, and collect its poses and keypoints.
+
+    The model is a function that takes the frames, and optionally one person's bounding boxes, and
+    yields one result for each frame. Each result is validated at once.
 
     Args:
-        model: The function that builds it, such as `my_model.py:build`, or the built model.
-        skeletons: The key `skeleton` of the "pose", of the "keypoints", or of both.
-        weights: A path that this function gets after the device.
-        tracks: Their boxes are given to the model. With None, it is called once, without boxes.
-        chosen: The people among them for whom it is called, each with the frames of their shot.
-        frames: The frames that are used, if it gets only these.
-        fps: The frame rate of a folder of images, Hz.
-        device: "cpu", "cuda" or "auto".
+        video: A video file, a folder of images, or images in memory.
+        model: The name of the function that builds the model, such as `my_model.py:build`, or the
+            model itself.
+        skeletons: The joints of each output that is wanted, under "pose", "keypoints" or both. Each
+            is the name of a skeleton or a list of joint names.
+        weights: A path that the building function gets as its argument after the device.
+        tracks: The people whom flowpose's tracker has found. If given, the model is called once for
+            each chosen person, with their boxes. If None, it is called once, without boxes.
+        chosen: The numbers of the tracked people for whom the model is called.
+        frames: The selection of frames, if the model is to get only these. If None, it gets every
+            frame of the video, or of the tracked person's shot.
+        fps: The frame rate of a folder of images, in Hz.
+        device: Where the model runs: "cpu", "cuda" or "auto".
+        progress: Shows the progress of the loop over the frames.
 
     Returns:
-        The same rows for each key of `skeletons`; see `select_output`.
+        A table for each key of `skeletons`. All tables have the same rows, one for each person in
+        each frame. `select_output` then numbers the people.
 
     Raises:
-        InputError: The model fails, or its results have a wrong shape, unit or number.
+        InputError: The model fails, yields too many or too few results, or yields a result with a
+            wrong shape or unit.
     """
     name, whole = name_model(model), probe_video(video, fps=fps)
     joints = {
@@ -108,11 +125,18 @@ def run_pose_model(
 
 
 def compute_boxes(track: People, frames: range) -> list[Float[np.ndarray, "4"] | None]:
-    """Compute the box around one tracked person in the frames with these numbers.
+    """Compute a tracked person's bounding box in each of the frames that a user's model gets.
+
+    The tracker may have skipped frames to lower the frame rate. The boxes of these frames are
+    interpolated.
+
+    Args:
+        track: The tracker's rows of one person.
+        frames: The numbers of the frames in the video.
 
     Returns:
-        Left, top, right and bottom in px of the video, or None if the person is not there. The
-        tracker skips the frames that are not used, so their boxes are interpolated.
+        For each frame, left, top, right and bottom in px of the original video, or None if the
+        person is not visible.
     """
     boxes = np.column_stack([np.interp(frames, track.frames, side) for side in track.boxes.T])
     is_tracked = np.isin(frames, track.frames[:, None] + np.arange(track.searched.step))
@@ -123,6 +147,14 @@ def compute_boxes(track: People, frames: range) -> list[Float[np.ndarray, "4"] |
 def _select_frames(
     whole: FramesHeader, frames: FrameSettings | None, track: People | None
 ) -> range:
+    """Choose the numbers of the frames that a user's model gets in one call.
+
+    Args:
+        whole: The timestamps of all frames of the video.
+        frames: The selection of frames if the model is to get only these, or None for every frame.
+        track: The tracked person for whom the model is called, if any. The frames are then limited
+            to the time in which the person is visible or, without `frames`, to the person's shot.
+    """
     if track is None:
         return select_indices(frames, whole.time) if frames else whole.frame_range
     if frames:
@@ -133,9 +165,21 @@ def _select_frames(
 def _split_result(
     result: Any, skeletons: Mapping[str, Skeleton], where: str, frame: int, track: People | None
 ) -> list[_Row]:
-    """Check the result of a frame, and make a row for each of its people.
+    """Validate what a user's model has yielded for one frame, and split it by person.
 
-    A dict with integer keys has the result of one person for each of the model's IDs.
+    A dictionary with integer keys maps each of the model's track IDs to that person's result.
+
+    Args:
+        result: The value that the model has yielded.
+        skeletons: The joints of the "pose", of the "keypoints", or of both.
+        where: The model and the frame, for messages.
+        frame: The number of the frame in the video.
+        track: The tracked person whose box the model has got, if any. The result may then have only
+            one person, and is dropped if the frame is before or after the track.
+
+    Raises:
+        InputError: The result is invalid, has several people in one box, or has several people who
+            are not all located by keypoints.
     """
     has_ids = isinstance(result, Mapping) and all(isinstance(key, Integral) for key in result)
     people: list[tuple[int | None, dict[str, np.ndarray]]] = []
@@ -155,6 +199,17 @@ def _split_result(
 def _join_rows(
     rows: list[_Row], kind: str, skeleton: Skeleton, name: str, whole: FramesHeader
 ) -> People:
+    """Stack a model's per-frame poses or keypoints into one `People` table.
+
+    A warning is logged if the output is identical in all frames.
+
+    Args:
+        rows: The model's results, one for each person in each frame, sorted by frame.
+        kind: The output to stack: "pose" or "keypoints". Rows that lack it get NaN.
+        skeleton: The joints of that output.
+        name: The name of the model, for messages.
+        whole: The size of the video and the timestamps of all its frames.
+    """
     missing = np.full((len(skeleton), 3), np.nan)
     values = np.array([row.values.get(kind, missing) for row in rows], float)
     values = values.reshape(-1, *missing.shape)
@@ -172,7 +227,11 @@ def _join_rows(
 
 
 def _add_tracks(output: People, tracks: People) -> People:
-    """Give a model's rows the boxes and the scores of their tracks, and all else that is known."""
+    """Add the tracker's boxes, scores and track information to the output of a user's model.
+
+    The model has run in the boxes of `tracks`, so both have the same people's numbers. In a frame
+    that the tracker has skipped, a row gets the person's previous box and the score 0.
+    """
     rows = np.empty(len(output.frames), int)
     for number in np.unique(output.numbers):
         own, is_own = np.flatnonzero(tracks.numbers == number), output.numbers == number
@@ -185,7 +244,18 @@ def _add_tracks(output: People, tracks: People) -> People:
 def _call_model(
     model: Callable[..., Any], arguments: list[Any], name: str, numbers: range
 ) -> Iterator[tuple[int, Any]]:
-    """Yield each frame's number and result, and raise an InputError if there are more or fewer."""
+    """Call a user's model, and yield each frame's number together with the model's result for it.
+
+    Args:
+        model: The model, which returns or yields one result for each frame.
+        arguments: The frames, and optionally the bounding boxes.
+        name: The name of the model, for messages.
+        numbers: The numbers in the video of the frames that the model gets.
+
+    Raises:
+        InputError: The model raises an exception, or does not give exactly one result for each
+            frame.
+    """
     count = format_count(len(numbers), "frame")
     remedy = "yield one result for each frame, and None where nobody is found"
     with explain_errors(name):

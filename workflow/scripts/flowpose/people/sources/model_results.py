@@ -1,4 +1,8 @@
-"""Checking what a user's pose model yields for one frame, so that a mistake stops it at once."""
+"""Validate what a user's pose model yields for a single frame.
+
+Each result is checked as soon as it is yielded, so that a mistake stops the model at once and not
+after the whole video.
+"""
 
 from collections.abc import Mapping
 from typing import Any
@@ -24,19 +28,23 @@ KEYPOINTS_REMEDY = "with several people, yield (joints, keypoints) and set the m
 def parse_result(
     result: Any, skeletons: Mapping[str, Skeleton], where: str
 ) -> dict[str, Float[np.ndarray, "_ _ 3"]]:
-    """Convert what a model has yielded for one frame.
+    """Validate the output of a user's pose model for one frame, and convert it to arrays.
 
     Args:
-        result: None, an array or a tensor, or the tuple of a pose and keypoints.
-        skeletons: That of the "pose", of the "keypoints", or of both. Only these are returned.
-        where: The function and the frame, for messages.
+        result: None if nobody was found, an array or tensor of joints, or a tuple of a 3D pose and
+            2D keypoints. An array has the joints of one person, or a leading axis for several
+            people.
+        skeletons: The joints of the "pose", of the "keypoints", or of both. Only these outputs are
+            returned.
+        where: The model and the frame, for messages.
 
     Returns:
-        Those that the result has, with a row for each person: x, y and z of a pose in m, or x and y
-        of keypoints in px with their confidence.
+        An array of shape (people, J, 3) for each output that the result contains. Under "pose", it
+        has x, y and z in m. Under "keypoints", it has x and y in px, and the confidence.
 
     Raises:
-        InputError: A shape or a unit is wrong.
+        InputError: A shape or a unit is wrong, or the poses and the keypoints are of different
+            numbers of people.
     """
     if isinstance(result, tuple) and len(result) == 2:
         parts = {"pose": result[0], "keypoints": result[1]}
@@ -66,6 +74,12 @@ def parse_result(
 
 
 def _parse_pose(values: np.ndarray, n_joints: int, where: str) -> Float[np.ndarray, "J 3"]:
+    """Check that one person's 3D joints have the shape (n_joints, 3) and are in metres.
+
+    Raises:
+        InputError: The shape is wrong, or the body's size is implausible. The message begins with
+            `where`.
+    """
     joints = as_float_array(values, where, n_joints, 3)
     known = joints[is_finite(joints)]
     # Some tools put all joints on one point where they have found nobody.
@@ -76,11 +90,23 @@ def _parse_pose(values: np.ndarray, n_joints: int, where: str) -> Float[np.ndarr
 
 
 def _measure_size(joints: Float[np.ndarray, "n 3"]) -> float:
-    """Roughly measure a person's height, whatever a few outliers do."""
+    """Roughly estimate a person's height from 3D joints, in their unit, robustly against outliers.
+
+    The estimate is four times the median distance of the joints from their median position.
+    """
     return 4 * float(np.median(norm(joints - np.median(joints, axis=0))))
 
 
 def _parse_keypoints(values: np.ndarray, n_joints: int, where: str) -> Float[np.ndarray, "K 3"]:
+    """Validate one person's 2D keypoints, and return x, y (px) and a confidence from 0 to 1.
+
+    `values` has the shape (n_joints, 2), or (n_joints, 3) with scores. Without scores, the
+    confidence is 1.
+
+    Raises:
+        InputError: The shape is wrong, the coordinates are normalised, or a score is out of range.
+            The message begins with `where`.
+    """
     has_confidence = values.shape[-1:] == (3,)
     values = as_float_array(values, where, n_joints, 3 if has_confidence else 2)
     points, scores = values[:, :2], values[:, 2] if has_confidence else np.ones(n_joints)

@@ -1,4 +1,7 @@
-"""The files of 3D poses. Most of them also have 2D keypoints."""
+"""Readers of files with 3D poses: plain npz, MediaPipe, 4D-Humans (PHALP) and TRC.
+
+Most of these files also have 2D keypoints. Each reader returns a `People` table.
+"""
 
 import csv
 import logging
@@ -36,19 +39,31 @@ _log = logging.getLogger(__name__)
 
 
 def read_no_pose(timeline: Timeline) -> None:
-    """Read no pose, so that our network lifts it from the keypoints."""
+    """Read no file: flowpose's lifting network predicts the 3D pose from the 2D keypoints.
+
+    This is the reader of `pose: {format: none}`. It returns None, and ignores the `timeline` that
+    every reader is given.
+    """
 
 
 def read_npz_estimates(file: File, timeline: Timeline, axes: PoseAxes | None = None) -> People:
-    """Read the keypoints, the 3D joints or both of any tool from an npz file.
+    """Read one person's 2D keypoints, 3D joints or both from a plain npz file of any tool.
 
     Args:
-        file: An npz with the names `joints` (J,), and with `joints_2d` (F, J, 2) in px of the video
-            or `joints_3d` (F, J, 3) in m. `confidence` (F, J) is optional. Missing joints are NaN.
-        axes: Those of `joints_3d`; see `make_rows`.
+        file: An npz file with the joint names in `joints`, shape (J,), and at least one of
+            `joints_2d` in px of the original video, shape (F, J, 2), and `joints_3d` in m, shape
+            (F, J, 3), for F frames. `confidence`, shape (F, J), is optional. Missing joints are
+            NaN.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
+            the person's "crop", or any fixed axes of the "world". None means "crop" for MediaPipe's
+            joints, and otherwise "camera".
+
+    Returns:
+        The person's joints in the frames that have any.
 
     Raises:
-        InputError: An array is missing, or has a wrong shape or range.
+        InputError: An array is missing, has a wrong shape or range, or does not fit the video.
     """
     content = read_joints_npz(file)
     skeleton = find_skeleton(get_strings(content, file, "joints"), f"{file}: joints")
@@ -64,16 +79,28 @@ def read_npz_estimates(file: File, timeline: Timeline, axes: PoseAxes | None = N
 def convert_arrays(
     source: File, timeline: Timeline, skeleton: Skeleton, arrays: Arrays, axes: PoseAxes | None
 ) -> People:
-    """Take the arrays of the format `npz`, which have one person in every frame.
+    """Convert per-frame arrays of one person's joints into a `People` table.
+
+    Args:
+        source: The file or another name of the arrays, for messages.
+        timeline: The video to which the arrays belong, and the mapping of their F frames to it.
+        skeleton: The names of the J joints.
+        arrays: Any of `joints_2d` in px of the original video, shape (F, J, 2), `confidence`, shape
+            (F, J), and `joints_3d` in m, shape (F, J, 3).
+        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
+            the person's "crop", or any fixed axes of the "world". None means "crop" for MediaPipe's
+            joints, and otherwise "camera".
+
+    Returns:
+        The person's joints in the frames that have any.
 
     Raises:
-        InputError: They do not fit the video, or a confidence is NaN or out of range.
+        InputError: The number of frames does not fit the video, or a confidence is NaN or out of
+            range.
     """
     if "confidence" in arrays and "joints_2d" in arrays:
         has_nan = np.isnan(arrays["confidence"][is_detected(arrays["joints_2d"])]).any()
-        check(
-            not has_nan, f"{source}: confidence", "a detected joint has the confidence NaN", "use 0"
-        )
+        check(not has_nan, f"{source}: confidence", "NaN for a detected joint", "replace it by 0")
     (length,) = set(map(len, arrays.values()))
     frames = timeline.locate(source, np.arange(length), is_array=True)
     floats = {name: array.astype(float) for name, array in arrays.items()}
@@ -81,14 +108,20 @@ def convert_arrays(
 
 
 def read_mediapipe(file: File, timeline: Timeline, camera: str) -> People:
-    """Read MediaPipe's landmarks from an npz file like the demo's.
+    """Read MediaPipe's 2D and 3D landmarks from an npz file like that of the demo.
 
     Args:
-        file: See resources/demo/README.md. The visibility is the confidence.
-        camera: A name in its array `cameras`.
+        file: An npz file with one person's landmarks for several cameras, as
+            resources/demo/README.md describes. MediaPipe's visibility is used as the confidence.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        camera: The camera to read, as a name in the file's array `cameras`.
+
+    Returns:
+        The person's 33 landmarks, in px of the original video and in m.
 
     Raises:
-        InputError: The camera or an array is missing, or an array has a wrong shape.
+        InputError: The camera or an array is missing, an array has a wrong shape, or the file does
+            not fit the video.
     """
     read_array = make_camera_reader(file, camera)
     points = read_array("image_px", "frames", len(MEDIAPIPE_33), 2)
@@ -107,12 +140,22 @@ def read_mediapipe(file: File, timeline: Timeline, camera: str) -> People:
 
 
 def read_phalp(file: File, timeline: Timeline, axes: PoseAxes = "crop") -> People:
-    """Read 4D-Humans' `demo_<video>.pkl`. Its keypoints are only projections of its poses.
+    """Read 3D poses, and their projections as keypoints, from 4D-Humans' `demo_<video>.pkl`.
 
-    The file is that of PHALP, the tracker of 4D-Humans (Goel et al., ICCV 2023).
+    The file is written by PHALP, the tracker of 4D-Humans (Goel et al., ICCV 2023). Poses that
+    PHALP only predicts for an occluded person are left out.
+
+    Args:
+        file: The joblib file with PHALP's results for each frame.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
+            the person's "crop", or any fixed axes of the "world".
+
+    Returns:
+        The 14 METRO_14 joints of all people, in px of the original video and in m.
 
     Raises:
-        InputError: The file is malformed, or has no people.
+        InputError: The file is malformed, does not fit the video, or has no people.
     """
     results: Any = read_joblib(file)
     keys = ("tracked_time", "tid", "size", "2d_joints", "3d_joints")
@@ -146,13 +189,23 @@ def read_phalp(file: File, timeline: Timeline, axes: PoseAxes = "crop") -> Peopl
 
 
 def read_trc(file: File, timeline: Timeline, axes: PoseAxes = "world") -> People:
-    """Read the markers of OpenCap, Pose2Sim or OpenSim from a TRC file.
+    """Read one person's 3D markers from a TRC file of OpenCap, Pose2Sim or OpenSim.
+
+    A warning is logged if the markers never move along one axis, as in the 2D estimates of
+    Sports2D.
 
     Args:
-        file: Has markers with names such as `LHip`, in m or mm.
+        file: A TRC file in m or mm, whose markers have names such as `LHip`.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
+            the person's "crop", or any fixed axes of the "world".
+
+    Returns:
+        The markers in m, without 2D keypoints.
 
     Raises:
-        InputError: The file is malformed, has no frames, or has no marker with a known name.
+        InputError: The file is malformed, does not fit the video, has no frames, or has no marker
+            with a known name.
     """
     with wrap_parse_errors(file, "markers in TRC with units of m or mm"):
         with Path(file).open(encoding="utf-8-sig", errors="replace", newline="") as stream:

@@ -1,4 +1,8 @@
-"""The tracker's people that 3DPW has labelled; see docs/benchmarks.md."""
+"""Select the tracks of flowpose's tracker that show a labelled person of the 3DPW data set.
+
+A video of 3DPW may show many people, but only one or two have ground truth. docs/benchmarks.md
+describes the evaluation that needs this selection.
+"""
 
 from dataclasses import replace
 
@@ -26,17 +30,19 @@ _VOTING_FRAMES = 31
 
 
 def read_labelled_track(file: File, timeline: Timeline, labels: File, person_id: int) -> People:
-    """Read those tracks of a `people.h5` that show a labelled person of 3DPW.
+    """Read the tracks in a `people.h5` that show one labelled person of the 3DPW data set.
 
-    A person who was hidden for a while has several tracks. They are joined.
+    A person who was hidden for a while may have several tracks. These are merged into one.
 
     Args:
-        file: The `people.h5` of the sequence's images.
-        labels: The `.pkl` of the sequence.
-        person_id: The place of the person in its lists, from 0.
+        file: The `people.h5` that flowpose's tracker has written for the sequence's images.
+        timeline: The video from which the file must have been made.
+        labels: 3DPW's `.pkl` file of the sequence.
+        person_id: The index of the person in the lists of that file, from 0.
 
     Returns:
-        One track. It has MediaPipe's joints; the labels only select them.
+        One track with the number 1. Its joints are MediaPipe's estimates: the labels only select
+        them.
 
     Raises:
         InputError: A file is malformed, the labels are of other images, or no track shows the
@@ -51,10 +57,19 @@ def read_labelled_track(file: File, timeline: Timeline, labels: File, person_id:
 
 
 def select_labelled_rows(people: People, recording: Recording, person_id: int) -> np.ndarray:
-    """Find the rows of tracks that show a labelled person.
+    """Find the tracker's detections that show one labelled person of a 3DPW sequence.
+
+    A detection matches if it is near this person's labelled 2D joints, and nearer to them than to
+    any other labelled person. The decision is smoothed along each track by a majority vote over
+    about a second, so that single bad estimates are not excluded from the evaluation.
+
+    Args:
+        people: The tracker's detections, with one row for each person in each frame.
+        recording: The labels of the sequence.
+        person_id: The index of the labelled person, from 0.
 
     Returns:
-        The indices of the rows, in the order of their frames. Each frame has at most one.
+        The indices of the matching rows, in the order of their frames. Each frame has at most one.
     """
     # Prefer 3DPW's 2D detections, which also exist in frames without a valid camera pose.
     is_detected = is_finite(recording.keypoints).sum(-1) >= _MIN_JOINTS
@@ -77,7 +92,12 @@ def select_labelled_rows(people: People, recording: Recording, person_id: int) -
 
 
 def _measure_distance(joints: Joints2D, labelled: Joints2D) -> Values:
-    """The mean distance in each row, per size of the labelled person; infinite without labels."""
+    """Measure the mean distance between detected and labelled 2D joints, for each detection.
+
+    Both arrays are in px, with the shape (n, 14, 2). The distance is divided by the diagonal of the
+    labelled person's bounding box, and left and right are swapped if that lowers it. It is infinite
+    if fewer than six joints are known in both.
+    """
     distances = np.full(len(joints), np.inf)
     rows = is_finite(joints + labelled).sum(1) >= _MIN_JOINTS
     joints, labelled = joints[rows], labelled[rows]

@@ -1,4 +1,8 @@
-"""Which frames of the video a file has. Its format says how it counts; nothing is guessed."""
+"""Map the frame numbers in another tool's file to the frames of the video.
+
+Each format defines how it counts frames, and the user can state an offset and a step with the
+file's config key `frames`. If the mapping is ambiguous, the file is refused: nothing is guessed.
+"""
 
 import logging
 import re
@@ -22,26 +26,33 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class Timeline:
-    """The video to which a file belongs.
+    """The mapping from the frame numbers in a file of estimates to the frames of its video.
+
+    Every reader of keypoints or poses gets a timeline, which also checks that the file belongs to
+    the video.
 
     Attributes:
-        header: The frames that are used. People are numbered within each of its shots.
-        frames: The file's key `frames`: its number n is the frame `first + n * step`. Without that
-            key, the file has every frame.
+        header: The video, and the frames selected for processing. People are numbered within each
+            shot of these frames.
+        frames: The file's config key `frames`, with the entries `first` and `step`. The file's
+            frame n is then the video's frame `first + n * step`. None means that both count the
+            same frames.
     """
 
     header: FramesHeader
     frames: Mapping[str, int] | None = None
 
     def check_fingerprint(self, source: File, fingerprint: str) -> None:
-        """Check that a file which flowpose has written was made from this video.
+        """Check, by comparing hashes, that one of flowpose's own files was made from this video.
 
-        Size and length do not show that, because those of synchronised cameras are equal.
+        The image size and the length are not enough, because they are equal for synchronised
+        cameras.
 
         Args:
-            source: The file, for messages.
-            fingerprint: The `VideoInfo.fingerprint` that the file has stored. If the file or the
-                video has none, a warning says that the two cannot be compared.
+            source: The name of the file, for messages.
+            fingerprint: The hash of the video that is stored in the file (`VideoInfo.fingerprint`),
+                or "". If only one of the file and the video has a hash, a warning says that they
+                cannot be compared.
 
         Raises:
             InputError: The file was made from another video.
@@ -61,17 +72,25 @@ class Timeline:
     def locate(
         self, source: File, numbers: Indices, length: int | None = None, *, is_array: bool = False
     ) -> Indices:
-        """Convert the frame numbers of a file to those of the video.
+        """Convert a file's frame numbers to the video's, and check that their lengths agree.
+
+        The lengths may differ by two frames, because decoders disagree about the end of a video. A
+        file may be shorter if the user has set its key `frames`. Otherwise, a shorter file is
+        accepted with a warning only if it does not state its length and covers more than half of
+        the video.
 
         Args:
-            source: The file, for messages.
-            numbers: That of each row, counted from 0.
+            source: The name of the file, for messages.
+            numbers: The file's frame number of each detection, counted from 0, shape (n,).
             length: How many frames the tool has processed, if the file says so.
-            is_array: Whether the file has no numbers, but a row for each frame. It must then reach
-                the end of the video.
+            is_array: Whether the file is an array with one entry for each frame. Such a file must
+                always reach the end of the video.
+
+        Returns:
+            The frame number in the video of each detection, shape (n,).
 
         Raises:
-            InputError: The file has nobody, or too many frames for the video, or too few.
+            InputError: The file has no detections, or has too many or too few frames for the video.
         """
         check(len(numbers), source, "the file contains no people")
         first, step = (self.frames["first"], self.frames["step"]) if self.frames else (0, 1)
@@ -94,41 +113,50 @@ class Timeline:
     def locate_names(
         self, source: File, names: Sequence[str], first: int | None, *, has_all: bool = False
     ) -> Indices:
-        """Find the frames that a tool has named: by the video's images, or else by their numbers.
+        """Convert the image or file names that a tool uses for frames to the video's frame numbers.
+
+        If the video is a folder of images with these names, and the file's key `frames` is not set,
+        the names are matched directly. Otherwise, the number at the end of each name is its frame
+        number.
 
         Args:
-            source: The file or the folder, for messages.
-            names: One for each frame, without a suffix.
-            first: The number that the tool gives to the first frame of a video. None if the names
-                are those of images, which may count from anywhere.
-            has_all: Whether the tool also names the frames without people.
+            source: The name of the file or the folder, for messages.
+            names: One name for each frame, without a suffix, such as `walk_000012`.
+            first: The number that the tool gives to the first frame of a video, 0 or 1. None if the
+                names are those of images, which may count from anywhere.
+            has_all: Whether the tool also names the frames without people, so that the highest
+                number shows how many frames it has processed.
 
         Returns:
-            The frame of each name; -1 for an image that was taken out of the video's folder.
+            The frame number of each name, or -1 for an image that is no longer in the video's
+            folder.
 
         Raises:
-            InputError: The names do not say which frames they are, or do not fit the video.
+            InputError: The names do not show which frames they are, or do not fit the video.
         """
         video = self.header.video
         if not self.frames and set(video.stems) & set(names):
             return _match_images(names, video.stems, source)
         is_shifted_twice = first == 1 and self.frames and self.frames["first"] < 0
-        check(
-            not is_shifted_twice, source, "flowpose already counts it from 1", "omit frames.first"
-        )
+        problem = "flowpose already corrects for this format's counting from 1"
+        check(not is_shifted_twice, source, problem, "remove frames.first")
         numbers = _parse_numbers(names, source) - (first or 0)
         low, high = numbers.min(), numbers.max()
         # If the highest number equals the number of frames, the names may count from 1.
         is_clear = low == 0 or first == 1 or (first == 0 and high != video.n_frames)
         problem = f"the frame numbers begin at {low}, so it is unclear whether they count from 0"
-        remedy = (
-            "set the file's key frames to {first: 0} if so, or {first: -1} if they count from 1"
-        )
+        remedy = "set the file's key frames to {first: 0} if so, or to {first: -1} if from 1"
         check(is_clear or self.frames, source, problem, remedy)
         return self.locate(source, numbers, int(high) + 1 if has_all else None)
 
 
 def _match_images(names: Sequence[str], images: Sequence[str], source: File) -> Indices:
+    """Look up the position of each name in the list of a video's image names, or -1 if absent.
+
+    Raises:
+        InputError: Each list has names that the other lacks, which suggests another numbering. The
+            message names `source`.
+    """
     # Either may be a subset of the other. If neither is, they may be numbered differently.
     extra, missing = sorted(set(names) - set(images)), sorted(set(images) - set(names))
     problem = f"the file for {extra[:1]} has no image, and the image {missing[:1]} has no file"
@@ -138,6 +166,12 @@ def _match_images(names: Sequence[str], images: Sequence[str], source: File) -> 
 
 
 def _parse_numbers(names: Sequence[str], source: File) -> Indices:
+    """Extract the frame number at the end of each file name, such as 12 from `walk_0012`.
+
+    Raises:
+        InputError: A name does not end in a number, or two names have the same number. The message
+            names `source`.
+    """
     matches = [re.search(r"\d+$", name) for name in names]
     numbers = np.array([int(match[0]) for match in matches if match], int)
     problem = f"file names must end in a frame number, found {names[0]}"

@@ -1,7 +1,7 @@
-"""The IDs that another tool has given to its people, and which of them can be believed.
+"""Parse the track IDs that another tool has given to people, and discard unreliable ones.
 
-Many formats have a field for an ID even if the tool has not tracked anybody. The field then has a
-placeholder, or the person's place in the list of their frame.
+Many formats have a field for an ID even if the tool has not tracked anybody. The field then holds a
+placeholder, or just the person's position in the list of their frame.
 """
 
 import logging
@@ -31,10 +31,16 @@ _log = logging.getLogger(__name__)
 
 
 def parse_ids(values: Sequence[object]) -> ToolIds:
-    """Convert the ID field of each row to text, and its placeholders to "".
+    """Convert another tool's track IDs to strings, with "" for detections that have no real ID.
 
-    Placeholders are None, NaN, negative numbers, and 0 if no row has another ID. OpenPose and
-    AlphaPose wrap an ID in a list.
+    None, NaN and negative numbers are placeholders. So is 0, if no detection has another ID.
+
+    Args:
+        values: The ID field of each detection, as the file has it. OpenPose and AlphaPose wrap an
+            ID in a list.
+
+    Returns:
+        An array of strings, shape (n,).
 
     Examples:
         >>> parse_ids([7, 7.0, [3], "Ada", 0, None, [-1]]).tolist()
@@ -45,6 +51,7 @@ def parse_ids(values: Sequence[object]) -> ToolIds:
 
 
 def _parse_id(value: object) -> str:
+    """Convert one track ID to a string, or to "" if it is None, NaN, negative or an empty list."""
     if isinstance(value, list):
         return _parse_id(value[0]) if value else ""
     if isinstance(value, int | float | np.number):
@@ -53,20 +60,25 @@ def _parse_id(value: object) -> str:
 
 
 def drop_false_ids(shot: People) -> ToolIds | None:
-    """Remove the IDs that do not follow one person through a shot, and warn of them.
+    """Discard another tool's track IDs that do not follow one person through a shot.
 
-    Such an ID is often on two people in one frame, or it leaps to the place that another ID had in
-    the frame before. The second happens if the IDs only count the people of each frame. If an ID is
-    only seldom on two people, just these rows lose it.
+    An ID is discarded if it is often on two people in the same frame, or if it leaps to the
+    position that another ID had in the previous frame. The second happens if the IDs only count the
+    people of each frame, and both IDs are then discarded. If an ID is only rarely on two people,
+    just these detections lose it. A warning names the discarded IDs.
+
+    Args:
+        shot: The detections of one shot, with one row for each person in each frame.
 
     Returns:
-        The `tool_ids` of the shot, with "" in all rows of these IDs.
+        The ID of each detection, with "" where it was discarded. None if the source has no IDs.
     """
     ids, keypoints, sizes = shot.tool_ids, shot.keypoints, box_size(shot.boxes)
     if ids is None or not any(ids):
         return ids
 
     def measure(row: int, other: int) -> float:
+        """Measure the median distance between two detections' keypoints, in sizes of a person."""
         distances = norm(keypoints[row] - keypoints[other]) / max(sizes[row], sizes[other])
         known = distances[np.isfinite(distances)]
         return float(np.median(known)) if len(known) else np.nan

@@ -183,13 +183,24 @@ def track_shots(
 
 
 def _split_frames(bounds: list[int], step: int) -> list[range]:
-    """List the used frames of the shots between these bounds, if they are enough for a pose."""
+    """Split every `step`-th frame into shots, and drop the shots that are too short for a pose.
+
+    `bounds` has the first frame, the first frame of each further shot, and the end (exclusive).
+    Each returned range has the numbers of the selected frames in one shot.
+    """
     shots = (range(a + (bounds[0] - a) % step, b, step) for a, b in pairwise(bounds))
     return [shot for shot in shots if len(shot) >= MIN_FRAMES]
 
 
 def log_people(people: People) -> None:
-    """Say when each person is seen, why they are lost, and who may be a picture."""
+    """Log the frames in which each tracked person is visible, and warn of suspicious tracks.
+
+    A warning is logged for a person who never moves, and for a track that ends because the person
+    can no longer be distinguished from another one. Spectators get no warning.
+
+    Args:
+        people: The result of flowpose's tracker.
+    """
     for number in range(1, people.count + 1):
         frames = people.frames[people.numbers == number]
         first, last = frames[0], frames[-1]

@@ -1,4 +1,8 @@
-"""The files of VideoPose3D. In its keypoints, the frames that its script has filled are found."""
+"""Readers of VideoPose3D's 3D poses and of its 2D input keypoints.
+
+VideoPose3D's script fills the frames without a detection with made-up keypoints, and does not mark
+them. The reader of the keypoints recognises these frames and leaves them out.
+"""
 
 import logging
 
@@ -29,13 +33,19 @@ _log = logging.getLogger(__name__)
 
 
 def read_videopose3d_poses(file: File, timeline: Timeline, axes: PoseAxes = "camera") -> People:
-    """Read the `.npy` that VideoPose3D's `run.py` writes with `--viz-export`.
+    """Read 3D poses from the `.npy` file that VideoPose3D's `run.py` writes with `--viz-export`.
 
     Args:
-        file: The 17 joints of Human3.6M in every frame of the video, in m, shape (F, 17, 3).
+        file: An array with the 17 joints of Human3.6M in every frame, in m, shape (F, 17, 3).
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
+            the person's "crop", or any fixed axes of the "world".
+
+    Returns:
+        The 3D joints of one person, without 2D keypoints.
 
     Raises:
-        InputError: The file is malformed, or has another shape.
+        InputError: The file is malformed, has another shape, or does not fit the video.
     """
     with wrap_parse_errors(file, "an npy file of plain numbers"):
         content = np.load(file, allow_pickle=False)
@@ -44,20 +54,24 @@ def read_videopose3d_poses(file: File, timeline: Timeline, axes: PoseAxes = "cam
 
 
 def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None = None) -> People:
-    """Read VideoPose3D's `data_2d_custom_<name>.npz`.
+    """Read 2D keypoints from VideoPose3D's input file `data_2d_custom_<name>.npz`.
 
-    Its script `prepare_data_2d_custom.py` keeps the most confident person of each frame. It fills
-    frames without anybody: by linear interpolation, and with copies at both ends of the video.
+    VideoPose3D's script `prepare_data_2d_custom.py` stores the most confident person of each frame.
+    It fills frames without a detection by linear interpolation, and with copies at both ends of the
+    video. These filled frames are recognised and left out.
 
     Args:
-        file: An npz whose pickled entries `positions_2d` and `metadata` have one or more videos.
-        video: The name of one of them, such as `walk.mp4`. None if there is only one.
+        file: An npz file whose pickled entries `positions_2d` and `metadata` describe one or more
+            videos.
+        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        video: The name of the video to read from the file, such as `walk.mp4`. It may be None if
+            the file has only one.
 
     Returns:
-        The keypoints of the frames that were not filled. Their confidence is 1.
+        The 17 COCO keypoints of one person in px of the original video, all with the confidence 1.
 
     Raises:
-        InputError: The file is malformed, or lacks the video.
+        InputError: The file is malformed, lacks the named video, or does not fit the video.
     """
     where = f"{file}: positions_2d"
     with wrap_parse_errors(file, "a file from VideoPose3D's prepare_data_2d_custom.py"):
@@ -82,7 +96,11 @@ def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None
 
 
 def _find_interpolated(points: Points2D) -> FrameMask:
-    """Find the frames whose keypoints (px) all lie on the lines between two other frames."""
+    """Find the frames whose keypoints were linearly interpolated between two other frames.
+
+    In such a frame, all keypoints (px, shape (T, 17, 2)) lie on straight lines up to rounding
+    errors, which real detections never do. The result is a mask of shape (T,).
+    """
     tolerance = _ROUNDING * np.nanmax(np.abs(points), initial=0)
     is_straight = np.abs(np.diff(points, 2, axis=0)).max((1, 2)) <= tolerance
     is_interpolated = np.zeros(len(points), bool)
@@ -98,7 +116,11 @@ def _find_interpolated(points: Points2D) -> FrameMask:
 
 
 def _count_copies(points: Points2D) -> int:
-    """Count the frames at the start that are copies of the first detection."""
+    """Count the frames at the start of a sequence that are copies of the first real detection.
+
+    `points` are keypoints in px, shape (T, 17, 2). The result is 0 if they never move, or if their
+    motion starts smoothly, because the identical frames then show a person at rest.
+    """
     steps = np.diff(points, axis=0).reshape(-1, 2 * len(COCO_17))
     moving = np.flatnonzero(steps.any(1))
     if not len(moving) or _starts_from_rest(steps[moving[0] :]):
@@ -107,7 +129,12 @@ def _count_copies(points: Points2D) -> int:
 
 
 def _starts_from_rest(steps: Float[np.ndarray, "n coordinates"]) -> bool:
-    """Tell whether a motion begins smoothly, as that of exact keypoints after a rest does."""
+    """Tell whether a motion accelerates smoothly from rest, given its first two displacements.
+
+    Each row of `steps` has the displacements of all keypoints between two frames. The motion is
+    smooth if the second row points in the same direction as the first, and is more than twice as
+    long.
+    """
     if len(steps) < 2:
         return False
     first, second = np.linalg.norm(steps[:2], axis=1)
