@@ -2,12 +2,14 @@
 
 from dataclasses import replace
 
+import h5py
 import numpy as np
 import pytest
 from given_people import from_arrays, video
 from walker import FOCAL_PX, SIZE, JointFlow, walker
 
 from flowpose.guided.refine_pose import refine_pose
+from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.storage.pose_file import read_initial_estimate, write_initial_estimate
 from flowpose.paper.refine_pose_paper import refine_pose_paper
 from flowpose.people.join import assemble_estimates
@@ -60,3 +62,17 @@ def test_only_the_paper_uses_the_keypoints_of_bad_frames(initial, refine, uses_t
     ignored = refine(with_confidence(initial, initial.keypoints.confidence)).joints_camera
     assert np.abs(used - ignored).max() > 1e-3
     np.testing.assert_array_equal(joints, used if uses_them else ignored)
+
+
+@pytest.mark.parametrize("is_foreign", [False, True])
+def test_an_older_file_of_people_takes_all_flags_from_its_only_one(
+    tmp_path, provenance, is_foreign
+):
+    people = from_arrays("a.npz", video(T, SIZE), joints_2d=SCENE.pixels)
+    path = tmp_path / "people.h5"
+    write_people(path, {"tracks": replace(people, needs_checks=is_foreign)}, provenance)
+    assert read_people(path).clamped_to_image and read_people(path).may_have_bad_frames
+    with h5py.File(path, "r+") as h5:
+        del h5["tracks"].attrs["clamped_to_image"], h5["tracks"].attrs["may_have_bad_frames"]
+    older = read_people(path)
+    assert older.clamped_to_image == older.may_have_bad_frames == is_foreign

@@ -148,7 +148,7 @@ ESTIMATES = from_arrays("p.npz", header(1), joints_2d=np.ones((1, 14, 2)))
 
 def find_bad_frames(joints_2d, header, people, px_per_m=None):
     jumps = find_jumps(joints_2d, header, people, px_per_m)
-    report_jumps(jumps, header, "", strict=True)
+    report_jumps(jumps, header, "", strict=people.needs_checks)
     return jumps.is_bad
 
 
@@ -203,7 +203,7 @@ def test_frames_without_anybody_do_not_hide_a_change(body):
 def test_short_outliers_are_no_identity_switch(body, outliers):
     joints_2d = shift_person(body, 3 * np.isin(np.arange(18), outliers))
     assert np.flatnonzero(find_bad_frames(joints_2d, header(18), ESTIMATES)).tolist() == outliers
-    own = replace(ESTIMATES, may_have_bad_frames=False)
+    own = replace(ESTIMATES, needs_checks=False, may_have_bad_frames=False)
     assert not find_bad_frames(joints_2d, header(18), own).any()
 
 
