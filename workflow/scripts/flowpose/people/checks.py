@@ -73,7 +73,7 @@ def check_estimates(
 
     if n_people > 1 and given and not poses.has_boxes:
         message = (
-            "%s has only one pose, but %d people are visible. It is used for person %d, but may "
+            "%s: there is one pose, but %d people are visible. It is used for person %d, but may "
             "be of somebody else (add joints_2d to the file, or set boxes: true for a model)"
         )
         _log.warning(message, poses.source, n_people, person.numbers[0])

@@ -68,7 +68,7 @@ def parse_result(
                 rows[kind] = np.array([parse(person, len(skeleton), name) for person in people])
     n_poses, n_keypoints = (len(rows.get(kind, ())) for kind in ("pose", "keypoints"))
     is_matched = n_poses in (0, n_keypoints) or (n_poses, n_keypoints) == (1, 0)
-    problem = f"the number of poses is {n_poses}, but the number of keypoint sets is {n_keypoints}"
+    problem = f"the result has poses for {n_poses} of its people, but keypoints for {n_keypoints}"
     check(is_matched, where, problem, KEYPOINTS_REMEDY)
     return rows
 

@@ -100,7 +100,7 @@ def convert_arrays(
     """
     if "confidence" in arrays and "joints_2d" in arrays:
         has_nan = np.isnan(arrays["confidence"][is_detected(arrays["joints_2d"])]).any()
-        check(not has_nan, f"{source}: confidence", "NaN for a detected joint", "replace it by 0")
+        check(not has_nan, f"{source}: confidence", "NaN although joints_2d are known", "use 0")
     (length,) = set(map(len, arrays.values()))
     frames = timeline.locate(source, np.arange(length), is_array=True)
     floats = {name: array.astype(float) for name, array in arrays.items()}
