@@ -168,7 +168,7 @@ def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
     frames = f"frames of {size[0]} x {size[1]} px"
     person_px = float(np.median(measure_person_size(joints_2d)))
     problem = f"the person measures only {person_px:.1f} px in {frames}"
-    remedy = f"at least {_MIN_PERSON_SIZE_PX} px are needed. Are the 2D joints in px of the video?"
+    remedy = f"the minimum is {_MIN_PERSON_SIZE_PX} px. Are the 2D joints fractions instead of px?"
     check(person_px >= _MIN_PERSON_SIZE_PX, where, problem, remedy)
     # The video may show only the upper body, so up to half of the joints may be outside it.
     in_video = header.crop.to_video(joints_2d)
