@@ -2,6 +2,7 @@
 # new weights, and optimises the pose against that flow:
 #
 #     pose_0, flow_0 -> weights_1 -> flow_1 -> pose_1 -> weights_2 -> flow_2
+from flowpose.paper.cycles import count_refinements
 from flowpose.settings import PaperSettings
 from flowpose.settings.parts import PAPER_METHOD
 
@@ -16,8 +17,7 @@ PAPER_POSE = CyclePaths(INITIAL_POSE, f"{PAPER}/pose_{{cycle}}.h5")
 ALGORITHMS["paper"] = Algorithm(
     parts=PAPER_METHOD,
     refinement=PaperSettings,
-    # The paper ends with a finetuning, but a single cycle should improve the pose, too.
-    pose=lambda parts: PAPER_POSE.after(max(1, parts["cycles"] - 1)),
+    pose=lambda parts: PAPER_POSE.after(count_refinements(parts["cycles"])),
     flow=lambda parts: PAPER_FLOW.after(0 if parts["finetuning"] == NONE else parts["cycles"]),
     losses=lambda parts: [
         PAPER_LOSS.after(k + 1) for k in range(parts["cycles"]) if parts["finetuning"] != NONE

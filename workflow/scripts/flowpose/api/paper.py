@@ -18,6 +18,7 @@ from flowpose.api.settings import FinetuningPart, FlowPart, Keys, parse_flow, pa
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
+from flowpose.paper.cycles import count_refinements
 from flowpose.settings import FinetuningSettings, FlowSettings, PaperSettings
 from flowpose.settings.parts import PAPER_METHOD
 from flowpose.types.pose import Pose
@@ -91,8 +92,7 @@ def bootstrap(
                 clip, network, earlier, flow=flow, finetuning=finetuning, device=device
             )
         )
-        # The paper ends with a finetuning, but a single cycle should improve the pose, too.
-        if cycle < cycles or cycle == 1:
+        if cycle <= count_refinements(cycles):
             pose = refine_pose_paper(clip, flows[-1], refinement=refinement)
         poses.append(pose)
     assert network is not None
