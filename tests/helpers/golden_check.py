@@ -139,7 +139,7 @@ def check_pose(case: Case) -> Iterator[Row]:
     for i, step in enumerate(case["grad_steps"]):
         if step in trace:
             variables = as_variables(*trace[step])
-            gradients = torch.autograd.grad(energy(*variables), variables)
+            gradients = torch.autograd.grad(sum(energy.terms(*variables).values()), variables)
             for name, gradient in zip(("grad_X", "grad_cam"), gradients, strict=True):
                 actual = gradient.numpy()
                 expected = case[name][i].reshape(actual.shape)

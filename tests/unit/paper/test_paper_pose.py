@@ -110,6 +110,10 @@ def make_energy(joints, camera, points, detected, flow, weights):
     )
 
 
+def add_terms(energy, variables):
+    return sum(energy.terms(*variables).values())
+
+
 @pytest.fixture
 def perturbed(problem, rng):
     """Joints and cameras near those of the problem, where every term of the energy is above 0."""
@@ -129,7 +133,7 @@ def flat_gradient(loss, variables):
 def test_energy_and_gradient_are_those_of_the_specification(problem, perturbed):
     exact = in_float64(perturbed)
     naive = NaiveEnergy(*problem, PaperWeights())(*exact)
-    loss = make_energy(*problem, PaperWeights())(*perturbed)
+    loss = add_terms(make_energy(*problem, PaperWeights()), perturbed)
     assert loss.item() == pytest.approx(naive.item(), rel=1e-5)
     gradient, expected = flat_gradient(loss, perturbed), flat_gradient(naive, exact)
     assert (gradient - expected).norm() <= 1e-5 * expected.norm()
@@ -142,14 +146,14 @@ def test_each_term_is_weighted_and_averaged_over_all_frames(problem, perturbed):
         expected = [frame[name].item() for frame in naive if name in frame]
         terms = energy_terms(energy, *perturbed)
         np.testing.assert_allclose(terms[name], expected, rtol=1e-4, err_msg=name)
-        assert energy(*perturbed).item() == pytest.approx(7 * sum(expected) / T, rel=1e-5)
+        assert add_terms(energy, perturbed).item() == pytest.approx(7 * sum(expected) / T, rel=1e-5)
 
 
 def test_detections_are_compared_in_float64_and_the_rest_in_float32(problem, perturbed):
     energy = make_energy(*problem, PaperWeights())
     terms = energy_terms(energy, *perturbed)
     assert {name for name, term in terms.items() if term.dtype == np.float64} == {"keypoints"}
-    assert flat_gradient(energy(*perturbed), perturbed).dtype == torch.float32
+    assert flat_gradient(add_terms(energy, perturbed), perturbed).dtype == torch.float32
 
 
 def standing_still(body, shift=(0, 0)):

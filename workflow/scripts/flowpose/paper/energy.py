@@ -62,10 +62,6 @@ class PaperEnergy:
         user_weights = {name: term.weight for name, term in self._user_terms.items()}
         self._weights = weights.model_dump() | user_weights
 
-    def __call__(self, joints: JointsTensor, camera: CameraTensor) -> Scalar:
-        """Compute the energy per frame, in float64, of joints (m) and cameras (s, tx, ty)."""
-        return sum_terms(self.terms(joints, camera))
-
     def terms(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Scalar]:
         """Compute the weighted terms of the energy per frame, by their names."""
         return {
@@ -142,11 +138,6 @@ class PaperEnergy2D:
         prior_term = self._weights.prior * _smooth_l1(joints_2d - self._keypoints)
         flow_term = self._weights.flow * _smooth_l1(flow_residual[has_flow])
         return {"prior": prior_term / len(joints_2d), "flow": flow_term / len(joints_2d)}
-
-
-def sum_terms(terms: Mapping[str, Scalar]) -> Scalar:
-    """Add the weighted terms of an energy."""
-    return torch.stack(list(terms.values())).sum()
 
 
 def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:

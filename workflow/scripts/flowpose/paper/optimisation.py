@@ -16,7 +16,7 @@ from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
-from flowpose.paper.energy import PaperEnergy, PaperEnergy2D, sum_terms
+from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
 from flowpose.paper.sampling import VideoPixels
 from flowpose.paper.user_terms import load_user_term
 from flowpose.settings import PaperSettings
@@ -158,7 +158,7 @@ def _minimize(
         terms = compute_terms(*variables)
         if step == 1:
             first_terms = terms
-        loss = sum_terms(terms)
+        loss = torch.stack(list(terms.values())).sum()
         losses.append(loss.item())
         check(math.isfinite(losses[-1]), "pose", f"the energy is not finite at step {step}", remedy)
         update(torch.autograd.grad(loss, variables, materialize_grads=True))
