@@ -73,21 +73,14 @@ def finetune(
             own_flows = _spool((flow for _, flow in estimated), file, options.scratch)
         if settings.mode == "fast":
             forward = network.make_fast_pass(frames, own_flows)
-        targets = _draw_targets(own_flows, pose, settings, header)
+
+        def load_target(t: int) -> Flow:
+            scale = float(header.scales[t].mean()) if header else 1
+            return draw_target(own_flows[t], pose, t, settings.limb_width, scale)
+
+        targets = LazyStream(load_target, pairs)
         plan = plan_steps(len(pairs), settings, network.fast_learning_rate)
         return train(forward, plan, targets, settings.loss, options)
-
-
-def _draw_targets(
-    flows: Flows, pose: Pose, settings: FinetuningSettings, header: FramesHeader | None
-) -> Flows:
-    """Draw the pose's motion over each flow when it is read, px. `finetune` has the arguments."""
-
-    def draw(t: int) -> Flow:
-        scale = float(header.scales[t].mean()) if header else 1
-        return draw_target(flows[t], pose, t, settings.limb_width, scale)
-
-    return LazyStream(draw, range(len(flows)))
 
 
 def _spool(flows: Iterable[Flow], file: io.RawIOBase, folder: File | None) -> Flows:

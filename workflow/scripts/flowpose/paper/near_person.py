@@ -4,7 +4,6 @@ from collections.abc import Iterable, Iterator
 
 import cv2
 import numpy as np
-from jaxtyping import Float
 
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import Flow, Mask
@@ -26,7 +25,14 @@ def mask_near_person(initial: InitialEstimate) -> Stream[Mask]:
     width, height = initial.header.crop.size
 
     def draw(t: int) -> Mask:
-        return _draw_hull(joints[t][is_finite(joints[t])], round(margin_px), (height, width))
+        points = joints[t][is_finite(joints[t])]
+        mask = np.zeros((height, width), np.uint8)
+        if len(points):
+            # OpenCV's coordinates would overflow for a joint that is very far outside.
+            hull = cv2.convexHull(np.rint(points.clip(-(2**14), 2**14)).astype(np.int32))
+            cv2.fillConvexPoly(mask, hull, 1)
+            cv2.polylines(mask, [hull], isClosed=True, color=1, thickness=2 * round(margin_px))
+        return mask > 0
 
     return LazyStream(draw, range(len(joints)))
 
@@ -41,14 +47,3 @@ def round_far_from_person(flows: Iterable[Flow], initial: InitialEstimate) -> It
         is_near = masks[t]
         # Adding 0 turns -0 into 0, which compresses better.
         yield np.where(is_near[..., None], flow, np.rint(flow / _STEP_PX) * _STEP_PX + 0)
-
-
-def _draw_hull(points: Float[np.ndarray, "n 2"], margin_px: int, shape: tuple[int, int]) -> Mask:
-    """Mark the pixels within a margin of the convex hull of points (px)."""
-    mask = np.zeros(shape, np.uint8)
-    if len(points):
-        # OpenCV's coordinates would overflow for a joint that is very far outside.
-        hull = cv2.convexHull(np.rint(points.clip(-(2**14), 2**14)).astype(np.int32))
-        cv2.fillConvexPoly(mask, hull, 1)
-        cv2.polylines(mask, [hull], isClosed=True, color=1, thickness=2 * margin_px)
-    return mask > 0

@@ -96,13 +96,9 @@ class FlowSampler:
         xy = points.astype(np.float64)
         floor = np.floor(xy)
         is_integer = ((floor == xy) & (xy < self.size)).all(-1, keepdims=True)
+        is_unreadable = is_integer & (floor < -self.size)
         problem = "a joint is too far outside the image for the paper's lookup of the flow"
-        check(
-            not (is_integer & (floor < -self.size)).any(),
-            "pose",
-            problem,
-            "use the algorithm guided",
-        )
+        check(not is_unreadable.any(), "pose", problem, "use the algorithm guided")
 
         last = self.size - 1
         pixels = np.where(is_integer, floor % self.size, floor.clip(-1, last)).astype(int)

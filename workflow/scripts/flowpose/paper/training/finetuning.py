@@ -10,10 +10,11 @@ from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flows, Losses
+from flowpose.errors import check
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.tensors import upload
 from flowpose.paper.training.checkpoints import Checkpoint, TrainingOptions
-from flowpose.paper.training.loss_log import LossLog, check_gradients, check_trainable
+from flowpose.paper.training.loss_log import LossLog, check_gradients
 from flowpose.paper.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings
 
@@ -60,7 +61,7 @@ def train(
             disk is full.
     """
     model, checkpoint = forward.model, options.resume_from
-    check_trainable(model)
+    check(list(model.parameters()), "flow.model", "it has no parameters, so it cannot be finetuned")
     device = next(model.parameters()).device
     on_cpu = device.type == "cpu"
     n_pairs, order, learning_rates = plan

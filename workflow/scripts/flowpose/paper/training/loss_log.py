@@ -106,11 +106,6 @@ class LossLog:
                 file.write(text)
 
 
-def check_trainable(model: nn.Module) -> None:
-    """Raise an InputError if a network has no weights."""
-    check(list(model.parameters()), "flow.model", "it has no parameters, so it cannot be finetuned")
-
-
 def check_gradients(model: nn.Module, adam: torch.optim.Adam) -> None:
     """Check that the training reaches a network's weights, after steps with a loss above 0.
 
