@@ -110,9 +110,9 @@ class CustomNetwork(Network):
         Raises:
             InputError: The module returns something else than a flow of the images' size.
         """
-        options: dict[str, Any] = (
-            {"iterations": iterations or self.iterations} if self.iterations else {}
-        )
+        options: dict[str, Any] = {}
+        if self.iterations:
+            options["iterations"] = iterations or self.iterations
         if initial_flow is not None:
             options["initial_flow"] = self.upload(initial_flow)
         flow = self._call(*(image.contiguous() / 255 for image in images), **options)
@@ -157,9 +157,8 @@ class CustomEstimator(Estimator):
         """Estimate the flow from an RGB image to the next, px."""
         if initial_flow is None or not self._network.takes("initial_flow"):
             return self._run(image, next_image)
-        iterations = self._network.iterations and count_iterations_from_start(
-            self._network.iterations
-        )
+        own_iterations = self._network.iterations
+        iterations = count_iterations_from_start(own_iterations) if own_iterations else None
         return self._run(image, next_image, initial_flow, iterations)
 
     @torch.no_grad()

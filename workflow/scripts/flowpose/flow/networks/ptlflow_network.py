@@ -7,7 +7,7 @@ from torch import nn
 from torch.nn.functional import avg_pool2d
 
 from flowpose.arrays import File
-from flowpose.flow.networks.custom_network import CustomNetwork, FlowTensor, Images
+from flowpose.flow.networks.custom_network import CustomNetwork, Images
 from flowpose.flow.networks.padding import CELL_PX
 from flowpose.flow.networks.ptlflow_models import build_model, download_checkpoint, run_model
 from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
@@ -60,8 +60,9 @@ class PtlflowNetwork(CustomNetwork):
         changes = {"iters": options["iterations"]} if "iterations" in options else {}
         if "initial_flow" in options:
             # Its input `prev_preds` is no start for this pair: it is warped forward first.
-            positions = self._locate_start(images, options["initial_flow"])
-            changes["initialize_flow"] = lambda _: positions
+            grid, _ = self.model.initialize_flow(images)  # type: ignore[operator]
+            positions = grid + avg_pool2d(options["initial_flow"], CELL_PX) / CELL_PX
+            changes["initialize_flow"] = lambda _: (grid, positions)
         attributes = vars(self.model)
         earlier = {name: attributes[name] for name in changes.keys() & attributes.keys()}
         attributes |= changes
@@ -83,11 +84,6 @@ class PtlflowNetwork(CustomNetwork):
                 attributes["cached_pos_code"] = None
             if "weight" in attributes and hasattr(layer, "weight_h"):  # RAPIDFlow and others
                 attributes["weight"] = None
-
-    def _locate_start(self, images: Images, initial_flow: FlowTensor) -> tuple[Any, Any]:
-        """The positions of RAFT's cells in both images before its first iteration, in cells."""
-        grid, _ = self.model.initialize_flow(images)  # type: ignore[operator]
-        return grid, grid + avg_pool2d(initial_flow, CELL_PX) / CELL_PX
 
     def _make_checkpoint(self) -> dict[str, Any]:
         """What `ptlflow.get_model(name, ckpt_path=...)` loads."""

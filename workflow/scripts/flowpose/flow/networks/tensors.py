@@ -5,7 +5,7 @@ import torch
 from jaxtyping import Float, Shaped, UInt8
 from torch import Tensor
 
-from flowpose.flow.networks.padding import locate_image, pad
+from flowpose.flow.networks.padding import pad
 
 
 def pad_image(image: Shaped[np.ndarray, "H W c"], device: torch.device) -> Shaped[Tensor, "c h w"]:
@@ -14,11 +14,6 @@ def pad_image(image: Shaped[np.ndarray, "H W c"], device: torch.device) -> Shape
     Its border is repeated until its sides are multiples of 8 px, and at least 128 px.
     """
     return upload(pad(image), device).permute(2, 0, 1)
-
-
-def unpad(flow: Float[Tensor, "b c h w"], image_shape: tuple[int, int]) -> Float[Tensor, "b c H W"]:
-    """Return a view without the padding of `pad_image`, given the earlier height and width, px."""
-    return flow[..., *locate_image(image_shape)]
 
 
 def upload(array: Shaped[np.ndarray, "*n"], device: torch.device) -> Shaped[Tensor, "*n"]:

@@ -11,7 +11,7 @@ from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
 from flowpose.arrays import File
-from flowpose.errors import FlowposeError, check, wrap_parse_errors
+from flowpose.errors import FlowposeError, InputError, check, wrap_parse_errors
 
 # Training scripts often save the weights under one of these keys, beside the optimizer's state.
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")
@@ -47,12 +47,10 @@ def _find_damage(content: bytes) -> str | None:
     try:
         with zipfile.ZipFile(io.BytesIO(content)) as archive:
             # No checksum covers this flag. With it, PyTorch would not read the tensor's values.
-            folders = (
-                item.filename
-                for item in archive.infolist()
-                if item.external_attr & _IS_FOLDER and item.file_size
-            )
-            return archive.testzip() or next(folders, None)
+            for item in archive.infolist():
+                if item.external_attr & _IS_FOLDER and item.file_size:
+                    return item.filename
+            return archive.testzip()
     except Exception as error:  # zipfile raises many types for damaged files
         return repr(error)
 
@@ -74,13 +72,10 @@ def read_checkpoint(path: File, name: str) -> tuple[dict[str, Tensor], dict[str,
     check(Path(path).is_file(), path, "no such file", remedy)
     content = load_tensors(path)
     candidates = [content, *map(content.get, _STATE_KEYS)] if isinstance(content, dict) else []
-    states = [
-        item
-        for item in candidates
-        if isinstance(item, dict) and item and all(map(torch.is_tensor, item.values()))
-    ]
-    check(states, path, "not a checkpoint: no dictionary of tensors", remedy)
-    return states[0], content
+    for state in candidates:
+        if isinstance(state, dict) and state and all(map(torch.is_tensor, state.values())):
+            return state, content
+    raise InputError(f"{path}: not a checkpoint: no dictionary of tensors ({remedy})")
 
 
 def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: str) -> None:

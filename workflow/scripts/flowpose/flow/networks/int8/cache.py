@@ -3,14 +3,13 @@
 No rule does that. It would also run for jobs on a GPU, or else another device would outdate flows.
 """
 
-import hashlib
 import logging
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
-from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.disk_cache import Cache, hash_arrays
 from flowpose.flow.networks.int8.compiled import Int8Raft, read_int8_raft, write_int8_raft
 from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.locks import exclusive
@@ -54,7 +53,7 @@ def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int
     """A new result is also stored under the digest of its encoders, for the finetuned networks."""
 
     def locate(digest: str) -> Path:
-        key = hashlib.sha256(f"{digest} {model} {cache.code}".encode()).hexdigest()[:32]
+        key = hash_arrays(f"{digest} {model} {cache.code}", [])
         return cache.folder / "int8" / f"{key}.zip"
 
     with exclusive(locate(digest).with_suffix(".lock"), quiet=True):

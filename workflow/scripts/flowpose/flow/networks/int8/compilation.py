@@ -12,10 +12,9 @@ from flowpose.flow.networks.int8.compiled import Int8Raft
 from flowpose.flow.networks.int8.dead_leaves import draw_pair
 from flowpose.flow.networks.int8.estimator import OpenVinoEstimator, import_openvino
 from flowpose.flow.networks.int8.quantization import quantize_raft
-from flowpose.flow.networks.network import open_network
+from flowpose.flow.networks.network import Network, open_network
 from flowpose.flow.networks.raft.encoders import hash_encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
-from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.settings import FlowSettings
 
@@ -49,11 +48,10 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
     settings = FlowSettings(model=model, iterations=_ITERATIONS, precision="float32")
     # With one thread, the result is the same for any number of cores.
     with open_network(settings, weights, "cpu", threads=1) as raft:
-        assert isinstance(raft, RaftNetwork)
         return replace(_compile_and_test(raft), encoders=hash_encoders(raft.model))
 
 
-def _compile_and_test(raft: RaftNetwork) -> Int8Raft:
+def _compile_and_test(raft: Network) -> Int8Raft:
     # Without OpenVINO, this fails before any work.
     import_openvino()
     pair, reference = draw_pair(_TEST_SEED), TorchEstimator(raft)

@@ -11,6 +11,8 @@ from flowpose.flow.networks.tensors import as_images
 PaddedFrame = UInt8[Tensor, "1 h w 3"]
 # These have a row and a column for each cell of 8 x 8 px.
 FeatureMap = Float[Tensor, "1 _ rows columns"]
+# The name of the submodule of torchvision's RAFT that computes each kind of encoding.
+_ENCODERS = {"features": "feature_encoder", "context": "context_encoder"}
 
 
 class Encoders:
@@ -21,14 +23,10 @@ class Encoders:
     """
 
     def __init__(self, raft: Network) -> None:
-        self._raft, model = raft, raft.model
-        self._encoders = {
-            "features": model.get_submodule("feature_encoder"),
-            "context": model.get_submodule("context_encoder"),
-        }
+        self._raft = raft
         self._folder = None
         if raft.cache and keeps_encodings(raft):
-            name = f"{hash_encoders(model)} {torch.__version__} {raft.precision}"
+            name = f"{hash_encoders(raft.model)} {torch.__version__} {raft.precision}"
             self._folder = raft.cache.open_encodings(name)
 
     def encode(self, kind: str, frame: PaddedFrame) -> FeatureMap:
@@ -38,7 +36,7 @@ class Encoders:
             kind: "features" are what is correlated with another frame. "context" is the first
                 hidden state and the context, before their activation functions.
         """
-        encoder = self._encoders[kind]
+        encoder = self._raft.model.get_submodule(_ENCODERS[kind])
         if not self._folder:
             return self._run(encoder, frame).permute(0, 3, 1, 2)
         key = hash_arrays(kind, [frame.numpy()])
@@ -68,5 +66,5 @@ def keeps_encodings(raft: Network) -> bool:
 def hash_encoders(model: nn.Module) -> str:
     """Hash the weights of RAFT's encoders on a CPU. A fast finetuning does not change them."""
     tensors = model.state_dict().items()
-    names = "feature_encoder.", "context_encoder."
+    names = tuple(_ENCODERS.values())
     return hash_arrays("", (value.numpy() for name, value in tensors if name.startswith(names)))

@@ -77,11 +77,9 @@ class RaftEstimator(Estimator):
         self, image: RaftEncoding, next_image: RaftEncoding, initial_flow: Flow | None = None
     ) -> Flow:
         """Start from zero flow, or with fewer iterations from an initial flow, px."""
-        iterations = (
-            self.iterations
-            if initial_flow is None
-            else count_iterations_from_start(self.iterations)
-        )
+        if initial_flow is None:
+            return self.run(image, next_image, self.iterations)
+        iterations = count_iterations_from_start(self.iterations)
         return self.run(image, next_image, iterations, initial_flow)
 
     def continue_flow(

@@ -1,7 +1,5 @@
 """torchvision's RAFT as a `Network`."""
 
-from dataclasses import dataclass
-
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import File, Flows, Frames
@@ -13,7 +11,6 @@ from flowpose.flow.networks.raft.training import ExactPass, FastPass
 from flowpose.flow.networks.raft.weights import load_raft
 
 
-@dataclass
 class RaftNetwork(Network):
     """RAFT, which offers bfloat16, an initial flow and a fast training step."""
 

@@ -27,20 +27,18 @@ def split_raft(model: RAFT) -> RaftParts:
     """
     grus = [gru for gru in model.update_block.modules() if isinstance(gru, ConvGRU)]
     context_size = model.context_encoder.conv.out_channels - model.update_block.hidden_state_size
-    context_convs, recurrent_convs = zip(
-        *(
-            _split_convolutions(convs, context_size)
-            for gru in grus
-            for convs in ([gru.convz, gru.convr], [gru.convq])
-        ),
-        strict=True,
-    )
+    context_convs, recurrent_convs = nn.ModuleList(), nn.ModuleList()
+    for gru in grus:
+        for convs in ([gru.convz, gru.convr], [gru.convq]):
+            context_conv, recurrent_conv = _split_convolutions(convs, context_size)
+            context_convs.append(context_conv)
+            recurrent_convs.append(recurrent_conv)
     return RaftParts(
         _Encode(model.feature_encoder),
         _Encode(model.context_encoder),
-        _Prepare(model, nn.ModuleList(context_convs)),
+        _Prepare(model, context_convs),
         _Correlate(),
-        _Update(model, nn.ModuleList(recurrent_convs)),
+        _Update(model, recurrent_convs),
         _Upsample(model),
     )
 

@@ -17,12 +17,12 @@ from flowpose._utils.memory import count_parallel_pairs
 from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
-from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, pad
+from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, locate_image, pad
 from flowpose.flow.networks.raft.correlation import build_correlation_pyramid, look_up
 from flowpose.flow.networks.raft.encoders import Encoders, FeatureMap, PaddedFrame
 from flowpose.flow.networks.raft.estimator import CONTINUED_ITERATIONS
 from flowpose.flow.networks.raft.recomputation import call, should_recompute
-from flowpose.flow.networks.tensors import as_images, pad_image, unpad, upload
+from flowpose.flow.networks.tensors import as_images, pad_image, upload
 
 # The window of a fast step reaches this far beyond the skeleton.
 _MARGIN_CELLS = 2
@@ -62,7 +62,7 @@ class ExactPass(ForwardPass):
             flow = predict_flow(
                 self.model, images, iterations=self._iterations, recompute=recompute
             )
-        return unpad(flow, self._shape)
+        return flow[..., *locate_image(self._shape)]
 
 
 class FastInputs(NamedTuple):
@@ -143,7 +143,7 @@ class FastPass(ForwardPass):
                     hidden_state = block.recurrent_block(hidden_state, gru_input)
                     flow = flow + block.flow_head(hidden_state)
             flow = _upsample(model, flow, hidden_state)
-        return flow if inputs.window else unpad(flow, self._shape)
+        return flow if inputs.window else flow[..., *locate_image(self._shape)]
 
     def _encode(self, inputs: FastInputs) -> tuple[FeatureMap, FeatureMap, FeatureMap]:
         """Get the features and the context of the frame, and the features of the next one."""
@@ -223,9 +223,8 @@ def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: in
     steps = torch.arange(-radius, radius + 1.0, device=positions.device)
     offsets = torch.stack(torch.meshgrid(steps, steps, indexing="ij"), -1)
     centres = positions.permute(0, 2, 3, 1).reshape(-1, 1, 1, 2)
-    samples = [
-        grid_sample(maps, centres / 2**level + offsets, align_corners=True)
-        for level, maps in enumerate(pyramid)
-    ]
-    samples = [values.view(1, rows, columns, -1) for values in samples]
+    samples = []
+    for level, maps in enumerate(pyramid):
+        values = grid_sample(maps, centres / 2**level + offsets, align_corners=True)
+        samples.append(values.view(1, rows, columns, -1))
     return torch.cat(samples, -1).permute(0, 3, 1, 2).contiguous()
