@@ -18,7 +18,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
 from flowpose.paper.sampling import VideoPixels
-from flowpose.paper.user_terms import load_user_term
+from flowpose.paper.user_terms import UserTerm
 from flowpose.settings import PaperSettings
 from flowpose.types.pose import Keypoints, PaperVariables, Pose, TermValues
 
@@ -55,7 +55,7 @@ def refine_joints_3d(
     if weak_camera is None:
         weak_camera = fit_weak_perspective(estimate.joints_3d, pixels.to_video(estimate.joints_2d))
     initial_joints = estimate.joints_3d.astype(np.float32)
-    user_terms = {name: load_user_term(name, term) for name, term in settings.terms.items()}
+    user_terms = {name: UserTerm(name, term) for name, term in settings.terms.items()}
     energy = PaperEnergy(
         initial_joints, weak_camera.crop, keypoints, flows, pixels, settings.weights, user_terms
     )

@@ -1,6 +1,6 @@
 """Terms that a user adds to the paper's energy, as functions in a file (docs/extend.md)."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import torch
@@ -28,8 +28,11 @@ class UserTerm:
         where: The key of the term and the file of its function, with which errors begin.
     """
 
-    def __init__(self, function: Callable[..., Any], weight: float, where: str) -> None:
-        self._function, self.weight, self._where = function, weight, where
+    def __init__(self, name: str, settings: TermSettings) -> None:
+        self.weight, self._where = settings.weight, f"terms.{name}: {settings.function}"
+        # The next term may have files of the same names, so each file is imported on its own.
+        with allow_imports(settings.function.rpartition(":")[0]), explain_errors(self._where):
+            self._function = load_function(settings.function, self._where)
         self._is_first_call = True
 
     def compute_residual(
@@ -101,20 +104,3 @@ class UserTerm:
         problem = "the gradient of the residual is not finite"
         remedy = "a square root has no gradient at 0; add a small number to its argument"
         check(gradient.isfinite().all(), self._where, problem, remedy)
-
-
-def load_user_term(name: str, settings: TermSettings) -> UserTerm:
-    """Import the function of a user's term.
-
-    Args:
-        name: The name of the term in the key `terms` of a refinement.
-        settings: Its function, such as `my_terms.py:acceleration`, and its weight.
-
-    Raises:
-        InputError: The file or the function does not exist.
-        ModelError: Importing the file has raised an error.
-    """
-    where = f"terms.{name}: {settings.function}"
-    # The next term may have files of the same names, so each file is imported on its own.
-    with allow_imports(settings.function.rpartition(":")[0]), explain_errors(where):
-        return UserTerm(load_function(settings.function, where), settings.weight, where)

@@ -1,7 +1,5 @@
 """RAFT in PyTorch, with its frozen encoders in int8. The fast finetuning uses it."""
 
-from dataclasses import dataclass, field
-
 import torch
 
 from flowpose._utils.memory import count_parallel_pairs
@@ -17,11 +15,10 @@ from flowpose.flow.networks.raft.encoders import (
 from flowpose.flow.networks.raft.network import RaftNetwork
 
 
-@dataclass
 class Int8Network(RaftNetwork):
     """RAFT with `precision: int8`. It shares the encoded frames with the initial flow."""
 
-    _has_used_int8: bool = field(default=False, init=False)
+    _has_used_int8 = False
 
     @property
     def hardware(self) -> dict[str, str]:
