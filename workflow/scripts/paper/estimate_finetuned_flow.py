@@ -1,4 +1,8 @@
-"""Estimate the dense flow again, with a finetuned network."""
+"""Snakemake script: estimate the optical flow with a finetuned network (the paper's method).
+
+The script reads a sequence's frames, the finetuned weights, the flow from before the finetuning,
+and the initial pose and keypoints, which locate the person. It writes the new flow.
+"""
 
 from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows, write_flows

@@ -1,4 +1,9 @@
-"""Finetune the network toward the motion of a pose."""
+"""Snakemake script: finetune a flow network on the motion of a pose (the paper's method).
+
+The script reads a sequence's frames, pose and flow, and writes the finetuned weights and the
+training loss. Checkpoints are saved in the folder `checkpoints` of the results. So an interrupted
+training resumes, and a training with identical inputs and code is not repeated.
+"""
 
 from pathlib import Path
 
@@ -38,7 +43,7 @@ with (
     pose, header = read_pose(inputs.pose), read_header(inputs.frames)
     cache = get_cache(snakemake, frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
-        # Only now is all code loaded, so that a later edit cannot reach the training.
+        # The code is hashed only now that all of it is imported, so the hash is of what will run.
         code = digest_training_code(snakemake, provenance)
         name = compute_fingerprint(frames, header, pose, flows, network, flow, settings)
         file = CheckpointFile(checkpoints / code / f"{name}.checkpoint", network.hardware)

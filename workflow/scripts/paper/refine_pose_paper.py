@@ -1,4 +1,8 @@
-"""Minimise the paper's energy of the pose."""
+"""Snakemake script: refine a pose against the optical flow by minimising the paper's energy.
+
+The script reads the initial pose, the 2D keypoints and the flow of the current cycle, and writes
+the refined pose.
+"""
 
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose

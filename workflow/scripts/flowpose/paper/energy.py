@@ -1,6 +1,9 @@
-"""The paper's energy of a pose, as a loss for PyTorch (docs/paper.md, 4, 5 and 12).
+"""The energy (objective function) that the paper's pose refinement minimises, in PyTorch.
 
-Positions are in px of the video, so its weights mean the same for any crop and size of the frames.
+`PaperEnergy` is the energy of a 3D pose, and `PaperEnergy2D` is the variant for 2D keypoints alone
+(docs/paper.md, sections 4, 5 and 12). The module `optimisation` minimises them. Image positions are
+measured in pixels of the original video, so the weights of the terms mean the same however the
+frames were cropped or scaled.
 """
 
 from collections.abc import Mapping
@@ -25,19 +28,28 @@ Scalar = Float[Tensor, ""]
 
 
 class PaperEnergy:
-    """The energy of 3D joints with a weak-perspective camera.
+    """The paper's objective function for a sequence of 3D poses and weak-perspective cameras.
 
-    It is the weighted sum of six smooth L1 losses, divided by the number of frames. `residuals`
-    defines them. As in the authors' code, the keypoint term is in float64 and the rest in float32.
+    The energy is a weighted sum of six smooth L1 losses, divided by the number of frames:
+
+    * `keypoints`: the projected joints should lie on the detected 2D keypoints.
+    * `prior`: the 3D joints should stay near the initial estimate.
+    * `temporal`: the 3D joints should move little from frame to frame.
+    * `camera`: the camera parameters should change little from frame to frame.
+    * `bones`: the bone lengths should change little from frame to frame.
+    * `flow`: the projected joints should move as the optical flow does.
+
+    As in the authors' code, the keypoint term is computed in float64 and the others in float32.
 
     Args:
-        initial_joints: The initial estimate of the joints, which is the prior, m.
-        crop: The crops of the person that the cameras refer to.
-        keypoints: The detections, px of the frames.
-        flows: The T-1 flows, px of the frames.
-        pixels: Converts between px of the frames and px of the video.
+        initial_joints: The initial estimate of the joints relative to the root in metres, shape (T,
+            14, 3).
+        crop: The square crop around the person in each frame, to which the camera parameters refer.
+        keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames.
+        flows: The T-1 flow fields, each (H, W, 2), in pixels of the cropped and scaled frames.
+        pixels: The conversion between those pixels and pixels of the original video.
         weights: The weights of the six terms.
-        user_terms: Further terms by their names. They get the same loss as the six others.
+        user_terms: Additional terms by name. Their residuals get the same smooth L1 loss.
     """
 
     def __init__(
@@ -63,18 +75,39 @@ class PaperEnergy:
         self._weights = weights.model_dump() | user_weights
 
     def terms(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Scalar]:
-        """Compute the weighted terms of the energy per frame, by their names."""
+        """Compute each weighted term of the paper's energy, averaged over the frames.
+
+        Args:
+            joints: The 3D joints relative to the root in metres, shape (T, 14, 3).
+            camera: The scale s and the shift (tx, ty) of each frame's weak-perspective camera,
+                shape (T, 3).
+
+        Returns:
+            A differentiable float64 scalar for each term, by name. The energy is their sum.
+        """
         return {
             name: self._weights[name] * _smooth_l1(residual) / len(joints)
             for name, residual in self.residuals(joints, camera).items()
         }
 
     def residuals(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Tensor]:
-        """Compute what each term wants to be zero, for joints (m) and cameras (s, tx, ty).
+        """Compute the residuals of the paper's energy: the differences that each term penalises.
+
+        Args:
+            joints: The 3D joints relative to the root in metres, shape (T, 14, 3).
+            camera: The scale s and the shift (tx, ty) of each frame's weak-perspective camera,
+                shape (T, 3).
 
         Returns:
-            The residuals, by the names of `PaperWeights` and of the user's terms. They have a row
-            for each frame, or for each pair of frames if they are differences over time.
+            An unweighted tensor for each built-in and each user-defined term, by name. The first
+            axis is time: T frames, or T-1 frame pairs for a change between frames. `keypoints` and
+            `flow` are in pixels of the original video, and `prior`, `temporal` and `bones` are in
+            metres.
+
+        Raises:
+            InputError: A joint is too far outside the image to look up the flow, or a user's term
+                returns an invalid residual.
+            ModelError: The code of a user's term has raised an exception.
         """
         joints_2d = self._project(joints, camera)
         joint_flow = _sample_flow(self._flow_sampler, self._pixels, joints_2d[:-1])
@@ -91,7 +124,10 @@ class PaperEnergy:
         return residuals
 
     def _project(self, joints: JointsTensor, camera: CameraTensor) -> Float[Tensor, "T 14 2"]:
-        """Project joints to px of the video, like `Crop.project`, but with gradients."""
+        """Project 3D joints to pixels of the original video with weak-perspective cameras.
+
+        This is a differentiable version of `WeakCamera.project`.
+        """
         scale, shift = camera[:, None, :1], camera[:, None, 1:]
         normalized = scale * (joints[..., :2] + shift)
         in_crop = (normalized + 1) * 0.5 * CROP_SIZE
@@ -99,16 +135,20 @@ class PaperEnergy:
 
 
 class PaperEnergy2D:
-    """The energy of 2D joints without a 3D pose, which the authors used for Sintel.
+    """The paper's objective function for 2D joints without a 3D pose, as used on Sintel.
 
-    It has only the prior and the flow term, in float64. The flow term leaves out joints at (0, 0),
-    which were not detected, and joints beyond the right or lower border.
+    There are two smooth L1 terms, both in float64. The `prior` term keeps the joints near their
+    detections, and the `flow` term makes them move as the optical flow does. The flow term skips
+    joints at (0, 0), which marks an undetected joint, and joints beyond the right or lower border
+    of the frame.
 
     Args:
-        keypoints: The detections, which are the prior, px of the video.
-        has_person: The frames with any detection. The flow term needs both frames of a pair.
-        flows: The T-1 flows, px of the frames.
-        weights: The weights `prior` and `flow`.
+        keypoints: The detected keypoints in pixels of the original video, shape (T, J, 2).
+        has_person: Whether each frame has any detected keypoint, shape (T,). The flow term uses
+            only frame pairs in which both frames have one.
+        flows: The T-1 flow fields, each (H, W, 2), in pixels of the cropped and scaled frames.
+        pixels: The conversion between those pixels and pixels of the original video.
+        weights: The weights of the terms. Only `prior` and `flow` are used.
     """
 
     def __init__(
@@ -127,13 +167,24 @@ class PaperEnergy2D:
         self._pixels, self._weights = pixels, weights
 
     def terms(self, joints_2d: Float[Tensor, "T J 2"]) -> dict[str, Scalar]:
-        """Compute the weighted terms of the energy per frame, for joints in px."""
+        """Compute the weighted prior and flow terms of the 2D energy, averaged over the frames.
+
+        Args:
+            joints_2d: The joints in pixels of the original video, shape (T, J, 2).
+
+        Returns:
+            Differentiable scalars under the names "prior" and "flow". The energy is their sum.
+
+        Raises:
+            InputError: A joint is too far outside the image to look up the flow.
+        """
         starts = joints_2d[:-1]
         in_frames = torch.from_numpy(self._pixels.to_frame(starts.detach().numpy()))
         has_flow = (in_frames < self._image_size).all(-1) & starts.any(-1) & self._pair_has_person
-        # The video's pixel (0, 0) may be so far outside a crop that the sampler would refuse it.
-        known = starts.where(starts.any(-1, keepdim=True), self._corners)
-        flow = _sample_flow(self._flow_sampler, self._pixels, known)
+        # Undetected joints are at the video's pixel (0, 0), which may be so far outside a crop that
+        # the sampler would refuse it. So they are sampled at the frame's corner instead.
+        sample_points = starts.where(starts.any(-1, keepdim=True), self._corners)
+        flow = _sample_flow(self._flow_sampler, self._pixels, sample_points)
         flow_residual = joints_2d.diff(dim=0) - flow
         prior_term = self._weights.prior * _smooth_l1(joints_2d - self._keypoints)
         flow_term = self._weights.flow * _smooth_l1(flow_residual[has_flow])
@@ -141,8 +192,12 @@ class PaperEnergy2D:
 
 
 def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
-    """Compute the lengths of LENGTH_BONES, m. PyTorch adds 1e-6 to each component of a bone."""
-    # As a constant of the module, it would break the gradient after an import in inference mode.
+    """Compute the lengths of the 15 bones in `LENGTH_BONES` in each frame, in metres.
+
+    PyTorch's `pairwise_distance` adds 1e-6 to each component of a bone before it takes the norm.
+    """
+    # The indices are no module constant: a tensor that was created during an import in inference
+    # mode could not take part in a backward pass.
     starts, ends = torch.tensor(LENGTH_BONES).T
     return pairwise_distance(joints.index_select(1, starts), joints.index_select(1, ends))
 
@@ -150,10 +205,16 @@ def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
 def _sample_flow(
     sampler: FlowSampler, pixels: VideoPixels, points: Float[Tensor, "n J 2"]
 ) -> Float[Tensor, "n J 2"]:
-    """Read the flow at points, px. As in the authors' code, it is a constant without gradient."""
+    """Look up the optical flow at points. Points and result are in pixels of the original video.
+
+    As in the authors' code, the result is a constant: no gradient passes through the lookup.
+    """
     return torch.from_numpy(pixels.sample_motion(sampler, points.detach().numpy()))
 
 
 def _smooth_l1(residual: Tensor) -> Scalar:
-    """Sum r² / 2 over the residuals up to 1, and |r| - 1/2 over the larger ones."""
+    """Sum the smooth L1 (Huber) loss over all elements of a residual, and return it as float64.
+
+    An element r costs r² / 2 if |r| is below 1, and |r| - 1/2 otherwise.
+    """
     return smooth_l1_loss(residual, torch.zeros_like(residual), reduction="sum").double()

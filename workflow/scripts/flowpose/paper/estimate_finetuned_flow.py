@@ -1,4 +1,7 @@
-"""The stage that estimates the flow after a finetuning."""
+"""Estimation of the optical flow with a finetuned network, in the paper's method.
+
+In each cycle, this step follows `finetune` and gives the flow against which the pose is refined.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -24,18 +27,27 @@ def estimate_finetuned_flow(
     keep_digits: bool = False,
     threads: int = 1,
 ) -> Iterator[FlowResult]:
-    """Estimate the flow from each frame to the next with a finetuned network.
+    """Estimate the optical flow between consecutive frames with a finetuned network.
+
+    If both the finetuning and the inference are in the fast mode, RAFT does not start from zero. It
+    continues the earlier flow for a few iterations, as it did during that finetuning, and changes
+    it only near the person. In all other cases, the network estimates the whole flow anew.
 
     Args:
-        frames: The T frames of the sequence, RGB.
-        earlier_flows: The T-1 flows from before the finetuning, px. RAFT continues them near the
-            person if both the finetuning and the inference are fast.
-        initial: It says where the person is.
-        keep_digits: Set this if every pixel is scored. Otherwise, an exact inference is rounded to
-            1/32 px far from the person.
+        frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+        earlier_flows: The T-1 flow fields from before the finetuning, each (H, W, 2), in pixels.
+        initial: The initial pose and 2D keypoints, which locate the person in each frame.
+        network: The network with the finetuned weights.
+        flow: The settings of the flow estimator. Only `inference`, fast or exact, is read.
+        finetuning: The settings with which the network was finetuned.
+        keep_digits: Whether an exact inference retains its full precision everywhere. Set this if
+            every pixel is compared with a ground truth. By default, the flow far from the person is
+            rounded to 1/32 pixel, to save disk space.
+        threads: The number of CPU threads for a fast inference.
 
     Returns:
-        The flows, px, without forward-backward errors. They are computed while they are read.
+        An iterator that computes the T-1 flow fields on demand, in pixels of the frames. The
+        results have no forward-backward error maps.
     """
     if flow.inference == "exact":
         flows = network.estimate_exactly(frames)

@@ -1,6 +1,10 @@
-"""The stage that finetunes a network toward a pose's motion (docs/paper.md, 7 and 8).
+"""The finetuning of a flow network on the motion of a pose, in the paper's method.
 
-An edit here repeats all finetunings, unless it only rewords a message.
+This step begins each cycle. It draws the training targets with `targets`, and runs the loop in
+`training` (docs/paper.md, sections 7 and 8).
+
+Changing the code of this module makes the workflow repeat all finetunings. Docstrings, comments and
+the texts of messages do not count.
 """
 
 import io
@@ -25,9 +29,18 @@ from flowpose.types.pose import Pose
 
 
 def configure_for_training(flow: FlowSettings, settings: FinetuningSettings) -> FlowSettings:
-    """Give the settings with which a finetuning opens its network.
+    """Adapt the settings of a flow network so that it is loaded for finetuning.
 
-    The mode of the finetuning decides what `precision: auto` means, whatever the inference is.
+    The network's `inference` mode is replaced by the mode of the finetuning. That mode then decides
+    what `precision: auto` means: float32 for an exact finetuning, and bfloat16 for a fast one if
+    the hardware supports it.
+
+    Args:
+        flow: The settings with which the network estimates flows.
+        settings: The settings of the finetuning.
+
+    Returns:
+        A copy of `flow` to pass to `open_network`.
     """
     return flow.model_copy(update={"inference": settings.mode})
 
@@ -41,25 +54,35 @@ def finetune(
     flows: Flows | None = None,
     header: FramesHeader | None = None,
 ) -> Losses:
-    """Finetune a network toward its own flow with a skeleton's motion drawn over it.
+    """Finetune a flow network on one video, so that its flow follows the motion of a pose.
+
+    The training target of each frame pair is the network's own flow, with the motion of the pose's
+    bones drawn over it. No ground truth is needed.
 
     Args:
-        frames: The T frames of the sequence, RGB.
-        network: It has the weights from before the first step, even in a resumed run. It is
-            changed.
-        flows: Its T-1 flows, px, if they exist already. They are not used if BatchNorm is trained,
-            because the network then gives other flows (docs/paper.md, B9).
-        header: How the frames were scaled. None means that they have the px of the video.
+        frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+        pose: The pose in these frames, whose 2D joints are drawn into the targets.
+        network: The network, which is trained in place. It must have the weights from before the
+            first training step, even if an interrupted training is resumed.
+        settings: The mode (fast or exact), the length, the learning rate and the loss of the
+            training, and the width of the drawn limbs.
+        options: Checkpoints, progress display, temporary folder and memory limit.
+        flows: The network's T-1 flow fields in pixels, each (H, W, 2). If None, they are estimated
+            here. They are also estimated anew if BatchNorm is trained, because the network gives
+            other flows in that mode (docs/paper.md, bug B9).
+        header: How the frames were scaled from the original video, which matters for a limb width
+            in pixels. None means that they were not scaled.
 
     Returns:
-        The loss before each step, by epoch and pair; see `train`.
+        The loss before each training step, shape (epochs, T-1), indexed by epoch and frame pair.
+        Pairs that an incomplete last epoch has not reached are NaN.
 
     Raises:
-        FlowposeError: The pose has nobody, the network cannot be trained or has diverged, or the
-            disk is full.
+        FlowposeError: No frame has a pose, the network cannot be trained, the training has
+            diverged, or the disk is full.
     """
     has_person = np.isfinite(pose.joints_2d[pose.estimated]).any()
-    problem = "the pose has nobody, so there is no motion to learn"
+    problem = "no frame has a pose, so there is no motion for the network to learn"
     check(has_person, "finetuning", problem, "exclude this sequence, or use another estimator")
     network.model.eval()
     if settings.batch_norm == "train":
@@ -84,7 +107,12 @@ def finetune(
 
 
 def _spool(flows: Iterable[Flow], file: io.RawIOBase, folder: File | None) -> Flows:
-    """Write flows to a temporary file in a folder, as they may take gigabytes."""
+    """Write flow fields to a temporary file, and return a sequence that reads them on access.
+
+    The flows of a long video may take gigabytes, too much to hold in memory. `file` must stay open
+    while the result is used. `folder` is the location of the file, which is only named in the error
+    message if the disk is full.
+    """
     starts, lock = [], threading.Lock()
     with wrap_disk_full(Path(folder or gettempdir(), "temporary flows")):
         for flow in flows:
@@ -92,7 +120,7 @@ def _spool(flows: Iterable[Flow], file: io.RawIOBase, folder: File | None) -> Fl
             np.save(file, flow)
 
     def load(t: int) -> Flow:
-        # Several threads load examples.
+        # Several threads load training examples at once, and share the position in the file.
         with lock:
             file.seek(starts[t])
             return np.load(file)

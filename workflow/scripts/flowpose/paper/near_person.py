@@ -1,4 +1,8 @@
-"""Where the person is: only there, a flow is continued, or keeps all its digits."""
+"""The region of each frame around the person, for the flow after a finetuning.
+
+After a fast finetuning, RAFT updates the flow only inside this region. An exact inference keeps its
+full precision only inside the region, and is rounded elsewhere to save disk space.
+"""
 
 from collections.abc import Iterable, Iterator
 
@@ -10,16 +14,29 @@ from flowpose.arrays import Flow, Mask
 from flowpose.geometry.vectors import is_finite, person_height
 from flowpose.types.initial_estimate import InitialEstimate
 
-# A power of two, so the last bits of each number become zeros, which HDF5's filters remove.
+# The rounding step is a power of two, so the low bits of each number become zeros, which HDF5
+# compresses well.
 _STEP_PX = 1 / 32
-# 17 cm around the estimated joints, for hands, feet and the errors of the estimate.
+# The margin around the joints, as a fraction of the person's height. That is about 17 cm, which
+# covers the hands, the feet and the errors of the estimate.
 _MARGIN_HEIGHTS = 0.1
-# In small frames, the refinement moves joints farther than that.
+# In small frames, the refinement can move a joint by more than a tenth of the person's height.
 _MIN_MARGIN_PX = 24
 
 
 def mask_near_person(initial: InitialEstimate) -> Stream[Mask]:
-    """Mark the convex hull of the pose and the keypoints in each frame, with a margin, (H, W)."""
+    """Compute a mask of the pixels on and around the person in each frame.
+
+    A mask covers the convex hull of the projected joints and the detected keypoints. It is widened
+    by a tenth of the person's height, but by at least 24 pixels.
+
+    Args:
+        initial: The initial pose and 2D keypoints of one person in T frames.
+
+    Returns:
+        T boolean masks of shape (H, W), each drawn when it is accessed. The mask of a frame without
+        any joints is all False.
+    """
     joints = np.hstack([initial.pose.joints_2d, initial.keypoints.detected_joints()])
     margin_px = np.fmax(_MARGIN_HEIGHTS * person_height(initial.pose.joints_2d), _MIN_MARGIN_PX)
     width, height = initial.header.crop.size
@@ -38,9 +55,17 @@ def mask_near_person(initial: InitialEstimate) -> Stream[Mask]:
 
 
 def round_far_from_person(flows: Iterable[Flow], initial: InitialEstimate) -> Iterator[Flow]:
-    """Round the T-1 flows (px) to multiples of 1/32 px, except on the person and near them.
+    """Round flow fields to multiples of 1/32 pixel, except on and near the person.
 
-    Their file then takes a seventh of the disk. The pose and the scores read only joints and limbs.
+    The rounded fields compress to a seventh of the disk space. The pose refinement and the metrics
+    at the joints and limbs are not affected, because they read only the flow near the person.
+
+    Args:
+        flows: The T-1 flow fields, each (H, W, 2), in pixels.
+        initial: The initial pose and 2D keypoints, which locate the person in each frame.
+
+    Yields:
+        A rounded copy of each flow field.
     """
     masks = mask_near_person(initial)
     for t, flow in enumerate(flows):

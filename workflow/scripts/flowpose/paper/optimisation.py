@@ -1,4 +1,9 @@
-"""Refining a pose by minimising the paper's energy with Adam (docs/paper.md, 5 and 12)."""
+"""Refinement of a pose by minimising the paper's energy with the Adam optimiser.
+
+This module runs the optimisation for `refine_pose_paper`, and `energy` defines the objective.
+`refine_joints_3d` refines 3D joints together with their camera. `refine_joints_2d` refines 2D
+keypoints that have no 3D pose, as the authors did on Sintel (docs/paper.md, sections 5 and 12).
+"""
 
 import math
 from collections.abc import Callable, Sequence
@@ -22,7 +27,7 @@ from flowpose.paper.user_terms import UserTerm
 from flowpose.settings import PaperSettings
 from flowpose.types.pose import Keypoints, PaperVariables, Pose, TermValues
 
-# Adam stops when the loss has been equal to this many decimals for this many steps.
+# Adam stops once the loss, rounded to _STOP_DECIMALS, has not changed for _STOP_PATIENCE steps.
 _STOP_DECIMALS = 4
 _STOP_PATIENCE = 10
 
@@ -35,21 +40,29 @@ def refine_joints_3d(
     settings: PaperSettings,
     progress: Progress = iter,
 ) -> Pose:
-    """Refine a pose and its weak-perspective camera against the flow.
+    """Refine a 3D pose and its weak-perspective camera so that the joints follow the flow.
+
+    Adam minimises the paper's energy over the joints and cameras of all frames at once. The energy
+    also keeps the joints smooth, near the initial estimate and near the detected keypoints. If the
+    estimate has no weak-perspective camera, one is first fitted to its 2D and 3D joints.
 
     Args:
-        estimate: The initial estimate of the pose in T frames.
-        keypoints: The detections in these frames, px.
-        flows: The T-1 flows, px.
-        header: Where the frames are in the video, and their camera.
+        estimate: The initial pose in T frames. It is both the starting point and the prior.
+        keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames.
+        flows: The T-1 flow fields between consecutive frames, each (H, W, 2), in the same pixels.
+        header: How the frames were cropped and scaled from the video, and their camera intrinsics.
+        settings: The weights of the energy's terms, any terms added by the user, the learning rate
+            and the maximum number of optimiser steps.
+        progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
 
     Returns:
-        The refined pose, with the loss before each step, and its terms at the first and last step.
+        The refined pose. The field `loss` has the energy before each optimiser step, and `terms`
+        has the value of each term at the first and the last step.
 
     Raises:
-        InputError: The loss is not finite, a joint is where the authors' code cannot read the
-            flow, or a user's term returns no valid residual.
-        ModelError: The function of a user's term has raised an error.
+        InputError: The energy is not finite, a joint is too far outside the image to look up the
+            flow, or a user's term cannot be found or returns an invalid residual.
+        ModelError: The code of a user's term has raised an exception.
     """
     weak_camera, pixels = estimate.paper.weak_camera, VideoPixels.from_header(header)
     if weak_camera is None:
@@ -78,14 +91,19 @@ def refine_joints_3d(
 
 
 def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera:
-    """Fit a weak-perspective camera to each frame by least squares, for estimators without one.
+    """Fit a weak-perspective camera to the 3D and 2D joints of each frame by least squares.
+
+    Such a camera ignores depth: it shifts the x and y of the joints by (tx, ty), and multiplies
+    them by a scale s. The paper's energy optimises these three parameters, but most pose estimators
+    do not provide them.
 
     Args:
-        joints_3d: The joints relative to the root, m.
-        joints_2d: Their positions in the video, px.
+        joints_3d: The joints relative to the root in metres, shape (T, J, 3).
+        joints_2d: The positions of these joints in pixels of the original video, shape (T, J, 2).
 
     Returns:
-        The cameras. Their crops have the scale 1, and are centred at the pixel (0, 0).
+        The cameras of the T frames. Each refers to a nominal crop of scale 1 that is centred on the
+        pixel (0, 0), so that it projects directly to pixels of the video.
     """
     xy = joints_3d[..., :2].astype(float)
     normalized = joints_2d.astype(float) / (CROP_SIZE / 2)
@@ -104,21 +122,31 @@ def refine_joints_2d(
     settings: PaperSettings,
     progress: Progress = iter,
 ) -> Pose:
-    """Refine 2D joints, so that they move with the flow and stay near their detections.
+    """Refine 2D keypoints so that they follow the optical flow and stay near their detections.
+
+    This is the paper's refinement for sequences without a 3D pose, which the authors used on
+    Sintel.
 
     Args:
-        estimate: A pose that comes from 2D keypoints alone.
-        flows: The T-1 flows, px.
-        header: Where the frames are in the video.
+        estimate: A pose in T frames that was made from 2D keypoints alone. The keypoints to refine
+            are in its field `paper.keypoints`.
+        flows: The T-1 flow fields between consecutive frames, each (H, W, 2), in pixels of the
+            cropped and scaled frames.
+        header: How the frames were cropped and scaled from the video.
+        settings: The weights `prior` and `flow`, the learning rate and the maximum number of
+            optimiser steps.
+        progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
 
     Returns:
-        The pose with the refined 2D joints, and the loss before each step.
+        A copy of the pose with refined `joints_2d` and `paper.keypoints`, and with the energy
+        before each optimiser step in `loss`. The 3D joints are unchanged.
 
     Raises:
-        InputError: The loss is not finite, or the settings have terms of the user's.
+        InputError: The energy is not finite, a joint is too far outside the image to look up the
+            flow, or the settings have terms added by the user, which need 3D joints.
     """
-    problem = "these terms need 3D joints, but the estimator gives only 2D keypoints"
-    check(not settings.terms, "terms", problem, "remove them, or give the estimator a pose")
+    problem = "your own energy terms need 3D joints, but the estimator gives only 2D keypoints"
+    check(not settings.terms, "terms", problem, "remove the terms, or use a 3D estimator")
     assert estimate.paper.keypoints is not None
     detections = estimate.paper.keypoints.astype(np.float64)
     keypoints, confidence = detections[..., :2], detections[..., 2:]
@@ -145,10 +173,21 @@ def _minimize(
     settings: PaperSettings,
     progress: Progress = iter,
 ) -> tuple[list[np.ndarray], Float[np.ndarray, "steps"], TermValues]:
-    """Minimise the sum of `compute_terms(*variables)` with Adam.
+    """Minimise a sum of loss terms with Adam, until it converges or the step limit is reached.
+
+    Args:
+        compute_terms: A function that takes one tensor for each variable, and returns the scalar
+            terms of the loss by name.
+        initial: The starting value of each variable.
+        settings: The learning rate and the maximum number of optimiser steps.
+        progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
 
     Returns:
-        The final variables, the loss before each step, and the terms of the first and last loss.
+        The optimised variables, the loss before each step, and each term's value at the first and
+        the last step.
+
+    Raises:
+        InputError: The loss is not finite.
     """
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
     update = _create_adam(variables, settings.learning_rate)
@@ -201,7 +240,10 @@ def _create_adam(
 
 
 def _has_converged(losses: list[float]) -> bool:
-    """Apply the authors' stopping rule: the rounded loss has not changed in the last steps."""
+    """Check whether the loss, rounded to four decimals, has not changed for ten optimiser steps.
+
+    This is the stopping rule of the paper's authors. `losses` lists the loss of every step so far.
+    """
     if len(losses) <= _STOP_PATIENCE:
         return False
     return len({f"{loss:.{_STOP_DECIMALS}f}" for loss in losses[-(_STOP_PATIENCE + 1) :]}) == 1

@@ -1,4 +1,8 @@
-"""The paper's stage that refines the pose against the flow (docs/paper.md, 5 and 12)."""
+"""The pose refinement of the paper's method, which ends a cycle.
+
+The module chooses between the refinement of 3D joints and that of 2D keypoints, both of which are
+in `optimisation` (docs/paper.md, sections 5 and 12).
+"""
 
 from dataclasses import replace
 
@@ -14,26 +18,36 @@ from flowpose.types.pose import Pose
 def refine_pose_paper(
     initial: InitialEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> Pose:
-    """Minimise the paper's energy with Adam, as the authors' code does.
+    """Refine a pose against the optical flow by minimising the paper's energy with Adam.
 
-    If the estimate comes from 2D keypoints alone, these are refined instead of a 3D pose.
+    The energy makes the projected joints follow the flow, while the pose stays smooth and near the
+    initial estimate and the detected keypoints. If the estimate was made from 2D keypoints alone,
+    those keypoints are refined instead of the 3D joints.
 
     Args:
-        flows: The T-1 flows, px.
+        initial: The initial pose and the detected 2D keypoints of one person in T frames.
+        flows: The T-1 flow fields between consecutive frames, each (H, W, 2), in pixels of the
+            cropped and scaled frames.
+        settings: The weights of the energy's terms, any terms added by the user, the learning rate
+            and the maximum number of optimiser steps.
+        progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
 
     Returns:
-        The refined pose, with the loss before each step.
+        The refined pose, with the energy before each optimiser step in `loss`. If no frame has a
+        usable estimate, the initial pose is returned unchanged.
 
     Raises:
-        InputError: The loss is not finite, or a joint is where the authors' code cannot read the
-            flow.
+        InputError: The energy is not finite, a joint is too far outside the image to look up the
+            flow, or a user's term is invalid.
+        ModelError: The code of a user's term has raised an exception.
     """
     if not initial.pose.estimated.any():
         return initial.pose
     if initial.pose.paper.keypoints is not None:
         return refine_joints_2d(initial.pose, flows, initial.header, settings, progress)
     keypoints = initial.keypoints
-    # The authors' code also uses the keypoints of bad frames, and those at the edge.
+    # flowpose discards keypoints in implausible frames and at the edge of the video. The authors'
+    # code does not, so the detector's original confidence is restored.
     if keypoints.raw_confidence is not None:
         keypoints = replace(keypoints, confidence=keypoints.raw_confidence)
     return refine_joints_3d(initial.pose, keypoints, flows, initial.header, settings, progress)

@@ -1,4 +1,9 @@
-"""Reading the flow at points as the authors' code does (docs/paper.md, B6 and B7)."""
+"""Lookup of the optical flow at the joints, for the flow term of the paper's energy.
+
+`FlowSampler` interpolates the flow with the same quirks as the authors' code (docs/paper.md, bugs
+B6 and B7). The flow is in pixels of the cropped and scaled frames, but the energy is in pixels of
+the original video, and `VideoPixels` converts between the two.
+"""
 
 from typing import NamedTuple, Self
 
@@ -6,22 +11,26 @@ import numpy as np
 from jaxtyping import Float, Int
 
 from flowpose.arrays import Flows, Points2D
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
 
-# The default margin is the longer side of the frames divided by this. Most joints move less.
+# The default margin of a patch is the longer side of the frames divided by this number. Most
+# joints move less than that during the optimisation.
 _MARGINS_PER_SIDE = 40
 
 
 class VideoPixels(NamedTuple):
-    """Converts between px of the frames and px of the video, in which the paper's energy is.
+    """A conversion between pixels of the cropped and scaled frames and of the original video.
 
-    If the video's pixels are not square, they are stretched as for display. For whole and unscaled
-    frames, no conversion changes a bit.
+    The paper's energy is defined in pixels of the video, so that its weights do not depend on how
+    the frames were cropped or scaled. If the video's pixels are not square, its coordinates are
+    stretched to the aspect ratio at which it is displayed. For frames that are neither cropped nor
+    scaled, the conversion leaves all values exactly as they are.
 
     Attributes:
-        scale: Frame px per video px in each frame.
-        origin: Where the video's pixel (0, 0) is in each frame.
+        scale: Frame pixels per video pixel in x and y, for each frame, shape (T, 1, 2).
+        origin: The position of the video's pixel (0, 0) in each frame, in frame pixels, shape (T,
+            1, 2).
     """
 
     scale: Float[np.ndarray, "T 1 2"]
@@ -29,39 +38,74 @@ class VideoPixels(NamedTuple):
 
     @classmethod
     def from_header(cls, header: FramesHeader) -> Self:
-        """Describe the crop of each frame."""
+        """Create the pixel conversion from the crop and scale that the frames' header records."""
         stretch = np.maximum(1, [header.video.aspect, 1 / header.video.aspect])
         scale = header.scales[:, None] / stretch
         return cls(scale, header.crop.to_frame(np.zeros_like(scale)))
 
     def to_video(self, points: Points2D) -> Points2D:
-        """Convert the points of all T frames, in their precision."""
+        """Convert points from pixels of the cropped and scaled frames to pixels of the video.
+
+        Args:
+            points: x and y in each of the T frames, shape (T, J, 2).
+
+        Returns:
+            The points in the original video, with the same shape and dtype.
+        """
         return ((points - self.origin) / self.scale).astype(points.dtype)
 
     def to_frame(self, points: Points2D) -> Points2D:
-        """Convert the points of the first frames back, in their precision."""
+        """Convert points from pixels of the video to pixels of the cropped and scaled frames.
+
+        Args:
+            points: x and y in the first n frames of the sequence, shape (n, J, 2). n may be less
+                than the number of frames.
+
+        Returns:
+            The points in these frames, with the same shape and dtype.
+        """
         n = len(points)
         return (points * self.scale[:n] + self.origin[:n]).astype(points.dtype)
 
     def sample_motion(self, sampler: "FlowSampler", points: Points2D) -> Points2D:
-        """Read how the flow moves points (T-1, J, 2) in the video. Both are in its px."""
+        """Look up how far the optical flow moves points, in pixels of the original video.
+
+        The flow was computed between cropped and scaled frames. If the crop moves from one frame to
+        the next, its motion is accounted for, so the result is the displacement in the video.
+
+        Args:
+            sampler: The interpolator of the T-1 flow fields, which works in pixels of the frames.
+            points: Positions in the first frame of each frame pair, in pixels of the video, shape
+                (T-1, J, 2).
+
+        Returns:
+            The displacement of each point to the next frame, with the shape and dtype of `points`.
+
+        Raises:
+            InputError: There is not one flow field for each frame pair, or a point is too far
+                outside the image.
+        """
         starts, scale, origin = self.to_frame(points), self.scale, self.origin
-        of_crop = (starts - origin[1:]) / scale[1:] - (starts - origin[:-1]) / scale[:-1]
-        return (sampler(starts) / scale[1:] + of_crop).astype(points.dtype)
+        crop_motion = (starts - origin[1:]) / scale[1:] - (starts - origin[:-1]) / scale[:-1]
+        return (sampler(starts) / scale[1:] + crop_motion).astype(points.dtype)
 
 
 class FlowSampler:
-    """Interpolates a sequence of flows (px) at points that move a little between calls.
+    """A bilinear interpolator for a sequence of flow fields, at points that move little per call.
 
-    It caches only a square patch of each flow around each point. For 1,000 flows of 1000 x 1000 px
-    and 14 joints, this takes 300 MB instead of 8 GB. If a point leaves its patch, that flow is read
-    again.
+    The pose optimisation reads the flow at every joint in every optimiser step. Instead of whole
+    flow fields, the sampler holds only a square patch around each point in memory. For 1,000 fields
+    of 1000 x 1000 pixels and 14 joints, that takes 300 MB instead of 8 GB. When a point leaves its
+    patch, the patches of that field are read again.
 
     Args:
-        margin: How far a point can move within its patch, px. None is 1/40 of the longer side.
+        flows: The flow fields, each of shape (H, W, 2), in pixels.
+        n_points: The number of points at which each field is sampled.
+        margin: How far a point can move before it leaves its patch, in pixels. The default is 1/40
+            of the longer side of the fields.
 
     Attributes:
-        size: Width and height of the flows, px.
+        size: The width and height of the flow fields in pixels.
     """
 
     def __init__(self, flows: Flows, n_points: int, margin: int | None = None) -> None:
@@ -75,30 +119,33 @@ class FlowSampler:
         self._top_left = np.full((len(flows), n_points, 2), -2 * self._side)
 
     def __call__(self, points: Points2D) -> Points2D:
-        """Interpolate each flow bilinearly at its points, with two quirks of the authors' code.
+        """Interpolate each flow field bilinearly at its points, exactly as the paper's code does.
 
-        Indices are clipped before the weights are computed. So a point outside the image, or in its
-        last row or column, gets 0. But a point whose coordinates are integers below the width and
-        height reads that pixel, and negative integers count from the opposite border.
+        That code has two quirks. It clips the pixel indices before it computes the interpolation
+        weights, so a point outside the image, or in the last row or column, gets the flow 0.
+        However, if both coordinates of a point are integers below the width and height, that pixel
+        is read directly, and negative integers count from the opposite border.
 
         Args:
-            points: The points in the first frame of each pair, px.
+            points: x and y in the first frame of each frame pair, in pixels, shape (T-1, J, 2).
 
         Returns:
-            The flow at these points, px, in their precision.
+            The flow at the points in pixels, with the shape and dtype of `points`.
 
         Raises:
-            InputError: The numbers of flows and of pairs differ, or an integer coordinate is so
-                far below 0 that the authors' code fails.
+            InputError: There is not one flow field for each frame pair, or a point with integer
+                coordinates is more than one image size to the left of or above the image, where the
+                authors' code fails.
         """
         n_flows = len(self._flows)
-        check(n_flows == len(points), "flow", f"{n_flows} fields for {len(points)} pairs of frames")
+        problem = f"found {format_count(n_flows, 'field')} for {format_count(len(points), 'pair')}"
+        check(n_flows == len(points), "flow", problem, "give one flow field per pair of frames")
         xy = points.astype(np.float64)
         floor = np.floor(xy)
         is_integer = ((floor == xy) & (xy < self.size)).all(-1, keepdims=True)
         is_unreadable = is_integer & (floor < -self.size)
         problem = "a joint is too far outside the image for the paper's lookup of the flow"
-        check(not is_unreadable.any(), "pose", problem, "use the algorithm guided")
+        check(not is_unreadable.any(), "pose", problem, "use the algorithm guided instead")
 
         last = self.size - 1
         pixels = np.where(is_integer, floor % self.size, floor.clip(-1, last)).astype(int)
@@ -114,7 +161,12 @@ class FlowSampler:
         return np.where(is_integer, top_left, interpolated).astype(points.dtype)
 
     def _read_corners(self, pixels: Int[np.ndarray, "T J 2"]) -> list[Points2D]:
-        """Read the flow in the 2 x 2 px whose top left corners are `pixels`, row by row."""
+        """Read the flow at the four pixels around each point, for a bilinear interpolation.
+
+        `pixels` has the x and y of each point's top left neighbour. The result lists the flow at
+        the top left, top right, bottom left and bottom right neighbours. If a point has left its
+        cached patch, the patches of that flow field are loaded again first.
+        """
         side = self._side
         in_patch = pixels - self._top_left
         has_left_patch = ((in_patch < 0) | (in_patch > side - 2)).any((1, 2))
@@ -129,7 +181,10 @@ class FlowSampler:
         return [values.take(indices + offset, axis=0) for offset in (0, 1, side, side + 1)]
 
     def _load_patches(self, t: int, centers: Int[np.ndarray, "J 2"]) -> None:
-        """Cut patches out of flow t. Beyond the image, its border is repeated."""
+        """Cache a square patch of flow field `t` around each of the pixels `centers` (x, y).
+
+        Where a patch reaches beyond the image, the border pixels are repeated.
+        """
         self._top_left[t] = centers - self._margin
         xy = self._top_left[t, :, None] + np.arange(self._side)[:, None]
         columns, rows = np.moveaxis(np.clip(xy, 0, self.size - 1), -1, 0)

@@ -1,4 +1,9 @@
-"""The paper's targets: a skeleton's motion, drawn over a flow (docs/paper.md, 8)."""
+"""The training targets of the paper's finetuning: a skeleton's motion drawn over a flow field.
+
+A target equals the network's own flow, except along the bones, where it is the motion of the pose.
+`finetune` trains the network on these targets. The drawing follows the authors' code, including its
+quirks at the image border (docs/paper.md, section 8).
+"""
 
 import numpy as np
 from jaxtyping import Float, Float32, Float64
@@ -8,29 +13,38 @@ from flowpose.geometry.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.geometry.vectors import mask_points
 from flowpose.types.pose import Pose
 
-# The authors' settings.
+# The constants of this module are those of the authors' code.
 _POINTS_PER_BONE = 22
-# For 2D keypoints without a 3D pose, they use other bones in this order.
+# The bones for 2D keypoints without a 3D pose. The order matters: later bones cover earlier ones.
 _BONES_2D = METRO_AND_NOSE.bones(
     "head nose neck l_shoulder l_elbow l_wrist",
     "neck r_shoulder r_elbow r_wrist",
     "l_shoulder l_hip l_knee l_ankle",
     "r_shoulder r_hip r_knee r_ankle",
 )
-# Such a bone is drawn only if both of its keypoints have a higher confidence.
+# A bone between 2D keypoints is drawn only if both of them have a confidence above this value.
 _MIN_CONFIDENCE = 0.6
 
 
 def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 1) -> Flow:
-    """Draw the target of the finetuning (px): the motion of a pose over the flow of a pair.
+    """Make the finetuning target of one frame pair, by drawing a pose's motion over the flow.
+
+    The bones are drawn as thick lines, whose pixels get the displacement of the bone from frame t
+    to frame t+1. All other pixels retain the estimated flow.
 
     Args:
-        flow: The estimated flow of the pair, px. It is not changed.
-        pose: The pose in all frames. If it comes from 2D keypoints alone, these are drawn.
-        t: The number of the pair.
-        limb_width: Such as "30 px" of the video, or "3 %" of the flow's longer side. It is rounded
-            to an even number of the flow's px.
-        scale: The flow's px per px of the video.
+        flow: The estimated flow from frame t to frame t+1 in pixels, shape (H, W, 2). It is not
+            modified.
+        pose: The pose in all frames. If it was made from 2D keypoints alone, the confident
+            keypoints are drawn instead of the projected joints.
+        t: The index of the first frame of the pair.
+        limb_width: The width of the lines, either in pixels of the original video ("30 px") or
+            relative to the longer side of the flow field ("3 %"). It is rounded to an even number
+            of the flow field's pixels, at least 2.
+        scale: Pixels of the flow field per pixel of the original video.
+
+    Returns:
+        The target flow in pixels, shape (H, W, 2).
     """
     # If this reads another field of the pose, add that field to `compute_fingerprint`.
     unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else scale
@@ -41,16 +55,19 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 
 
 
 def draw_skeleton_target(flow: Flow, joints: Pixels, next_joints: Pixels, radius: int) -> Flow:
-    """Draw the motion of a skeleton over a flow, as square blocks along its bones.
+    """Draw the motion of a 14-joint skeleton over a flow field, as square blocks along its bones.
+
+    Each bone is sampled at 22 points, and the block around each point is filled with that point's
+    displacement. The result is the training target of the paper's finetuning.
 
     Args:
-        flow: The estimated flow, px. It is not changed.
-        joints: The METRO_14 joints in the first frame, px, shape (14, 2).
-        next_joints: Those in the second frame.
-        radius: Half the side of a block, px.
+        flow: The estimated flow between two frames in pixels, shape (H, W, 2). It is not modified.
+        joints: The `METRO_14` joints in the first frame, in pixels, shape (14, 2).
+        next_joints: The joints in the second frame, in pixels, shape (14, 2).
+        radius: Half the side length of a block, in pixels.
 
     Returns:
-        The target of the finetuning, px, in float64.
+        The target flow in pixels, shape (H, W, 2), as float64.
     """
     return _draw_blocks(flow, _sample_bones(joints), _sample_bones(next_joints), radius)
 
@@ -61,7 +78,18 @@ def _draw_keypoint_target(
     next_keypoints: Float[np.ndarray, "15 3"],
     radius: int,
 ) -> Float32[np.ndarray, "H W 2"]:
-    """Draw the motion of METRO_AND_NOSE keypoints (x, y in px, and confidence) over a flow."""
+    """Draw the motion of detected 2D keypoints over a flow field, as blocks along their bones.
+
+    This is the finetuning target for a sequence without a 3D pose. A bone is drawn only if both of
+    its ends have a confidence above 0.6 in both frames.
+
+    Args:
+        flow: The estimated flow between two frames in pixels. It is not modified.
+        keypoints: x and y in pixels and the confidence of the `METRO_AND_NOSE` joints in the first
+            frame.
+        next_keypoints: The keypoints in the second frame, in the same format.
+        radius: Half the side length of a square block, in pixels.
+    """
 
     def sample_confident_bones(detections: Float[np.ndarray, "15 3"]) -> Pixels:
         confident = mask_points(detections[:, :2], detections[:, 2] > _MIN_CONFIDENCE)
@@ -77,11 +105,16 @@ def _draw_keypoint_target(
 def _sample_bones(
     joints: Float[np.ndarray, "J 2"], bones: tuple[tuple[int, int], ...] = FLOW_BONES
 ) -> Float64[np.ndarray, "{22*len(bones)} 2"]:
-    """Space points evenly along each bone, from end to end, bone after bone.
+    """Sample 22 evenly spaced points along each bone, including both of its ends.
+
+    Args:
+        joints: The joints of one frame in pixels.
+        bones: The indices of the two joints of each bone.
 
     Returns:
-        The points, px. The ends and their difference have the precision of the joints. The points
-        between them are in float64, as with the authors' NumPy 1 (docs/paper.md, B27).
+        The points of all bones in pixels, one bone after another. The difference between a bone's
+        ends is computed in the dtype of `joints`, and the interpolation in float64. This reproduces
+        the rounding of the authors' code under NumPy 1 (docs/paper.md, bug B27).
     """
     start, end = (joints[list(indices), None] for indices in zip(*bones, strict=True))
     step = (end - start).astype(np.float64) / (_POINTS_PER_BONE - 1)
@@ -91,11 +124,13 @@ def _sample_bones(
 
 
 def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -> Flow:
-    """Write each point's motion (px) into a square block around it, in a float64 copy of the flow.
+    """Copy a flow field to float64, and fill a square block around each point with its motion.
 
-    Later points overwrite earlier ones. Points with a coordinate of 0 or NaN are left out. Negative
-    indices wrap around, so a block that crosses the upper or left border is lost, and one beyond it
-    appears at the opposite border (docs/paper.md, B11).
+    The motion is `next_points - points`, and a block has the side length `2 * radius`, all in
+    pixels. Later points overwrite earlier ones. A point is skipped if any of its coordinates in
+    either frame is 0 or not finite. As in the authors' code, negative indices wrap around: a block
+    that crosses the upper or left border is lost, and a block beyond that border appears at the
+    opposite one (docs/paper.md, bug B11).
     """
     coordinates = np.concatenate([points, next_points], axis=1)
     is_valid = (coordinates != 0).all(1) & np.isfinite(coordinates).all(1)

@@ -1,4 +1,9 @@
-"""Terms that a user adds to the paper's energy, as functions in a file (docs/extend.md)."""
+"""User-defined terms of the paper's pose energy.
+
+A user writes a Python function that computes a residual from the joints and the flow, and names it
+in the setting `terms` of a refinement (docs/extend.md). This module imports the function, calls it
+during the optimisation, and checks its result.
+"""
 
 from collections.abc import Sequence
 from typing import Any
@@ -11,26 +16,37 @@ from flowpose._utils.user_code import allow_imports, explain_errors, load_functi
 from flowpose.errors import check
 from flowpose.settings import TermSettings
 
-# Each difference over time costs a row. The jerk, which is the third difference, has T - 3 rows.
+# Each finite difference over time shortens a residual by one frame. The highest order that is
+# allowed is the third, the jerk, which has T - 3 values.
 _MAX_DIFFERENCES = 3
 _NO_GRADIENT = (
-    "the residual has no gradient by the joints, so it cannot change the pose",
+    "the residual has no gradient with respect to the joints, so it cannot change the pose",
     "compute it from joints_3d or joints_2d, without NumPy, detach(), no_grad() or rounding",
 )
 
 
 class UserTerm:
-    """A user's function from the joints and the flow to a residual, with its weight.
+    """An additional term of the paper's pose energy, computed by a function in a user's file.
+
+    Creating the term imports that file. The function takes the 3D joints, their 2D projections and
+    the optical flow at the projections, and returns a residual that the optimisation drives toward
+    0.
 
     Args:
-        function: The user's function; see `compute_residual`.
-        weight: The factor of the term's loss in the energy.
-        where: The key of the term and the file of its function, with which errors begin.
+        name: The name of the term in the setting `terms`, for error messages.
+        settings: The function, such as `my_terms.py:acceleration`, and the weight of the term.
+
+    Attributes:
+        weight: The factor by which the term's loss is multiplied in the energy.
+
+    Raises:
+        InputError: The file or the function does not exist.
+        ModelError: Importing the file has raised an exception.
     """
 
     def __init__(self, name: str, settings: TermSettings) -> None:
         self.weight, self._where = settings.weight, f"terms.{name}: {settings.function}"
-        # The next term may have files of the same names, so each file is imported on its own.
+        # Another term may use files of the same names, so each term is imported in isolation.
         with allow_imports(settings.function.rpartition(":")[0]), explain_errors(self._where):
             self._function = load_function(settings.function, self._where)
         self._is_first_call = True
@@ -41,23 +57,25 @@ class UserTerm:
         joints_2d: Float[Tensor, "T 14 2"],
         flow: Float[Tensor, "T-1 14 2"],
     ) -> Float[Tensor, "..."]:
-        """Call the user's function, and check its result.
+        """Compute the residual of a user-defined energy term, and check that it can be optimised.
 
         Args:
-            joints_3d: The joints relative to the root, m.
-            joints_2d: The projection of these joints, px of the video.
-            flow: The flow at the projected joints, from each frame to the next, px of the video.
+            joints_3d: The joints relative to the root, in metres.
+            joints_2d: The projections of these joints, in pixels of the original video.
+            flow: The optical flow at the projected joints from each frame to the next, in pixels of
+                the original video.
 
         Returns:
-            The residual, with a row for each frame or for each difference of frames. With the
-            weight 0, it is a constant, so that the term cannot change a single bit of the pose.
+            The result of the user's function. Its first axis is time, with T entries, or up to
+            three fewer for a difference over time. If the term's weight is 0, the residual is
+            detached from the graph, so that the term has no effect at all on the pose.
 
         Raises:
-            ModelError: The function has raised an error.
-            InputError: Its result is no tensor, has a wrong shape, has no gradient, or is not
-                finite. A gradient that is not finite raises this error in the backward pass.
+            ModelError: The user's function has raised an exception.
+            InputError: The result is not a tensor, has a wrong shape, has no gradient, or is not
+                finite. A gradient that is not finite raises this error during the backward pass.
         """
-        # Only the gradient of this term passes through these copies.
+        # Only this term's gradient passes through these copies, so the hooks check just this term.
         joints = joints_3d.clone(), joints_2d.clone()
         for argument in joints:
             argument.register_hook(self._check_gradient)
@@ -73,6 +91,7 @@ class UserTerm:
         return residual
 
     def _check_residual(self, residual: Any, n_frames: int) -> None:
+        """Raise an InputError unless a residual is a finite, differentiable tensor over time."""
         where = self._where
         problem = f"expected the function to return a tensor, found {type(residual).__name__}"
         check(isinstance(residual, Tensor), where, problem, "compute the residual with PyTorch")
@@ -82,7 +101,7 @@ class UserTerm:
             f"the residual has the shape {tuple(residual.shape)}, but its first axis must be the "
             f"time, with {min_rows} to {n_frames} rows for these {n_frames} frames"
         )
-        remedy = "flowpose takes the mean itself; to leave out frames, fill their rows with zeros"
+        remedy = "do not average over the frames; to leave out frames, fill their rows with zeros"
         check(residual.ndim and min_rows <= len(residual) <= n_frames, where, problem, remedy)
 
         check(residual.requires_grad, where, *_NO_GRADIENT)
@@ -91,16 +110,21 @@ class UserTerm:
         check(residual.isfinite().all(), where, "the residual is not finite", remedy)
 
     def _check_backward_pass(self, residual: Tensor, joints: Sequence[Tensor]) -> None:
-        """Differentiate the residual once on its own, so that a failure can be blamed on it."""
+        """Run a trial backward pass through a user's residual, to check that it reaches the joints.
+
+        The residual is differentiated separately from the rest of the energy, so that an error
+        message can name the term that has failed.
+        """
         with explain_errors(self._where):
             gradients = torch.autograd.grad(
                 residual, joints, residual.detach(), retain_graph=True, materialize_grads=True
             )
-        # A term that is met already, such as a limit that no joint exceeds, has no gradient yet.
+        # A residual of zeros, such as that of a limit that no joint exceeds, may lack a gradient.
         has_gradient = any(gradient.any() for gradient in gradients) or not residual.any()
         check(has_gradient, self._where, *_NO_GRADIENT)
 
     def _check_gradient(self, gradient: Tensor) -> None:
+        """Raise an InputError if the gradient from a user's term is NaN or infinite."""
         problem = "the gradient of the residual is not finite"
         remedy = "a square root has no gradient at 0; add a small number to its argument"
         check(gradient.isfinite().all(), self._where, problem, remedy)

@@ -1,4 +1,8 @@
-"""Any module that maps two images to a flow (docs/own-network.md)."""
+"""Support for a user's own flow network: any PyTorch module that maps two images to a flow.
+
+`CustomNetwork` loads and calls the module, `CustomEstimator` uses it for inference, and
+`CustomForwardPass` uses it for finetuning. docs/own-network.md explains how to write such a module.
+"""
 
 import inspect
 from collections.abc import Iterable, Iterator, Sequence
@@ -28,31 +32,46 @@ from flowpose.settings import FlowSettings
 Images = Float[Tensor, "1 3 h w"]  # RGB from 0 to 1
 FlowTensor = Float[Tensor, "1 2 h w"]  # x and y, px
 
-# Enough for a network that halves the resolution six times.
+# The default stride is enough for a network that halves the resolution six times.
 _DEFAULT_STRIDE_PX = 64
 
 
 @dataclass
 class CustomNetwork(Network):
-    """The module that a user's function returns.
+    """A flow network that the user supplies as a PyTorch module.
 
-    Its `forward` takes two `Images`, and returns `FlowTensor`. It may also have the parameters
-    `iterations` and `initial_flow`, and the module may have the attribute `stride`.
+    The module's `forward` takes two RGB images with values from 0 to 1, each of shape (1, 3, h, w).
+    It returns their flow in pixels, shape (1, 2, h, w), or a list of flows of which the last is
+    used. `forward` may also have the parameters `iterations` and `initial_flow`. The images are
+    padded to multiples of the module's attribute `stride`, or of 64 pixels if it has none.
+
+    Raises:
+        InputError: A number of iterations is given, but the module does not take one.
     """
 
     @classmethod
     def load(cls, name: str, weights: File | None) -> nn.Module:
-        """Call the function that a name such as `my_network.py:build` stands for.
+        """Build a user's flow network by calling a function in their Python file.
 
-        Call this within `allow_imports`.
+        Call this method inside `allow_imports`, which makes the user's file importable.
+
+        Args:
+            name: The file and the function, such as `my_network.py:build`. The function takes no
+                arguments.
+            weights: A checkpoint to load into the module. None retains the weights that the
+                function has set.
+
+        Returns:
+            The module that the function has returned.
 
         Raises:
-            InputError: There is no such function, or it fails or returns no module.
+            InputError: The function does not exist, fails or returns no module, or the checkpoint
+                does not fit the module.
         """
         where = f"flow.model: {name}"
         with explain_errors(where):
             model = load_function(name, where)()
-        problem = f"expected it to return a torch.nn.Module, found {type(model).__name__}"
+        problem = f"expected the function to return a torch.nn.Module, found {type(model).__name__}"
         check(isinstance(model, nn.Module), where, problem)
         if weights:
             set_weights(model, read_checkpoint(weights, name)[0], weights, name)
@@ -61,7 +80,10 @@ class CustomNetwork(Network):
     @classmethod
     @contextmanager
     def _activate(cls, settings: FlowSettings, *arguments: Any) -> Iterator[None]:
-        """`forward` may import more of the user's files, too."""
+        """Apply the network's PyTorch settings, and make the user's files importable, in a `with`.
+
+        The module's `forward` may import further files that lie beside the user's file.
+        """
         imports = allow_imports(settings.file) if Path(settings.file).is_file() else nullcontext()
         with super()._activate(settings, *arguments), imports:
             yield
@@ -69,25 +91,48 @@ class CustomNetwork(Network):
     def __post_init__(self) -> None:
         problem = f"no effect, as {self.name} has no number of iterations"
         has_effect = self.iterations is None or self.takes("iterations")
-        check(has_effect, "flow.iterations", problem, "remove it")
+        check(has_effect, "flow.iterations", problem, "remove this key")
 
     def make_estimator(self, threads: int = 1) -> Estimator:
-        """Prepare the network for estimating flows, with this number of CPU threads."""
+        """Create an estimator that computes optical flow with the user's network."""
         return CustomEstimator(self, threads)
 
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
-        """Prepare the whole network for a finetuning on these frames."""
+        """Create a forward pass that runs the user's whole network on a sequence, for finetuning.
+
+        Args:
+            frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+            memory_mb: Ignored. Only RAFT can adapt its training to a memory limit.
+
+        Returns:
+            An object that loads frame pairs and predicts their flow with gradients.
+        """
         return CustomForwardPass(self, frames)
 
     def takes(self, option: str) -> bool:
-        """Say whether the module takes `iterations` or `initial_flow`."""
+        """Check whether the module's `forward` has an optional parameter of a given name.
+
+        Args:
+            option: "iterations" or "initial_flow".
+
+        Returns:
+            Whether the parameter exists. For a TorchScript module without a signature, this is
+            False.
+        """
         try:
             return option in inspect.signature(self.model.forward).parameters
         except ValueError:  # TorchScript has no signatures
             return False
 
     def upload(self, image: Frame | Flow) -> Tensor:
-        """Pad a frame or a flow, and copy it to the device as a batch with channels first."""
+        """Pad a frame or a flow field to the network's stride, and copy it to the network's device.
+
+        Args:
+            image: An RGB frame or a flow field, shape (H, W, channels).
+
+        Returns:
+            A tensor with the dtype of `image`, shape (1, channels, padded height, padded width).
+        """
         tensors = chain(self.model.parameters(), self.model.buffers())
         device = next(tensors, torch.empty(0)).device
         return upload(pad(image, self._stride_px), device).permute(2, 0, 1)[None]
@@ -99,16 +144,21 @@ class CustomNetwork(Network):
         initial_flow: Flow | None = None,
         iterations: int | None = None,
     ) -> Float[Tensor, "1 2 H W"]:
-        """Compute the flow between two frames, in px and without the padding.
+        """Run the network on two padded frames, check its output, and remove the padding.
 
         Args:
-            images: The results of `upload` for both.
-            shape: Their height and width before the padding, px.
-            initial_flow: The flow to start from, px, if the module takes one.
-            iterations: The number of iterations, in place of the network's own.
+            images: The two RGB frames, as the method `upload` returns them.
+            shape: The height and width of the frames before padding, in pixels.
+            initial_flow: A flow to start from, in pixels, shape (H, W, 2). Pass it only if the
+                module takes one.
+            iterations: A number of iterations to use instead of the configured number. It is
+                ignored if no number is configured.
+
+        Returns:
+            The flow from the first frame to the second, in pixels, as float32.
 
         Raises:
-            InputError: The module returns something else than a flow of the images' size.
+            InputError: The module's output is not a flow tensor of the size of its input.
         """
         options: dict[str, Any] = {}
         if self.iterations:
@@ -127,34 +177,71 @@ class CustomNetwork(Network):
 
     @property
     def _stride_px(self) -> int:
-        """The sides of the images are padded to multiples of this."""
+        """The number of pixels of which the padded image's height and width must be multiples."""
         stride = getattr(self.model, "stride", None)
         return stride if isinstance(stride, int) else _DEFAULT_STRIDE_PX
 
     def _call(self, images: Images, next_images: Images, **options: Any) -> Any:
-        """Run the module."""
+        """Call the PyTorch module on two padded RGB images, and return its unchecked output.
+
+        A subclass overrides this method for modules with another calling convention.
+        """
         return self.model(images, next_images, **options)
 
 
 class CustomEstimator(Estimator):
-    """A `CustomNetwork` in evaluation mode as an `Estimator`."""
+    """An optical flow estimator that runs a user's network or a ptlflow model.
+
+    Args:
+        network: The network, in evaluation mode.
+        threads: The number of CPU threads. The network always processes one image pair at a time.
+    """
 
     def __init__(self, network: CustomNetwork, threads: int = 1) -> None:
         self._network, self.threads = network, threads
         self.precision, self.device = network.precision, network.device
 
     def estimate(self, image: Frame, next_image: Frame) -> tuple[Flow, Flow]:
-        """Estimate the forward and the backward flow between two RGB images, px."""
+        """Estimate the forward and the backward optical flow between two images.
+
+        The backward flow only serves to check the forward flow, so it is computed cheaply, starting
+        from the negated forward flow. A recurrent network that takes an initial flow runs two
+        iterations for it. For any other network, OpenCV's dense inverse search computes it.
+
+        Args:
+            image: The first RGB image, shape (H, W, 3).
+            next_image: The second RGB image, of the same shape.
+
+        Returns:
+            The flow from `image` to `next_image`, and the flow back, each (H, W, 2), in pixels.
+
+        Raises:
+            InputError: The network's output has a wrong shape or is not finite.
+        """
         forward = self.estimate_forward(image, next_image)
         if self._network.takes("initial_flow") and self._network.iterations:
             return forward, self._run(next_image, image, -forward, BACKWARD_ITERATIONS)
-        # It only checks the forward flow. All of the network would double the time.
+        # The backward flow is only a check, and a second full run would double the time.
         return forward, search_flow(next_image, image, -forward)
 
     def estimate_forward(
         self, image: Frame, next_image: Frame, initial_flow: Flow | None = None
     ) -> Flow:
-        """Estimate the flow from an RGB image to the next, px."""
+        """Estimate the optical flow from one image to the next with the network.
+
+        Args:
+            image: The first RGB image, shape (H, W, 3).
+            next_image: The second RGB image, of the same shape.
+            initial_flow: An approximate flow to start from, in pixels, shape (H, W, 2). The network
+                then runs only two thirds of its configured iterations. A network that takes no
+                initial flow ignores this argument.
+
+        Returns:
+            The flow in pixels, shape (H, W, 2).
+
+        Raises:
+            InputError: The network's output has a wrong shape or is not finite.
+        """
         if initial_flow is None or not self._network.takes("initial_flow"):
             return self._run(image, next_image)
         own_iterations = self._network.iterations
@@ -169,23 +256,28 @@ class CustomEstimator(Estimator):
         initial_flow: Flow | None = None,
         iterations: int | None = None,
     ) -> Flow:
-        """Call `CustomNetwork.predict` on arrays."""
+        """Compute the flow in pixels between two RGB arrays, and check that it is finite."""
         network = self._network
         images = network.upload(image), network.upload(next_image)
         flow = as_array(network.predict(images, image.shape[:2], initial_flow, iterations))
         return _check_finite(network.name, np.ascontiguousarray(flow))
 
     def _share_threads(self, area_px: int) -> AbstractContextManager[int]:
-        """A module may have a state, so all threads work on one pair."""
+        """Return a context manager that gives the number of image pairs to run in parallel: 1.
+
+        A user's module may hold state between calls, so it must not run in several threads at once.
+        """
         return nullcontext(1)
 
 
 class CustomForwardPass(ForwardPass):
-    """All of a `CustomNetwork` from the frames, as the paper trains RAFT.
+    """The forward pass for finetuning a user's network or a ptlflow model.
+
+    The whole network runs on each frame pair, and all of its trainable weights get gradients.
 
     Args:
-        network: The network, with BatchNorm in the mode in which it is trained.
-        frames: The T frames of the sequence, RGB.
+        network: The network. Its BatchNorm layers must already be in the mode to train in.
+        frames: The T RGB frames of the sequence, each of shape (H, W, 3).
     """
 
     dtype = np.float32
@@ -195,21 +287,31 @@ class CustomForwardPass(ForwardPass):
         self._network, self._frames, self._shape = network, frames, frames[0].shape[:2]
 
     def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
-        """Yield the flow of each pair, px, after checking it."""
+        """Estimate the flow of frame pairs without gradients, and check that it is finite.
+
+        Args:
+            pairs: The index of the first frame of each pair.
+
+        Returns:
+            An iterator that computes the flow fields on demand, each (H, W, 2), in pixels.
+
+        Raises:
+            InputError: The network's output has a wrong shape or is not finite.
+        """
         return (_check_finite(self._network.name, flow) for flow in super().estimate(pairs))
 
     def load(self, t: int) -> tuple[Tensor, ...]:
-        """Load the two frames of pair t."""
+        """Pad the frames `t` and `t + 1`, and copy them to the network's device."""
         return tuple(self._network.upload(self._frames[n]) for n in (t, t + 1))
 
     def predict(self, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
-        """Run the whole network."""
+        """Predict the flow in pixels between the two padded frames that `load` has returned."""
         return self._network.predict(inputs, self._shape)
 
 
 def _check_finite(name: str, flow: Flow) -> Flow:
-    """Return a network's flow, or raise an InputError if it has NaN or infinity."""
-    problem = "its flow of {1} x {0} px is not finite".format(*flow.shape)
-    remedy = "check its weights, and whether it needs larger images"
+    """Return a flow unchanged if it is finite, or raise an InputError about the network `name`."""
+    problem = "the flow for frames of {1} x {0} px is not finite".format(*flow.shape)
+    remedy = "check the network's weights, and whether it needs larger images"
     check(np.isfinite(flow).all(), f"flow.model: {name}", problem, remedy)
     return flow

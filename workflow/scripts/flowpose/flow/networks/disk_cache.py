@@ -1,4 +1,9 @@
-"""The encoded frames that RAFT keeps on disk. They only save time, and may take gigabytes."""
+"""A disk cache for the outputs of RAFT's encoders, shared between processes.
+
+The initial flow and every fast finetuning of a sequence encode the same frames with the same
+encoders, so the results are stored and reused. The cache only saves time, and never changes a
+result. It may take gigabytes, and may be deleted at any time.
+"""
 
 import hashlib
 import io
@@ -18,19 +23,21 @@ from filelock import FileLock
 from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.arrays import Frames
 
-# A full folder is emptied to this fraction of its limit, so that it is rarely listed.
+# A full folder is shrunk to this fraction of its limit, so that the slow eviction is rarely needed.
 _FRACTION_AFTER_EVICTION = 0.9
-# What reading a missing or damaged archive raises.
+# The exceptions that reading a missing or damaged npz file can raise.
 _UNUSABLE = OSError, EOFError, KeyError, ValueError, RuntimeError, zipfile.BadZipFile, zlib.error
 
 
 class Cache(NamedTuple):
-    """Where RAFT keeps its compiled networks and its encoded frames for later processes.
+    """The location of RAFT's disk cache, which holds its int8 networks and its encoder outputs.
 
     Attributes:
-        folder: Anybody may delete it at any time.
-        code: A digest of the network's code. What other code has computed is never used.
-        frames: The sequence whose encoded frames are kept. None keeps none.
+        folder: The root folder of the cache. Deleting it is safe at any time.
+        code: A hash of the network's source code. Entries that other code has computed are never
+            used.
+        frames: The sequence of frames whose encoder outputs are cached. If None, no encoder outputs
+            are cached.
     """
 
     folder: Path
@@ -38,7 +45,15 @@ class Cache(NamedTuple):
     frames: Frames | None = None
 
     def open_encodings(self, encoders: str) -> "FolderCache | None":
-        """Open the encoded frames of the sequence. `encoders` identifies what has encoded them."""
+        """Open the disk cache for the encoder outputs of this sequence of frames.
+
+        Args:
+            encoders: A text that identifies the encoders, such as a hash of their weights together
+                with their precision. Different encoders get separate entries.
+
+        Returns:
+            The cache, or None if `frames` is None.
+        """
         if self.frames is None:
             return None
         # Two frames tell sequences apart well enough, as each key has the hash of its own frame.
@@ -48,7 +63,15 @@ class Cache(NamedTuple):
 
 
 def hash_arrays(text: str, arrays: Iterable[np.ndarray]) -> str:
-    """Hash a text and some arrays with their shapes, as 32 hexadecimal digits."""
+    """Hash a text together with the shapes and values of some arrays, to make a cache key.
+
+    Args:
+        text: Any text that should distinguish the key, such as the kind of the cached result.
+        arrays: The arrays to include. There may be none.
+
+    Returns:
+        The first 32 hexadecimal digits of the SHA-256.
+    """
     digest = hashlib.sha256(text.encode())
     for array in arrays:
         digest.update(str(array.shape).encode() + array.tobytes())
@@ -56,15 +79,17 @@ def hash_arrays(text: str, arrays: Iterable[np.ndarray]) -> str:
 
 
 class FolderCache:
-    """Keeps arrays in a folder that all processes share. Anybody may delete it at any time.
+    """A size-limited cache of NumPy arrays in a folder that several processes share.
 
-    The folder takes at most `MAX_CACHE_BYTES`, and at most half of the free disk. If it is full,
-    the least recently used arrays are deleted. Those of the own group stay: otherwise a long
-    sequence would delete each frame before it is needed again. For the same reason, an array stays
-    if another process has used it since this object was made.
+    The folder takes at most `MAX_CACHE_BYTES`, and at most half of the disk space that would be
+    free without it. When it is full, the least recently used arrays are deleted, with two
+    exceptions: arrays of this object's own group, and arrays that any process has used since this
+    object was created. Without these exceptions, a long sequence would evict each frame just before
+    it is needed again. Deleting the folder is safe at any time.
 
     Args:
-        group: A name for arrays that are used together, such as those of a sequence.
+        folder: The folder of the cache. It is created when the first array is stored.
+        group: A name for arrays that are used together, such as the encoded frames of one sequence.
     """
 
     def __init__(self, folder: Path, group: str) -> None:
@@ -72,7 +97,17 @@ class FolderCache:
         self._opened, self._is_full = time.time(), False
 
     def get(self, key: str, compute: Callable[[], np.ndarray]) -> np.ndarray:
-        """Read the array of a key. If it is not there, compute it, and keep it if there is room."""
+        """Return the cached array for a key, or compute it and cache it if there is room.
+
+        A damaged cache file is treated as missing, and a failure to write is ignored.
+
+        Args:
+            key: The name of the array within the group. It becomes part of a file name.
+            compute: A function that computes the array if it is not in the cache.
+
+        Returns:
+            The cached or the newly computed array.
+        """
         # This format has a checksum, so a file that a killed job has left incomplete is not used.
         path = self._folder / f"{self._prefix}{key}.npz"
         with suppress(*_UNUSABLE), path.open("rb") as stream:
@@ -86,7 +121,7 @@ class FolderCache:
         return array
 
     def _write(self, path: Path, array: np.ndarray) -> None:
-        """Write an array if there is room. One process writes at a time."""
+        """Store an array in the cache if there is room, under a lock shared by all processes."""
         content = io.BytesIO()
         np.savez(content, array=array)
         self._folder.mkdir(parents=True, exist_ok=True)
@@ -100,8 +135,13 @@ class FolderCache:
                 path.write_bytes(content.getbuffer())
 
     def _reserve(self, n_bytes: int) -> bool:
-        """Make room for a file, and count it. Say whether it fits."""
-        # Listing the folder for each file would be slow. This count may be too high, but not low.
+        """Try to make room for a new file of `n_bytes` in the cache, and return whether it fits.
+
+        Old files are deleted if necessary. If the new file fits, its size is added to the stored
+        total.
+        """
+        # Listing the folder each time would be slow, so its size is stored in a file. The stored
+        # size may be too high, but is never too low.
         counter = self._folder / ".bytes"
         try:
             used = int(counter.read_text())
@@ -115,7 +155,11 @@ class FolderCache:
         return fits
 
     def _shrink(self, target_bytes: float) -> int:
-        """Delete old files until the folder has this size, if possible. Return its size, bytes."""
+        """Delete the least recently used cache files until the folder has at most `target_bytes`.
+
+        Files of this object's own group, and files used since it was created, are spared. So the
+        target may be missed. The result is the remaining size in bytes.
+        """
         files = {path: path.stat() for path in self._folder.glob("*.npz")}
         used = sum(status.st_size for status in files.values())
         for path, status in sorted(files.items(), key=lambda item: item[1].st_mtime):

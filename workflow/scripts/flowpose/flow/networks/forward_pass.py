@@ -1,4 +1,7 @@
-"""What the training loop needs of a network."""
+"""The interface through which the finetuning loop runs a flow network on a sequence.
+
+Each kind of network subclasses `ForwardPass`, so that one training loop serves them all.
+"""
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator
@@ -14,38 +17,53 @@ from flowpose.flow.networks.tensors import as_array
 
 
 class ForwardPass(ABC):
-    """How a network predicts the flows of a sequence while it is trained.
+    """The base class for running a flow network on the frame pairs of a sequence during training.
+
+    Loading is separate from predicting, so that the next pair can be loaded in a background thread.
 
     Attributes:
-        model: The network. All weights that get a gradient are trained.
-        dtype: The type in which the loss is computed.
+        model: The PyTorch module. All of its weights that get a gradient are trained.
+        dtype: The floating-point type in which the training loss is computed.
     """
 
     model: nn.Module
     dtype: type[np.floating]
 
     def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
-        """Run the network on each pair without training it, and yield its flow, px."""
+        """Estimate the optical flow of frame pairs without computing gradients.
+
+        Args:
+            pairs: The index of the first frame of each pair.
+
+        Yields:
+            The flow of each pair in pixels, shape (H, W, 2).
+        """
         for t in pairs:
             with torch.no_grad():
                 flow = self.predict(self.load(t))
             yield as_array(flow)
 
     def load_step(self, t: int, target: Flow) -> tuple[Any, Float[np.ndarray, "_ _ 2"]]:
-        """Load the inputs of a training step on pair t, and select the part of the target to learn.
+        """Load the inputs of one training step, and select the region of the target to train on.
 
-        By default, that is all of it, px.
+        Args:
+            t: The index of the first frame of the pair.
+            target: The target flow of the whole frame in pixels, shape (H, W, 2).
+
+        Returns:
+            The inputs for `predict`, and the region of the target that the prediction will cover.
+            By default, that is the whole target.
         """
         return self.load(t), target
 
     @abstractmethod
     def load(self, t: int) -> Any:
-        """Load the inputs of pair t for `predict` onto the network's device.
+        """Load the network's inputs for the frames `t` and `t + 1` onto its device.
 
-        This runs in a background thread. It should not compute with PyTorch, which would start too
-        many threads.
+        The result is passed to `predict`. This method runs in a background thread, so it should not
+        compute with PyTorch, which would start too many threads.
         """
 
     @abstractmethod
     def predict(self, inputs: Any) -> Float[Tensor, "1 2 H W"]:
-        """Compute the flow from the inputs that were loaded, in px and with gradients."""
+        """Predict a differentiable flow, in pixels, from the result of `load` or `load_step`."""

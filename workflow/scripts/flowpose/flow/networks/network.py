@@ -1,7 +1,8 @@
-"""What flowpose needs of a flow network, to estimate with it and to finetune it.
+"""The common interface of flow networks in PyTorch, and the function that loads them.
 
-A network that only maps two images to a flow is a `CustomNetwork`. RAFT has a class of its own,
-because it also offers bfloat16 and a fast training step.
+`open_network` returns a `Network`, which can estimate flows and be finetuned. Any module that maps
+two images to a flow becomes a `CustomNetwork`. RAFT has its own subclass, `RaftNetwork`, because it
+also offers bfloat16 and a faster training step.
 """
 
 from abc import ABC, abstractmethod
@@ -38,17 +39,19 @@ _TORCH_LOCK = RLock()
 
 @dataclass
 class Network(ABC):
-    """A flow network in PyTorch, ready to run or to be trained.
+    """The base class for a loaded optical flow network in PyTorch, ready for inference or training.
 
     Attributes:
-        model: The module as its own package defines it, on its device.
-        iterations: Its number of recurrent iterations. None leaves that to the module.
-        precision: The precision in which PyTorch runs its layers.
-        device: The name of the GPU, or "cpu".
-        name: The key `flow.model`, for messages.
-        cache: Where RAFT may keep its encoded frames; see `Encoders`.
-        activate: Applies the network's settings to PyTorch within a `with`; see `open_network`.
-        fast_learning_rate: The default for Adam's highest rate in a fast finetuning.
+        model: The PyTorch module as its own package defines it, already on its device.
+        iterations: The number of update iterations of a recurrent network. None uses the module's
+            default.
+        precision: The number format in which the layers run.
+        device: The product name of the GPU, or "cpu". It is recorded in the results.
+        name: The value of the setting `flow.model`, for error messages.
+        cache: The disk cache in which RAFT may store the outputs of its encoders, or None.
+        activate: A function that returns a context manager, inside which PyTorch has the device,
+            the threads and the precision settings of this network.
+        fast_learning_rate: The default peak learning rate of a finetuning in the fast mode.
     """
 
     fast_learning_rate: ClassVar[float] = 6e-5
@@ -64,11 +67,17 @@ class Network(ABC):
     @classmethod
     @abstractmethod
     def load(cls, name: str, weights: File | None) -> nn.Module:
-        """Build the module, and load its weights without running code from their file.
+        """Build the PyTorch module of a flow network, and load its weights.
+
+        No code in the weights file is executed.
 
         Args:
-            name: The key `flow.model`.
-            weights: The key `flow.weights`.
+            name: The value of the setting `flow.model`, such as "raft_large".
+            weights: The checkpoint file. None is allowed for a network that provides its own
+                weights.
+
+        Returns:
+            The module with its weights.
 
         Raises:
             InputError: There is no such network, or the weights do not fit it.
@@ -76,28 +85,49 @@ class Network(ABC):
 
     @abstractmethod
     def make_estimator(self, threads: int = 1) -> Estimator:
-        """Prepare the network for estimating flows, with this number of CPU threads."""
+        """Create an estimator that computes optical flow with this network on `threads` threads."""
 
     @abstractmethod
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
-        """Prepare the whole network for a finetuning.
+        """Create a forward pass that runs the whole network on a sequence, for finetuning.
+
+        "Exact" refers to the recipe of the paper's authors, in which all weights are trained.
 
         Args:
-            frames: The T frames of the sequence, RGB.
-            memory_mb: The memory that the process may use on a CPU. None is no limit.
+            frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+            memory_mb: The memory that the process may use on a CPU, in MB. None means no limit.
+
+        Returns:
+            An object that loads frame pairs and predicts their flow with gradients.
         """
 
     def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
-        """Prepare the network for a fast finetuning. By default, all of it runs in each step.
+        """Create the forward pass for a finetuning in the fast mode, which may take shortcuts.
+
+        By default there are no shortcuts, and the whole network runs in each training step. RAFT
+        overrides this method.
 
         Args:
-            frames: The T frames of the sequence, RGB.
-            flows: The network's own T-1 flows, px. A recurrent network may start from them.
+            frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+            flows: The T-1 flow fields that the network gave before the training, in pixels. A
+                recurrent network may start its iterations from them.
+
+        Returns:
+            An object that loads frame pairs and predicts their flow with gradients.
         """
         return self.make_exact_pass(frames)
 
     def estimate_exactly(self, frames: Frames) -> Iterator[Flow]:
-        """Yield the flow from each RGB frame to the next in px, as the authors' code does."""
+        """Estimate the flow between consecutive frames without shortcuts, as the paper's code does.
+
+        The whole network runs on every frame pair, with all of its iterations.
+
+        Args:
+            frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+
+        Returns:
+            An iterator that computes the T-1 flow fields on demand, each (H, W, 2), in pixels.
+        """
         return self.make_exact_pass(frames).estimate(range(len(frames) - 1))
 
     @classmethod
@@ -105,37 +135,48 @@ class Network(ABC):
     def _activate(
         cls, settings: FlowSettings, device: torch.device, threads: int, precision: Precision
     ) -> Iterator[None]:
+        """Apply a network's device, thread count and precision to PyTorch inside a `with` block.
+
+        The block holds a lock, because most of these settings are global to the process.
+        """
         tf32, gpu = precision != "float32", device.type == "cuda"
         with _TORCH_LOCK, select_device(device), configure_torch(threads, tf32=tf32, gpu=gpu):
             yield
 
     @property
     def hardware(self) -> dict[str, str]:
-        """The device and the precision that were chosen, for the attributes of a result."""
+        """The name of the network's device and its precision, to record in result files."""
         return {"device": self.device, "precision": self.precision}
 
     def autocast(self) -> AbstractContextManager[Any]:
-        """Let layers run in bfloat16 within a `with`, if that is the precision."""
+        """Return a context manager that runs the network's layers in bfloat16 mixed precision.
+
+        If the network has another precision, the context manager does nothing.
+        """
         if self.precision != "bfloat16":
             return nullcontext()
-        # Its cache would keep weights that were cast without a gradient, for calls that need one.
+        # Autocast's cache is off: it would reuse weights that were cast under no_grad in training.
         device = next(self.model.parameters()).device
         return torch.autocast(device.type, torch.bfloat16, cache_enabled=False)
 
     def train_batch_norm(self) -> None:
-        """Let BatchNorm use the statistics of each image, and adapt its own to them."""
-        # Not `train()`: in that mode, many networks need a true flow, or drop features at random.
+        """Put only the network's BatchNorm layers into training mode.
+
+        These layers then normalise with the statistics of the current input, and update their
+        running statistics.
+        """
+        # In `model.train()` mode, many networks would also need ground truth, or apply dropout.
         for layer in self.model.modules():
             if isinstance(layer, nn.BatchNorm1d | nn.BatchNorm2d | nn.BatchNorm3d):
                 layer.train()
 
     def save(self, path: File) -> None:
-        """Write the weights to a file that both flowpose and the network's own package load."""
+        """Save the network's weights as a checkpoint that flowpose and its own package can load."""
         with atomic_write(path) as temporary:
             torch.save(self._make_checkpoint(), temporary)
 
     def _make_checkpoint(self) -> dict[str, Any]:
-        """The content of that file."""
+        """Build the content of a checkpoint file: the network's `state_dict` on the CPU."""
         state = self.model.state_dict()
         return {name: value.detach().cpu().contiguous() for name, value in state.items()}
 
@@ -149,17 +190,24 @@ def open_network(
     cache: Cache | None = None,
     is_lazy: bool = False,
 ) -> Iterator[Network]:
-    """Load a network onto a device, which is reserved within a `with`.
+    """Load a flow network onto a device, as a context manager.
 
-    Only the class that runs these settings is imported.
+    A GPU stays reserved for this process until the `with` block ends. Only the code of the chosen
+    kind of network is imported.
 
     Args:
-        weights: A checkpoint, or a module, which is copied. None is `settings.weights`.
-        is_lazy: Whether the `with` keeps the caller's settings of PyTorch. Each use of the
-            network must then be within its `activate`.
+        settings: The model, its default weights, its number of iterations and its precision.
+        weights: A checkpoint file, or a PyTorch module, which is copied. None uses
+            `settings.weights`.
+        device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
+        threads: The number of CPU threads for PyTorch.
+        cache: The disk cache in which RAFT may store the outputs of its encoders, or None.
+        is_lazy: If False, PyTorch's global settings (threads, precision, current GPU) are those of
+            the network throughout the `with` block. If True, the caller's settings stay in effect,
+            and each use of the network must be wrapped in `with network.activate()`.
 
     Yields:
-        The network in evaluation mode, with the precision and the device that were chosen.
+        The network in evaluation mode. Its attributes tell which device and precision were chosen.
 
     Raises:
         FlowposeError: The network cannot be loaded, or the device cannot be used.
@@ -174,7 +222,7 @@ def open_network(
         if isinstance(weights, nn.Module):
             model = copy_module(weights).float()
         else:
-            # Each job gets the same random weights.
+            # Weights that no checkpoint sets are random. The seed makes them equal in all jobs.
             with torch.random.fork_rng(devices=[]):
                 torch.default_generator.manual_seed(0)
                 model = kind.load(settings.model, weights or settings.weights)
@@ -185,17 +233,28 @@ def open_network(
 
 
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:
-    """Say which precision PyTorch is asked for, on any hardware. It does not run int8."""
+    """Translate the setting `flow.precision` into a precision to request from PyTorch.
+
+    PyTorch does not run int8, so "int8" is treated like "auto". Both become "float32" for an exact
+    inference. Otherwise they become "auto", which is resolved once the device is known. All other
+    values are returned unchanged.
+    """
     if settings.precision == "auto" or settings.precision == "int8":
         return "float32" if settings.inference == "exact" else "auto"
     return settings.precision
 
 
 def move_model(model: nn.Module, device: torch.device, *, precision: Precision) -> nn.Module:
-    """Move a module in place to a device, in the memory layout that is fastest for a precision.
+    """Move a module to a device, in the memory layout that is fastest for a precision.
 
     Args:
-        precision: bfloat16 gets channels last, and the others channels first.
+        model: The module, which is changed in place.
+        device: The CPU or GPU on which the module will run.
+        precision: The precision in which it will run. bfloat16 gets the channels-last layout, and
+            the others get channels-first.
+
+    Returns:
+        The module that was passed in.
     """
     layout = torch.channels_last if precision == "bfloat16" else torch.contiguous_format
     return model.to(device).to(memory_format=layout)

@@ -1,7 +1,7 @@
-"""Choosing and loading what `flow.model` names.
+"""Loading of the optical flow estimator that the setting `flow.model` names.
 
-Only the code of the chosen one is imported. So dense inverse search and RAFT in int8 do not wait
-for PyTorch.
+Only the code of the chosen estimator is imported. Dense inverse search (DIS) and an already
+compiled RAFT in int8 therefore start without the slow import of PyTorch.
 """
 
 import logging
@@ -16,7 +16,7 @@ from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.settings import FlowSettings
 
-# Only type checkers and editors see the class, because naming it would import PyTorch.
+# At run time, Module is only a placeholder, because the real class would import PyTorch.
 if TYPE_CHECKING:
     from torch.nn import Module as Module
 else:
@@ -36,15 +36,25 @@ def open_estimator(
     cache: Cache,
     is_lazy: bool = False,
 ) -> Iterator[Estimator]:
-    """Load an estimator, with or without a network. A GPU is reserved within the `with`.
+    """Load the optical flow estimator that the settings describe, as a context manager.
+
+    The estimator is OpenCV's dense inverse search, RAFT in int8 with OpenVINO, or a network in
+    PyTorch. int8 is used only for a checkpoint file on a CPU, and only if its compilation succeeds;
+    otherwise RAFT runs in PyTorch. A GPU stays reserved until the `with` block ends.
 
     Args:
-        weights: A checkpoint, or a module, which is copied. Only a checkpoint runs in int8.
-        is_lazy: Whether the caller's own code runs between two flows. PyTorch then keeps its
-            settings, and each flow must be computed within the estimator's `activate`.
+        settings: The model, its number of iterations, its precision and its inference mode.
+        weights: A checkpoint file, or a PyTorch module, which is copied. None uses
+            `settings.weights`.
+        device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
+        threads: The number of CPU threads.
+        cache: The disk cache for RAFT's int8 networks and the outputs of its encoders.
+        is_lazy: Set this if the caller's own code runs between the computation of two flows.
+            PyTorch then retains the caller's global settings, and each flow must be computed inside
+            `with estimator.activate()`.
 
     Yields:
-        The estimator, with the precision and the device that were chosen.
+        The estimator. Its attributes tell which device and precision were chosen.
 
     Raises:
         FlowposeError: The network cannot be loaded, or the device cannot be used.
@@ -73,16 +83,17 @@ def open_estimator(
     with open_network(settings, weights, device, threads, cache, is_lazy) as network:
         _log.info("%s runs in %s", settings.model, network.precision)
         with network.activate() if is_lazy else nullcontext():
-            # A pair in another thread would still run when the caller has its settings back.
+            # A lazy estimator computes one frame pair at a time. A pair in a background thread
+            # would still be running after the caller's PyTorch settings have been restored.
             estimator = network.make_estimator(1 if is_lazy else threads)
         estimator.activate, estimator.is_exact = network.activate, settings.inference == "exact"
         yield estimator
 
 
 def uses_gpu(device: Device) -> bool:
-    """Say whether a network will run on a GPU.
+    """Check whether a network will run on a GPU with the device "auto", "cpu" or "cuda".
 
-    For `auto`, PyTorch is asked only if a driver is installed.
+    For "auto", PyTorch is imported to look for a usable GPU only if a GPU driver is installed.
     """
     if device != "auto" or not (shutil.which("nvidia-smi") or shutil.which("rocm-smi")):
         return device == "cuda"

@@ -1,4 +1,8 @@
-"""Padding images to a size that a network accepts, and windows of padded images."""
+"""Padding of images to sizes that a flow network accepts, and windows in padded images.
+
+RAFT works at 1/8 of the image resolution. One pixel of that coarse grid, which covers 8 x 8 image
+pixels, is called a cell. This module does not need PyTorch.
+"""
 
 import math
 
@@ -14,22 +18,46 @@ Window = tuple[slice, slice]  # rows and columns, in cells
 
 
 def pad(image: Shaped[np.ndarray, "H W c"], stride: int = CELL_PX) -> Shaped[np.ndarray, "h w c"]:
-    """Pad a frame or a flow on all sides, by repeating its border.
+    """Pad an image or a flow field to a size that a flow network accepts.
 
-    Its sides become multiples of `stride` px, and at least 128 px.
+    The border pixels are repeated evenly on all sides, until the height and the width are multiples
+    of `stride` and at least 128 pixels.
+
+    Args:
+        image: An RGB frame, a flow field or a mask, shape (H, W, channels).
+        stride: The number of pixels of which both sides become multiples.
+
+    Returns:
+        The padded copy, with the original in its centre.
     """
     rows, columns = (_compute_padding(side, stride) for side in image.shape[:2])
     return np.pad(image, (rows, columns, (0, 0)), mode="edge")
 
 
 def locate_image(shape: tuple[int, int], stride: int = CELL_PX) -> tuple[slice, slice]:
-    """Find the rows and columns of an image in the result of `pad`. Its shape is (H, W), px."""
+    """Compute the slices that cut the original image out of its padded version.
+
+    Args:
+        shape: The height and width of the image before `pad` was applied, in pixels.
+        stride: The stride that was given to `pad`, in pixels.
+
+    Returns:
+        The slice of rows and the slice of columns.
+    """
     (top, _), (left, _) = (_compute_padding(side, stride) for side in shape)
     return slice(top, top + shape[0]), slice(left, left + shape[1])
 
 
 def find_window(mask: Bool[np.ndarray, "h w"], margin_cells: int = 0) -> Window:
-    """Find the cells around the pixels of a padded mask. It must have at least one."""
+    """Find the bounding box of a mask on RAFT's coarse grid, whose cells are 8 x 8 pixels.
+
+    Args:
+        mask: A boolean mask of a padded image, with at least one pixel set.
+        margin_cells: The number of cells to add on each side, as far as the image reaches.
+
+    Returns:
+        The slice of rows and the slice of columns, in cells.
+    """
     rows, columns = (
         slice(
             max(0, int(pixels.min()) // CELL_PX - margin_cells),
@@ -41,12 +69,15 @@ def find_window(mask: Bool[np.ndarray, "h w"], margin_cells: int = 0) -> Window:
 
 
 def in_px(window: Window) -> tuple[slice, slice]:
-    """Convert a window to the rows and columns of its pixels."""
+    """Convert row and column slices from RAFT's cells of 8 x 8 pixels to image pixels."""
     rows, columns = (slice(CELL_PX * cells.start, CELL_PX * cells.stop) for cells in window)
     return rows, columns
 
 
 def _compute_padding(side: int, stride: int) -> tuple[int, int]:
-    """Compute how many px to add before and after a side of an image."""
+    """Compute how many pixels to add before and after an image axis of length `side`.
+
+    The padded length is the smallest multiple of `stride` that is at least `side` and at least 128.
+    """
     total = stride * math.ceil(max(side, _MIN_SIDE_PX) / stride) - side
     return total // 2, total - total // 2

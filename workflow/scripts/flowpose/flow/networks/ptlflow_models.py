@@ -1,4 +1,8 @@
-"""Finding the models and the checkpoints of ptlflow by their names, and saying why one fails."""
+"""Calls into ptlflow, a third-party collection of optical flow networks.
+
+These functions build, download and run a model by its name, and turn ptlflow's failures into
+messages that say what to do. `ptlflow_network` builds on them.
+"""
 
 import io
 import re
@@ -18,45 +22,65 @@ from flowpose.errors import InputError, check
 
 
 def build_model(model: str) -> Any:
-    """Build a model such as `sea_raft_m`, with random weights.
+    """Build an optical flow model of the ptlflow package, with untrained weights.
+
+    Args:
+        model: The name of the model in ptlflow, such as "sea_raft_m".
+
+    Returns:
+        The PyTorch module.
 
     Raises:
-        InputError: ptlflow is not installed, or has no such model, or cannot build it.
+        InputError: ptlflow is not installed, has no such model, or cannot build it on this machine.
     """
     ptlflow = _import_ptlflow(model)
     try:
         return ptlflow.get_model(model)
     except (ValueError, OSError) as error:
-        # Some need a compiled extension, and some download a backbone.
+        # Some models need a compiled extension, and some download a backbone.
         reason = " ".join(str(error).split("':\n")[-1].split())
-        problem = f"ptlflow cannot build it on this machine: {reason}"
+        problem = f"ptlflow cannot build this model on this machine: {reason}"
         raise InputError(f"flow.model: ptlflow:{model}: {problem}") from error
 
 
 def run_model(model: Any, name: str, pair: Float[Tensor, "1 2 3 h w"]) -> Any:
-    """Compute the flow of a pair of BGR images with a model that `name` stands for, px.
+    """Run a model of the ptlflow package on one pair of images.
+
+    Args:
+        model: The PyTorch module.
+        name: The value of the setting `flow.model`, for error messages.
+        pair: The two images, in BGR order and with values from 0 to 1.
+
+    Returns:
+        The flow from the first image to the second in pixels, shape (1, 2, h, w).
 
     Raises:
-        InputError: The model fails on such a pair.
+        InputError: The model fails on the pair, for example because the images are too small.
     """
     try:
         return model({"images": pair})["flows"][:, 0]
     except torch.OutOfMemoryError:
         raise
     except (RuntimeError, AssertionError, IndexError) as error:
-        problem = f"it fails on two frames of {pair.shape[-1]} x {pair.shape[-2]} px: {error}"
+        problem = f"failed on two frames of {pair.shape[-1]} x {pair.shape[-2]} px: {error}"
         remedy = "some models need larger frames; those that need three frames cannot be used"
         raise InputError(f"flow.model: {name}: {problem} ({remedy})") from error
 
 
 def download_checkpoint(model: str, checkpoint: str, path: Path | None = None) -> Path:
-    """Fetch a checkpoint such as `things`, unless it is there already, and return its path.
+    """Download pretrained weights of a ptlflow model, unless the file already exists.
 
     Args:
-        path: The file to write. None is the one in which ptlflow keeps it.
+        model: The name of the model in ptlflow, such as "sea_raft_m".
+        checkpoint: The name of the weights in ptlflow, such as "things".
+        path: The file to write. None uses PyTorch's hub cache, where ptlflow itself looks.
+
+    Returns:
+        The path of the checkpoint file.
 
     Raises:
-        InputError: There is no such model or checkpoint, or the download has failed.
+        InputError: ptlflow is not installed or has no such model or checkpoint, or the download has
+            failed.
     """
     reference = _import_ptlflow(model).get_model_reference(model)
     urls = getattr(reference, "pretrained_checkpoints", {})
@@ -78,12 +102,16 @@ def download_checkpoint(model: str, checkpoint: str, path: Path | None = None) -
 
 
 def _import_ptlflow(model: str) -> ModuleType:
-    """Import ptlflow, without its remarks on optional packages, and check that it has a model."""
+    """Import and return the ptlflow package, after checking that it offers the given model.
+
+    The messages that ptlflow prints about missing optional packages are suppressed. A missing
+    package or an unknown model raises an InputError.
+    """
     try:
         with silence_stderr(), redirect_stdout(io.StringIO()), warnings.catch_warnings():
             import ptlflow
     except ModuleNotFoundError as error:
-        problem = f"needs the package {error.name} (run make ptlflow)"
+        problem = f"ptlflow:{model} needs the missing package {error.name} (run make ptlflow)"
         raise InputError(f"flow.model: {problem}") from error
     names = ptlflow.get_model_names()
     similar = ", ".join(get_close_matches(model, names, n=4) or names)

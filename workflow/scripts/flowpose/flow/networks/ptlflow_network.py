@@ -1,4 +1,8 @@
-"""The networks of ptlflow (docs/own-network.md). An edit here repeats their finetunings."""
+"""An adapter that lets flowpose run and finetune the flow networks of the ptlflow package.
+
+The setting `flow.model: ptlflow:NAME` selects such a network (docs/own-network.md). Changing the
+code of this module makes the workflow repeat the finetunings of these networks.
+"""
 
 from typing import Any
 
@@ -19,18 +23,35 @@ _HYPERPARAMETERS = ("train_size", "train_avg_length", "extra_params")
 
 
 class PtlflowNetwork(CustomNetwork):
-    """A model of ptlflow, which takes BGR in a dictionary. Its RAFT also takes an initial flow."""
+    """An optical flow network from the ptlflow package.
+
+    The class adapts ptlflow's calling convention, a dictionary of BGR images, to that of a user's
+    network. Of all ptlflow models, only RAFT can start from an initial flow.
+    """
 
     @classmethod
     def load(cls, name: str, weights: File | None) -> nn.Module:
-        """Build a model such as `ptlflow:sea_raft_m`, with a file or the name of a checkpoint."""
+        """Build a model of the ptlflow package, and load its weights and hyperparameters.
+
+        Args:
+            name: The value of the setting `flow.model`, such as "ptlflow:sea_raft_m".
+            weights: A checkpoint file, or the name of pretrained weights to download, such as
+                "things". It must not be None.
+
+        Returns:
+            The PyTorch module.
+
+        Raises:
+            InputError: The model cannot be built, or the checkpoint cannot be obtained or does not
+                fit the model.
+        """
         assert weights is not None
         model_name = parse_model(name)[1]
         if is_checkpoint_name(weights):
             weights = download_checkpoint(model_name, str(weights))
         model = build_model(model_name)
         state, content = read_checkpoint(weights, name)
-        # These come before the weights, as MatchFlow builds a new encoder for its `train_size`.
+        # Hyperparameters come first, because MatchFlow builds a new encoder for its `train_size`.
         for key in content.get("hyper_parameters", {}).keys() & _HYPERPARAMETERS:
             setattr(model, key, content["hyper_parameters"][key])
         # MemFlow reads `train_avg_length` only here.
@@ -44,22 +65,30 @@ class PtlflowNetwork(CustomNetwork):
         return model
 
     def takes(self, option: str) -> bool:
-        """Say whether the model takes `iterations` or `initial_flow`."""
+        """Check whether the ptlflow model supports the option "iterations" or "initial_flow"."""
         if option == "iterations":
-            # Some have a list, with a number for each scale.
+            # Some models have a list instead, with a number for each scale.
             return isinstance(getattr(self.model, "iters", None), int)
         return parse_model(self.name)[0] is PTLFLOW_RAFT
 
     @property
     def _stride_px(self) -> int:
-        """Each model pads further by itself."""
+        """The images are padded to multiples of this number of pixels, which is 8.
+
+        A ptlflow model that needs a larger stride adds further padding itself.
+        """
         return CELL_PX
 
     def _call(self, images: Images, next_images: Images, **options: Any) -> Any:
-        """Run the model. ptlflow has no arguments for the options, so attributes stand in."""
+        """Run the ptlflow model on two padded RGB images, and return its flow in pixels.
+
+        ptlflow has no arguments for the options `iterations` and `initial_flow`. They are applied
+        by replacing attributes of the model for the duration of the call.
+        """
         changes = {"iters": options["iterations"]} if "iterations" in options else {}
         if "initial_flow" in options:
-            # Its input `prev_preds` is no start for this pair: it is warped forward first.
+            # ptlflow's input `prev_preds` cannot serve as the start, because it is warped forward
+            # first. So RAFT's starting positions are replaced, which are in cells of 8 x 8 px.
             grid, _ = self.model.initialize_flow(images)  # type: ignore[operator]
             positions = grid + avg_pool2d(options["initial_flow"], CELL_PX) / CELL_PX
             changes["initialize_flow"] = lambda _: (grid, positions)
@@ -77,7 +106,11 @@ class PtlflowNetwork(CustomNetwork):
             self._forget_cached_tensors()
 
     def _forget_cached_tensors(self) -> None:
-        """Delete what a model in evaluation mode has computed from its weights, as they change."""
+        """Clear the tensors that some ptlflow models derive from their weights and then cache.
+
+        These models assume that their weights are constant in evaluation mode, but a finetuning
+        changes them.
+        """
         for layer in self.model.modules():
             attributes = vars(layer)
             if "cached_pos_code" in attributes:  # CRAFT
@@ -86,7 +119,10 @@ class PtlflowNetwork(CustomNetwork):
                 attributes["weight"] = None
 
     def _make_checkpoint(self) -> dict[str, Any]:
-        """What `ptlflow.get_model(name, ckpt_path=...)` loads."""
+        """Build the content of a checkpoint file in ptlflow's format: weights and hyperparameters.
+
+        `ptlflow.get_model(name, ckpt_path=...)` can load such a file.
+        """
         values = {key: getattr(self.model, key) for key in _HYPERPARAMETERS}
         given = {key: value for key, value in values.items() if value is not None}
         return {"state_dict": super()._make_checkpoint(), "hyper_parameters": given}

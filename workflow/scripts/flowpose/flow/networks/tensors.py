@@ -1,4 +1,7 @@
-"""Copying frames to a network's device, padded and with channels first."""
+"""Conversions between NumPy images or flows and the PyTorch tensors that flow networks take.
+
+Arrays have their channels last, and tensors have them first.
+"""
 
 import numpy as np
 import torch
@@ -9,15 +12,31 @@ from flowpose.flow.networks.padding import pad
 
 
 def pad_image(image: Shaped[np.ndarray, "H W c"], device: torch.device) -> Shaped[Tensor, "c h w"]:
-    """Pad a frame or a flow for a network, and copy it to a device with channels first.
+    """Pad an image or a flow field for RAFT, and copy it to a device with channels first.
 
-    Its border is repeated until its sides are multiples of 8 px, and at least 128 px.
+    The border pixels are repeated until both sides are multiples of 8 pixels, and at least 128
+    pixels long.
+
+    Args:
+        image: An RGB frame or a flow field, shape (H, W, channels).
+        device: The device of the network.
+
+    Returns:
+        The padded tensor with the dtype of `image`, shape (channels, padded height, padded width).
     """
     return upload(pad(image), device).permute(2, 0, 1)
 
 
 def upload(array: Shaped[np.ndarray, "*n"], device: torch.device) -> Shaped[Tensor, "*n"]:
-    """Copy an array to a device, without waiting for a GPU. On the CPU, both share their memory."""
+    """Copy a NumPy array to a PyTorch device, without waiting for a GPU to finish its work.
+
+    Args:
+        array: An array of any shape.
+        device: The CPU or GPU to copy to.
+
+    Returns:
+        A tensor of the same shape and dtype. On the CPU, it shares its memory with the array.
+    """
     tensor = torch.as_tensor(array)
     if device.type == "cuda":
         pinned = torch.empty(tensor.shape, dtype=tensor.dtype, pin_memory=True)
@@ -28,10 +47,13 @@ def upload(array: Shaped[np.ndarray, "*n"], device: torch.device) -> Shaped[Tens
 
 
 def as_images(frames: UInt8[Tensor, "b 3 h w"]) -> Float[Tensor, "b 3 h w"]:
-    """Scale RGB values from 0 to 255 to the range that RAFT needs: -1 to 1, in float32."""
+    """Normalise a batch of 8-bit RGB frames to RAFT's input range: float32 from -1 to 1."""
     return 2 * (frames.float() / 255.0) - 1.0
 
 
 def as_array(flow: Float[Tensor, "1 c H W"]) -> Float[np.ndarray, "H W c"]:
-    """Convert a batch of one flow to NumPy, with channels last. This waits for a GPU."""
+    """Convert a flow tensor of shape (1, c, H, W) to a NumPy array of shape (H, W, c).
+
+    If the tensor is on a GPU, this waits until the GPU has computed it.
+    """
     return flow[0].permute(1, 2, 0).cpu().numpy()

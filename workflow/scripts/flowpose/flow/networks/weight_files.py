@@ -1,4 +1,8 @@
-"""Reading the weights of a network without running code from their file, and copying them."""
+"""Safe loading, checking and copying of the weights of a PyTorch network.
+
+Checkpoints are loaded without executing any code that they contain. A file that is damaged or
+belongs to another network raises an error that says what to do.
+"""
 
 import io
 import zipfile
@@ -15,24 +19,32 @@ from flowpose.errors import FlowposeError, InputError, check, wrap_parse_errors
 
 # Training scripts often save the weights under one of these keys, beside the optimizer's state.
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")
-# The attribute of a folder in a zip archive.
+# The flag that marks an entry of a zip archive as a folder.
 _IS_FOLDER = 0x10
 
 
 def load_tensors(path: File) -> Any:
-    """Load a file of PyTorch onto the CPU without running its code, and verify its checksums.
+    """Load a PyTorch file onto the CPU, after verifying its checksums.
+
+    Only tensors and plain Python values are loaded, so no code in the file is executed.
+
+    Args:
+        path: A file that `torch.save` has written.
+
+    Returns:
+        The saved object, usually a dictionary.
 
     Raises:
-        InputError: The file is damaged, or needs code to be loaded.
-        FlowposeError: The file cannot be read. Its content may be intact.
+        InputError: The file is damaged, or cannot be loaded without executing code.
+        FlowposeError: The operating system cannot read the file. The content may be intact.
     """
-    # It is read only once, so that an error of the disk is never taken for damage.
+    # The file is read once, before any parsing, so that a disk error is never mistaken for damage.
     try:
         content = Path(path).read_bytes()
     except OSError as error:
         remedy = "check the disk and the permissions, and run it again"
         raise FlowposeError(f"{path}: cannot be read: {error.strerror} ({remedy})") from error
-    remedy = "delete it, and make or download it again"
+    remedy = "delete the file, and create or download it again"
     damage = _find_damage(content)
     check(not damage, path, f"damaged: {damage}", remedy)
     remedy = f"set flow.weights to a file with a state_dict; if it is damaged, {remedy}"
@@ -41,12 +53,17 @@ def load_tensors(path: File) -> Any:
 
 
 def _find_damage(content: bytes) -> str | None:
-    """Say what is wrong with a zip archive. PyTorch's older format has no checksums."""
+    """Check the bytes of a PyTorch file for damage, and return None if none is found.
+
+    Otherwise the result is a text for an error message, such as the name of the corrupt entry in
+    the zip archive. Files in PyTorch's older format have no checksums, so they pass unless they are
+    empty.
+    """
     if not content.startswith(b"PK"):
-        return None if content else "it is empty"
+        return None if content else "the file is empty"
     try:
         with zipfile.ZipFile(io.BytesIO(content)) as archive:
-            # No checksum covers this flag. With it, PyTorch would not read the tensor's values.
+            # No checksum covers the folder flag. If it is set, PyTorch skips the tensor's values.
             for item in archive.infolist():
                 if item.external_attr & _IS_FOLDER and item.file_size:
                     return item.filename
@@ -56,17 +73,20 @@ def _find_damage(content: bytes) -> str | None:
 
 
 def read_checkpoint(path: File, name: str) -> tuple[dict[str, Tensor], dict[str, Any]]:
-    """Read the file that `flow.weights` names.
+    """Read the weights of a network from a checkpoint file, without executing code from it.
 
     Args:
-        path: A `state_dict`, alone or as an entry of a dictionary.
-        name: The network, for messages.
+        path: A file that holds a `state_dict`, either alone or in a dictionary under the key
+            "state_dict", "model" or "model_state_dict".
+        name: The name of the network, for error messages.
 
     Returns:
-        The weights, and the whole content of the file.
+        The `state_dict`, and the whole content of the file.
 
     Raises:
-        InputError: The file is missing or damaged, has no weights, or needs code to be loaded.
+        InputError: The file is missing or damaged, has no weights, or cannot be loaded without
+            executing code.
+        FlowposeError: The operating system cannot read the file.
     """
     remedy = f"set flow.weights to a file with the state_dict of {name}"
     check(Path(path).is_file(), path, "no such file", remedy)
@@ -75,18 +95,20 @@ def read_checkpoint(path: File, name: str) -> tuple[dict[str, Tensor], dict[str,
     for state in candidates:
         if isinstance(state, dict) and state and all(map(torch.is_tensor, state.values())):
             return state, content
-    raise InputError(f"{path}: not a checkpoint: no dictionary of tensors ({remedy})")
+    raise InputError(f"{path}: not a checkpoint: it has no dictionary of tensors ({remedy})")
 
 
 def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: str) -> None:
-    """Copy weights into a module, which must have exactly these.
+    """Load a `state_dict` into a module, after checking that all names and shapes match.
 
     Args:
-        path: The file of the weights, for messages.
-        name: The network, for messages.
+        model: The module whose weights are overwritten.
+        state: The tensors by name. The prefix "module.", which `DataParallel` adds, is accepted.
+        path: The file that the weights come from, for error messages.
+        name: The name of the network, for error messages.
 
     Raises:
-        InputError: A tensor is missing or left over, has another shape or is not finite.
+        InputError: A tensor is missing or unexpected, has a wrong shape, or is not finite.
     """
     if state.keys() != model.state_dict().keys():
         # DataParallel adds this to every name.
@@ -97,17 +119,21 @@ def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: st
     if found != expected:
         example, _ = min(expected - found or found - expected)
         problem = (
-            f"not a checkpoint of {name}: {len(found & expected)} of its {len(expected)} tensors "
-            f"are among the file's {len(found)}, and {example} does not match"
+            f"not a checkpoint of {name}: the file matches {len(found & expected)} of the "
+            f"network's {len(expected)} tensors and has {len(found)} in all; {example} differs"
         )
         check(False, path, problem, "change flow.weights or flow.model")
     model.load_state_dict(state)
     remedy = "the file is damaged or from a training run that diverged"
-    check(has_finite_weights(model), path, "weights that are not finite", remedy)
+    check(has_finite_weights(model), path, "some weights are not finite", remedy)
 
 
 def copy_module(model: nn.Module) -> nn.Module:
-    """Copy a network, even if it still holds tensors of its last training step, as CRAFT does."""
+    """Make a deep copy of a PyTorch module, even if it holds tensors from a training step.
+
+    A plain `deepcopy` refuses tensors that are part of an autograd graph, which some networks, such
+    as CRAFT, store as attributes. Here they are copied without their graph.
+    """
     # With gradients, the copy of a TorchScript module would depend on the original.
     with torch.no_grad(), _DetachingCopies():
         copy = deepcopy(model)
@@ -117,7 +143,7 @@ def copy_module(model: nn.Module) -> nn.Module:
 
 
 class _DetachingCopies(TorchFunctionMode):
-    """Within a `with`, `deepcopy` accepts tensors that were computed with a gradient."""
+    """A context manager in which `deepcopy` detaches non-leaf tensors instead of refusing them."""
 
     def __torch_function__(self, function: Any, _: Any, args: Any = (), kwargs: Any = None) -> Any:
         if function is Tensor.__deepcopy__ and not args[0].is_leaf:
@@ -126,7 +152,10 @@ class _DetachingCopies(TorchFunctionMode):
 
 
 def has_finite_weights(model: nn.Module) -> bool:
-    """Say whether all weights are finite, and no buffer has NaN. A mask may have infinity."""
+    """Check that all parameters of a module are finite, and that no buffer contains NaN.
+
+    Buffers may contain infinity, because masks often do.
+    """
     flags = [~weights.isfinite().all() for weights in model.parameters()]
     flags += [buffer.isnan().any() for buffer in model.buffers()]
     # A GPU is waited for only once.

@@ -1,1 +1,10 @@
-"""The training loop of every finetuning, with its checkpoints."""
+"""The training loop that finetunes a flow network, with its checkpoints and logs.
+
+`flowpose.paper.finetune` prepares the targets and then uses these modules:
+
+* `fingerprint` hashes the inputs of a finetuning, to name its checkpoint.
+* `checkpoints` saves the state after each epoch, and resumes or reuses an earlier training.
+* `schedule` counts the optimiser steps.
+* `finetuning` plans the steps and runs the loop.
+* `loss_log` reports the loss, and stops a training that diverges or trains no weights.
+"""

@@ -1,4 +1,8 @@
-"""The checkpoints of a finetuning, with which it is resumed, and is never computed twice."""
+"""Checkpoints that let a finetuning resume after an interruption, or be reused once finished.
+
+The workflow wraps each finetuning in `resumable_training`. The training loop then saves a
+`Checkpoint` to a `CheckpointFile` after every epoch.
+"""
 
 import logging
 import shlex
@@ -21,16 +25,18 @@ _log = logging.getLogger(__name__)
 
 
 class DivergenceError(FlowposeError):
-    """A loss or a weight of a training is not finite."""
+    """The error for a training in which a loss or a weight has become NaN or infinite."""
 
 
 @dataclass(frozen=True)
 class Checkpoint:
-    """A finetuning after an epoch.
+    """The state of a finetuning at the end of an epoch, from which training can resume.
 
     Attributes:
-        losses: The loss before each step so far.
-        optimizer: The `state_dict` of Adam. It is empty after the last epoch.
+        weights: The `state_dict` of the network.
+        losses: The loss before each optimiser step so far. The length is the number of steps taken.
+        optimizer: The `state_dict` of Adam. It is empty after the last epoch, which marks the
+            finetuning as finished.
     """
 
     weights: Mapping[str, Tensor]
@@ -38,7 +44,13 @@ class Checkpoint:
     optimizer: dict[str, Any] = field(default_factory=dict)
 
     def restore(self, model: nn.Module, optimizer: torch.optim.Optimizer) -> None:
-        """Copy its values into a network and an optimizer, which stay on their device."""
+        """Load the checkpoint into a network and its optimiser, which stay on their device.
+
+        Args:
+            model: The network whose weights are overwritten.
+            optimizer: The optimiser of that network. It gets the saved moments, if the checkpoint
+                has any, but retains its own options.
+        """
         model.load_state_dict(self.weights)
         if self.optimizer:
             # The options of Adam depend on the device, which may have changed.
@@ -47,15 +59,21 @@ class Checkpoint:
 
 
 class CheckpointFile:
-    """The latest checkpoint of a finetuning. That of the last epoch is never changed or deleted.
+    """The file that holds the latest checkpoint of one finetuning.
+
+    Each epoch replaces the file. Once it holds the checkpoint of the finished training, it is never
+    changed or deleted, so that later jobs can reuse the weights.
 
     Args:
-        path: It is named by the fingerprint of the finetuning, and its folder by the digest of the
-            code. It is not an output of a rule, which Snakemake would delete.
-        hardware: See `Network.hardware`.
+        path: The location of the file. The workflow names the file after a hash of the finetuning's
+            inputs, and its folder after a hash of the training code. It must not be the output of a
+            rule, because Snakemake deletes the outputs of an interrupted job.
+        hardware: The device and the precision of this job, such as `{"device": "cpu", "precision":
+            "float32"}`. They are saved with each checkpoint.
 
     Attributes:
-        hardware: Where the checkpoint that was last read or written was made.
+        path: The location of the file.
+        hardware: The device and precision that computed the checkpoint last read or written.
     """
 
     def __init__(self, path: File, hardware: Mapping[str, str]) -> None:
@@ -63,10 +81,15 @@ class CheckpointFile:
         self.hardware = self._own_hardware = dict(hardware)
 
     def read(self) -> Checkpoint | None:
-        """Return the checkpoint, if there is one. A damaged file is ignored with a warning.
+        """Read the training checkpoint from the file.
+
+        Returns:
+            The checkpoint, or None if the file is missing or damaged. Damage is logged as a
+            warning.
 
         Raises:
-            FlowposeError: The file cannot be read. It may be intact, so nothing is trained.
+            FlowposeError: The operating system cannot read the file. The content may be intact, so
+                the training should not start over and replace it.
         """
         if not self.path.is_file():
             return None
@@ -78,7 +101,10 @@ class CheckpointFile:
         return checkpoint
 
     def write(self, checkpoint: Checkpoint) -> None:
-        """Replace an unfinished checkpoint. A failure is logged, and the finetuning goes on."""
+        """Save a training checkpoint, unless the file already holds a finished training.
+
+        If saving fails, a warning is logged and no error is raised, so that the training goes on.
+        """
         self.hardware = self._own_hardware
         try:
             if not self._is_finished():
@@ -90,19 +116,26 @@ class CheckpointFile:
             )
 
     def discard(self) -> None:
-        """Delete the checkpoint, unless it is finished."""
+        """Delete the checkpoint file, unless it holds a finished training."""
         if not self._is_finished():
             self.path.unlink(missing_ok=True)
 
     def _is_finished(self) -> bool:
-        """Look at the file again: on a disk without locks, another job may have finished it."""
+        """Check whether the file holds the checkpoint of a finished training.
+
+        The file is read anew each time: on a file system without locks, another job may have
+        finished the same training in the meantime.
+        """
         try:
             return not self._load()[0].optimizer
         except InputError:
             return False
 
     def _load(self) -> tuple[Checkpoint, dict[str, str]]:
-        """Load the checkpoint and its hardware. A missing or damaged file is an InputError."""
+        """Load the checkpoint, and the device and precision with which it was computed.
+
+        A missing or damaged file raises an InputError.
+        """
         with wrap_parse_errors(self.path, "a checkpoint"):
             content = load_tensors(self.path)
             hardware = content.pop("hardware")
@@ -111,16 +144,19 @@ class CheckpointFile:
 
 @dataclass(frozen=True)
 class TrainingOptions:
-    """How a finetuning runs. None of this changes its result.
+    """The options of a finetuning that do not affect its result: checkpoints, logs and resources.
 
     Attributes:
-        resume_from: The checkpoint of an earlier run. On the same CPU with as many threads, the
-            result is identical to that of an uninterrupted run.
-        save: Called with each checkpoint. It must not keep the checkpoint's tensors.
-        progress: Shows the progress of the steps. A bar of tqdm also shows the loss.
-        loss_csv: A file that gets a line for each step.
-        scratch: The folder for temporary files. None is the system's.
-        memory_mb: The memory that the process may use on a CPU. None is no limit.
+        resume_from: The checkpoint of an earlier run to continue from. On the same CPU and with the
+            same number of threads, the result is identical to that of an uninterrupted run.
+        save: A function that is called with a checkpoint after each epoch. It must not hold on to
+            the checkpoint's tensors, because further training changes them.
+        progress: A function such as `tqdm` that wraps the loop over the optimiser steps. A tqdm bar
+            also shows the loss.
+        loss_csv: A CSV file to which the loss of each step is written. None writes no file.
+        scratch: The folder for temporary files. None uses the system's default.
+        memory_mb: The memory that the process may use when it trains on a CPU, in MB. None means no
+            limit.
     """
 
     resume_from: Checkpoint | None = None
@@ -132,28 +168,37 @@ class TrainingOptions:
 
     @property
     def is_finished(self) -> bool:
-        """Whether an earlier run has taken all steps."""
+        """Whether `resume_from` is a finished training, so that no optimiser steps remain."""
         return self.resume_from is not None and not self.resume_from.optimizer
 
 
 @contextmanager
 def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[TrainingOptions]:
-    """Yield options that make a finetuning save checkpoints, and continue from an earlier run.
+    """Set up a finetuning to save checkpoints, and to resume from an existing checkpoint.
 
-    If that run has finished, no step is left to take. If another job runs the same finetuning right
-    now, this one waits for it. If the training diverges, its unfinished checkpoint is deleted.
+    Run the finetuning inside this context manager. If the checkpoint is of a finished training, the
+    finetuning only loads its weights. If another job is running the same finetuning, this function
+    first waits for that job. If the training diverges, its unfinished checkpoint is deleted.
 
     Args:
-        **options: `progress`, `loss_csv`, `scratch` and `memory_mb` of `TrainingOptions`.
+        file: The checkpoint file to read and to write.
+        **options: Further fields of `TrainingOptions`: `progress`, `loss_csv`, `scratch` and
+            `memory_mb`.
+
+    Yields:
+        The options to pass to `finetune`.
+
+    Raises:
+        FlowposeError: The checkpoint file exists, but cannot be read.
     """
     with exclusive(file.path.with_name(f".{file.path.stem}.lock")):
         checkpoint = file.read()
         if checkpoint and checkpoint.optimizer:
             _log.warning("resuming interrupted training after step %d", len(checkpoint.losses))
         elif checkpoint:
-            _log.warning("trained before; reusing checkpoint %s", file.path)
+            _log.warning("the same training was done before; reusing checkpoint %s", file.path)
         else:
-            _log.info("training; the checkpoint will be %s", file.path)
+            _log.info("starting a new training; its checkpoint will be %s", file.path)
             _offer_checkpoint_of_other_code(file.path)
         try:
             yield TrainingOptions(checkpoint, file.write, **options)
@@ -163,13 +208,17 @@ def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[Trainin
 
 
 def _offer_checkpoint_of_other_code(path: Path) -> None:
-    """If other code has done the same training, say how to accept its results."""
+    """Log how to reuse a checkpoint that another version of the code has made from the same inputs.
+
+    Each version of the training code has its own folder of checkpoints. So the function looks for a
+    file with the name of `path` in the neighbouring folders, and logs nothing if there is none.
+    """
     others = set(path.parent.parent.glob(f"*/{path.name}")) - {path}
     if others:
         latest = max(others, key=lambda other: other.stat().st_mtime)
         _log.warning(
-            "training again, because the code has changed. To accept the trainings of the earlier "
-            "code instead, stop this run, and copy them: cp %s/*.checkpoint %s",
+            "training again, because the code has changed. To reuse the results of the earlier "
+            "code instead, stop this run, and copy its checkpoints: cp %s/*.checkpoint %s",
             shlex.quote(str(latest.parent)),
             shlex.quote(str(path.parent)),
         )

@@ -1,4 +1,8 @@
-"""The loss and the training loop of every finetuning. An edit here repeats all finetunings."""
+"""The loop that finetunes a flow network, and the plan of its optimiser steps.
+
+`plan_steps` chooses the frame pair and the learning rate of each step, and `train` takes the steps.
+Changing the code of this module makes the workflow repeat all finetunings.
+"""
 
 import math
 from typing import Any, NamedTuple
@@ -26,12 +30,13 @@ _EXACT_LEARNING_RATE = 1e-5
 
 
 class StepPlan(NamedTuple):
-    """The steps of a finetuning.
+    """The frame pair and the learning rate of every optimiser step of a finetuning.
 
     Attributes:
-        n_pairs: The number of pairs of frames. A whole epoch takes one step for each.
-        order: The pair of each step.
-        learning_rates: Adam's rate in each step.
+        n_pairs: The number of pairs of consecutive frames. A full epoch takes one step for each
+            pair.
+        order: For each step, the index of the frame pair that it trains on.
+        learning_rates: For each step, Adam's learning rate.
     """
 
     n_pairs: int
@@ -46,41 +51,47 @@ def train(
     loss_name: str,
     options: TrainingOptions,
 ) -> Losses:
-    """Train a network with Adam.
+    """Train a flow network with Adam to predict target flows, one frame pair per step.
+
+    A checkpoint is passed to `options.save` after each epoch.
 
     Args:
-        forward: The network, which is changed in place and ends in evaluation mode.
-        targets: The flow to learn for each pair, px.
-        loss_name: "smooth_l1", "l1" or "l2".
+        forward: The network together with the frames that it runs on. The network is trained in
+            place, and is left in evaluation mode.
+        plan: The frame pair and the learning rate of each optimiser step.
+        targets: The target flow of each frame pair in pixels, each of shape (H, W, 2).
+        loss_name: The loss between the predicted and the target flow: "smooth_l1", "l1" or "l2".
+        options: The checkpoint to resume from, and how to save checkpoints and report progress.
 
     Returns:
-        The loss before each step, by epoch and pair. It is NaN for the steps beyond the limit.
+        The loss before each step, shape (epochs, pairs), indexed by epoch and frame pair. Pairs
+        that an incomplete last epoch has not reached are NaN.
 
     Raises:
-        FlowposeError: Hardly any weights get a gradient, a loss or a weight is not finite, or the
-            disk is full.
+        FlowposeError: The network has no parameters, fewer than 1 % of them get a gradient, a loss
+            or a weight is not finite, or the disk is full.
     """
     model, checkpoint = forward.model, options.resume_from
-    check(list(model.parameters()), "flow.model", "it has no parameters, so it cannot be finetuned")
+    check(list(model.parameters()), "flow.model", "the network has no parameters to finetune")
     device = next(model.parameters()).device
     on_cpu = device.type == "cpu"
     n_pairs, order, learning_rates = plan
     earlier_losses = checkpoint.losses if checkpoint else []
     steps = range(len(earlier_losses), len(order))
     log = LossLog(order, n_pairs, earlier_losses, options)
-    # On a CPU, the other versions of Adam would round differently from the authors' code.
+    # On a CPU, the foreach and fused versions of Adam would round unlike the authors' code.
     adam = torch.optim.Adam(model.parameters(), foreach=not on_cpu, fused=False)
 
     def load_example(step: int) -> tuple[Any, Tensor]:
         t = order[step]
         target = targets[t].astype(forward.dtype, copy=False)
-        inputs, part = forward.load_step(t, target)
-        return inputs, upload(part, device).permute(2, 0, 1)[None]
+        inputs, target_window = forward.load_step(t, target)
+        return inputs, upload(target_window, device).permute(2, 0, 1)[None]
 
     if checkpoint:
         checkpoint.restore(model, adam)
 
-    # A GPU may take a step faster than one thread loads it.
+    # A GPU may finish a step faster than a single thread can load the next example.
     examples = prefetch_map(load_example, steps, threads=1 if on_cpu else torch.get_num_threads())
     for step, (inputs, target) in zip(log.show(steps), examples, strict=True):
         adam.param_groups[0]["lr"] = learning_rates[step]
@@ -104,13 +115,21 @@ def train(
 
 
 def plan_steps(n_pairs: int, settings: FinetuningSettings, fast_learning_rate: float) -> StepPlan:
-    """Choose the pair and the learning rate of each step.
+    """Choose the frame pair and the learning rate for each optimiser step of a finetuning.
 
-    The exact mode takes the pairs in order, with a constant rate. The fast mode shuffles them, so
-    that its few steps come from all of a long video. Its rate rises, and then falls toward zero.
+    The exact mode, which is the recipe of the paper's authors, takes the pairs in order at a
+    constant rate. The fast mode shuffles the pairs with a fixed seed, so that its few steps cover
+    all of a long video. Its rate rises linearly during the first tenth of the steps, and then falls
+    toward zero.
 
     Args:
-        fast_learning_rate: The network's own rate, which is the default in the fast mode.
+        n_pairs: The number of pairs of consecutive frames in the sequence.
+        settings: The mode, the number of epochs, the step limit and the learning rate.
+        fast_learning_rate: The peak rate of the fast mode if `settings` gives no learning rate.
+            Each kind of network has its own.
+
+    Returns:
+        The plan for `train`.
     """
     n_steps = count_steps(settings, n_pairs)
     if settings.mode == "exact":

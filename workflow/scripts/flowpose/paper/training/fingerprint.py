@@ -1,8 +1,9 @@
-"""Name a finetuning by the content of its inputs, so that the same training is never done twice.
+"""A hash of the inputs of a finetuning, which keeps the same training from being done twice.
 
-For example, a new term with the weight 0 gives the same pose as before. Snakemake then runs the
-next finetuning again, because the file of the pose is newer. But the fingerprint is the same, so
-that job finds the checkpoint of the earlier training, and only copies its weights.
+The hash, called the fingerprint, names the checkpoint file. For example, adding an energy term with
+the weight 0 gives the same pose as before. Snakemake then runs the next finetuning again, because
+the pose's file is newer. But the fingerprint is unchanged, so that job finds the checkpoint of the
+earlier training, and only copies its weights.
 """
 
 import hashlib
@@ -27,21 +28,24 @@ def compute_fingerprint(
     flow_settings: FlowSettings,
     settings: FinetuningSettings,
 ) -> str:
-    """Hash the arrays, the weights and the settings that a finetuning reads.
+    """Hash the arrays, weights and settings that determine the result of a finetuning.
 
-    Paths, dates and the hardware do not count. A change of a single bit in an array does.
+    The workflow names the training's checkpoint after this hash, so that it can reuse an earlier
+    training with identical inputs. Changing a single bit of an array changes the hash. File
+    locations, dates and the hardware do not.
 
     Args:
-        frames: The T frames of the sequence, RGB.
-        header: How the frames were scaled, which sets the width of the limbs in the target.
-        pose: The pose whose motion is drawn into the target.
-        flows: The T-1 flows over which that motion is drawn, px.
-        network: The network before the first step.
-        flow_settings: How the network runs.
-        settings: How the network is trained.
+        frames: The T RGB frames of the sequence.
+        header: How the frames were scaled from the video, which sets the width of the limbs in the
+            training targets.
+        pose: The pose whose motion is drawn into the training targets.
+        flows: The T-1 flow fields over which that motion is drawn, in pixels.
+        network: The network, with its weights from before the first training step.
+        flow_settings: The network's name, number of iterations and precision.
+        settings: The settings of the finetuning.
 
     Returns:
-        32 hexadecimal digits.
+        The hash as 32 hexadecimal digits.
     """
     model = network.model
     # A buffer need not be in the `state_dict`.
@@ -50,20 +54,21 @@ def compute_fingerprint(
     # The flows of a user's network still count: they show if it has read an untracked file.
     n_flows = len(flows) if settings.batch_norm == "frozen" or flow_settings.file else 0
     inputs = {
-        "frames": [_digest_array(frames[t]) for t in range(len(frames))],
-        "flows": [_digest_array(flows[t]) for t in range(n_flows)],
+        "frames": [_hash_array(frames[t]) for t in range(len(frames))],
+        "flows": [_hash_array(flows[t]) for t in range(n_flows)],
         "scales": header.scales,
         # `draw_target` reads nothing else of the pose.
         "pose": [pose.joints_2d, pose.paper.keypoints],
         "weights": [tensor.numpy(force=True) for tensor in tensors.values()],
         "trained": [name for name, value in model.named_parameters() if value.requires_grad],
-        # A user's network may be moved. Its files are part of the digest of the code.
+        # Moving a user's network changes nothing. Its content is hashed with the training code.
         "network": Path(flow_settings.model).name,
         "inference": flow_settings.model_dump(include={"iterations", "precision"}),
         "finetuning": settings.model_dump(),
     }
-    return hashlib.sha256(json.dumps(inputs, default=_digest_array).encode()).hexdigest()[:32]
+    return hashlib.sha256(json.dumps(inputs, default=_hash_array).encode()).hexdigest()[:32]
 
 
-def _digest_array(array: np.ndarray) -> str:
+def _hash_array(array: np.ndarray) -> str:
+    """Summarise an array as a string of its dtype, its shape and the SHA-256 of its values."""
     return f"{array.dtype} {array.shape} {hashlib.sha256(array.tobytes()).hexdigest()}"

@@ -1,4 +1,8 @@
-"""Showing the loss of a finetuning while it runs, and stopping one that cannot succeed."""
+"""Monitoring of a running finetuning.
+
+`LossLog` reports the loss on the progress bar and in a CSV file, and stops a training that has
+diverged. `check_gradients` stops a training whose gradients do not reach the network's weights.
+"""
 
 import logging
 import math
@@ -15,7 +19,8 @@ from flowpose.paper.training.checkpoints import DivergenceError, TrainingOptions
 
 # Reading a loss waits for a GPU. So its losses are read this many at a time, and after each epoch.
 _GPU_INTERVAL_STEPS = 100
-# A network with a frozen backbone trains a quarter of its weights or more.
+# This limit is far below any intended freezing: even with a frozen backbone, a network trains a
+# quarter of its weights or more.
 _MIN_TRAINED_FRACTION = 0.01
 _REMEDY = "lower finetuning.learning_rate"
 
@@ -23,15 +28,18 @@ _log = logging.getLogger(__name__)
 
 
 class LossLog:
-    """Writes each loss to the progress bar and to a CSV file.
+    """A record of the training loss, which is also shown on the progress bar and written as CSV.
 
     Args:
-        pairs: The number of the pair of each step.
-        epoch_steps: The steps of a whole epoch.
-        earlier_losses: The losses of the steps before a checkpoint. The file begins with them.
+        pairs: For each optimiser step of the whole training, the index of its frame pair.
+        epoch_steps: The number of optimiser steps in a full epoch.
+        earlier_losses: The losses from the checkpoint of a resumed training. The record and the CSV
+            file begin with them.
+        options: The training options, of which `progress` and `loss_csv` are used.
 
     Attributes:
-        losses: The loss before each step. It is complete at the end of each epoch.
+        losses: The loss before each step so far. On a GPU, the list may lag behind by up to 100
+            steps, but it is complete at the end of each epoch.
     """
 
     def __init__(
@@ -49,19 +57,24 @@ class LossLog:
         self._record(earlier_losses)
 
     def show(self, steps: range) -> Iterator[int]:
-        """Yield the steps that remain, with a progress bar."""
+        """Iterate over the remaining optimiser steps while showing a progress bar with the loss."""
         self._bar = self._options.progress(steps)
         yield from self._bar
 
     def ends_epoch(self, step: int) -> bool:
-        """Say whether a step, counted from 0, is the last one of an epoch or of the training."""
+        """Check whether an optimiser step, counted from 0, ends an epoch or the whole training."""
         return (step + 1) % self._epoch_steps == 0 or step + 1 == len(self._pairs)
 
     def add(self, loss: Tensor) -> None:
-        """Add the loss of the next step, a scalar on any device.
+        """Record the loss of the next optimiser step.
+
+        Losses on a GPU are collected and read in batches, because each read waits for the GPU.
+
+        Args:
+            loss: A scalar tensor on any device.
 
         Raises:
-            DivergenceError: A loss is not finite.
+            DivergenceError: One of the losses read so far is not finite.
         """
         ends_epoch = self.ends_epoch(len(self.losses) + len(self._unread))
         self._unread.append(loss)
@@ -70,17 +83,22 @@ class LossLog:
             self._record(losses)
 
     def check_weights(self, model: nn.Module) -> None:
-        """Check the result of the latest step, which no loss has seen yet.
+        """Check that a network's weights are still finite after the latest optimiser step.
+
+        The loss cannot reveal this, because it was computed before the step.
 
         Raises:
-            DivergenceError: A weight is not finite.
+            DivergenceError: A weight is NaN or infinite.
         """
         if not has_finite_weights(model):
             problem = f"weights are not finite after step {len(self.losses)}"
             raise DivergenceError(f"the training has diverged: {problem} ({_REMEDY})")
 
     def _record(self, losses: Sequence[float]) -> None:
-        """Write losses to the file and the bar, and check them."""
+        """Append losses to the record and the CSV file, and show their recent mean on the bar.
+
+        A loss that is not finite raises a DivergenceError.
+        """
         n_pairs, steps = self._epoch_steps, list(enumerate(losses, len(self.losses)))
         self.losses += losses
         self._write(
@@ -94,12 +112,12 @@ class LossLog:
                 problem = f"the loss of step {step + 1} is {loss}"
                 raise DivergenceError(f"the training has diverged: {problem} ({_REMEDY})")
         if hasattr(self._bar, "set_postfix"):
-            # The pairs differ much, so a single loss would say little.
+            # The loss varies a lot between frame pairs, so the bar shows its mean over an epoch.
             latest = self.losses[-n_pairs:]
             self._bar.set_postfix(loss=f"{sum(latest) / len(latest):.4g}", refresh=False)
 
     def _write(self, text: str, mode: str = "a") -> None:
-        """Write to the CSV file, if there is one."""
+        """Write text to the CSV file of the losses, if the training options name one."""
         if self._options.loss_csv is not None:
             path = Path(self._options.loss_csv)
             with wrap_disk_full(path), path.open(mode) as file:
@@ -107,10 +125,18 @@ class LossLog:
 
 
 def check_gradients(model: nn.Module, adam: torch.optim.Adam) -> None:
-    """Check that the training reaches a network's weights, after steps with a loss above 0.
+    """Check that at least 1 % of a network's weights have received a gradient during training.
+
+    This catches a user's network that is accidentally frozen or detached. Call the function after
+    some optimiser steps with a loss above 0.
+
+    Args:
+        model: The network that is being trained.
+        adam: The optimiser. A parameter tensor counts as trained if its running mean of the
+            gradients is not all zeros.
 
     Raises:
-        InputError: Hardly any weights have had a gradient other than 0.
+        InputError: Fewer than 1 % of the weights are trained.
     """
     n_all = sum(weights.numel() for weights in model.parameters())
     means = [state["exp_avg"] for state in adam.state.values()]

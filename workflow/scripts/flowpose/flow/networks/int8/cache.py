@@ -1,6 +1,8 @@
-"""Compiling RAFT to int8 once for all jobs.
+"""The disk cache of RAFT's conversions to int8, so that all jobs share one conversion.
 
-No rule does that. It would also run for jobs on a GPU, or else another device would outdate flows.
+The conversion is not a Snakemake rule. Such a rule would have to run for jobs on a GPU too, which
+do not need it. Otherwise the inputs of a flow would depend on the device, and a change of device
+would make the flow outdated.
 """
 
 import logging
@@ -18,15 +20,22 @@ _log = logging.getLogger(__name__)
 
 
 def get_int8_raft(weights: Any, model: str, cache: Cache, encoders: str = "") -> Int8Raft:
-    """Read the result of `compile_raft` from the cache. Compile it if it is missing or damaged.
+    """Get RAFT in 8-bit integers from the disk cache, and convert it first if necessary.
 
-    If int8 cannot be used, the result has no networks, and a warning says why. An error is not
-    cached. It may pass, as a lack of memory does, so each job tries again.
+    If int8 cannot be used, a warning gives the reason, and the caller should run RAFT in PyTorch. A
+    verdict that int8 is too inaccurate or too slow is cached. An exception during the conversion is
+    not, because its cause, such as a lack of memory, may be temporary.
 
     Args:
-        weights: A checkpoint, or a module.
-        encoders: For a module, the result of `hash_encoders`. Any compiled RAFT that has these
-            encoders is taken. Its other networks may differ.
+        weights: A checkpoint file of RAFT, or the PyTorch module.
+        model: The architecture, "raft_large" or "raft_small".
+        cache: The location of the disk cache.
+        encoders: The result of `hash_encoders`, which is required if `weights` is a module. Any
+            cached conversion with these encoders is then returned, even if its other sub-networks
+            have different weights.
+
+    Returns:
+        The converted RAFT. Its field `parts` is empty if int8 cannot be used.
 
     Raises:
         FlowposeError: The weights cannot be loaded, or the disk is full.
@@ -39,18 +48,23 @@ def get_int8_raft(weights: Any, model: str, cache: Cache, encoders: str = "") ->
     except FlowposeError:
         raise
     except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
-        _log.info("the compilation has failed", exc_info=True)
-        remedy = "check the memory and the package openvino, and then compute this flow anew"
+        _log.info("the compilation of RAFT to int8 has failed", exc_info=True)
+        remedy = "check the free memory and the package openvino; then compute this flow again"
         _log.warning("int8 is not used: its compilation has failed: %.200r (%s)", error, remedy)
         return Int8Raft()
     if raft.problem:
-        remedy = f"to test it again, delete {cache.folder / 'int8'}"
+        remedy = f"to test int8 again, delete {cache.folder / 'int8'}"
         _log.warning("int8 is not used: %s (%s)", raft.problem, remedy)
     return raft
 
 
 def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
-    """A new result is also stored under the digest of its encoders, for the finetuned networks."""
+    """Read RAFT's int8 conversion from the cache, or convert it and store the result there.
+
+    `digest` is the hash of the checkpoint file or of the encoders, by which the entry is found. A
+    new result is also stored under the hash of its encoders, so that finetuned networks with the
+    same encoders find it. A lock keeps parallel jobs from converting the same weights.
+    """
 
     def locate(digest: str) -> Path:
         key = hash_arrays(f"{digest} {model} {cache.code}", [])
@@ -63,7 +77,7 @@ def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int
         from flowpose.flow.networks.int8.compilation import compile_raft
 
         raft = compile_raft(weights, model)
-        # Somebody may delete the cache at this moment.
+        # The user may delete the cache folder at any time, even during this write.
         with suppress(FileNotFoundError):
             for path in {locate(digest), locate(raft.encoders)}:
                 write_int8_raft(path, raft)

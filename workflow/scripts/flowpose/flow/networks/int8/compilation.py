@@ -1,4 +1,7 @@
-"""Preparing a checkpoint of RAFT to run in int8 on a CPU (docs/method.md)."""
+"""Conversion of RAFT to int8, with a test of the result's accuracy and speed on this CPU.
+
+`quantization` does the conversion itself, and `cache` stores the result (docs/method.md).
+"""
 
 import logging
 import time
@@ -18,28 +21,33 @@ from flowpose.flow.networks.raft.estimator import RaftEstimator
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.settings import FlowSettings
 
-# The images are synthetic, so that the result serves all videos.
+# The seeds of the image pairs. They are synthetic, so that one conversion serves all videos.
 _CALIBRATION_SEEDS = (0, 1)
 _TEST_SEED = 2
 _ITERATIONS = 4
 # The limit for the median distance from the flow in float32. Where pixels become occluded, any
 # rounding changes the flow much, so the mean would say little.
 _MAX_DEVIATION_PX = 0.5
-# A refusal is cached, and one timing may be disturbed. So all of these must confirm it.
+# A single timing may be disturbed, and the verdict "too slow" is cached. So this many further
+# timings must all confirm it.
 _REPEATED_TIMINGS = 4
 
 _log = logging.getLogger(__name__)
 
 
 def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
-    """Convert RAFT to int8, and compare it with float32 on one pair of images.
+    """Convert RAFT to 8-bit integers for OpenVINO, and test the result against float32.
+
+    Both versions estimate the flow of one synthetic image pair. int8 is rejected if its median
+    deviation exceeds 0.5 pixel, or if it is slower on this CPU.
 
     Args:
-        weights: A checkpoint of RAFT, or a network, which is not changed.
+        weights: A checkpoint file of RAFT, or the PyTorch module, which is not modified.
         model: The architecture, "raft_large" or "raft_small".
 
     Returns:
-        RAFT in int8; or only the reason, if that is inaccurate or slower on this CPU.
+        The converted sub-networks. If int8 is rejected, there are none, and the field `problem`
+        gives the reason.
 
     Raises:
         InputError: The checkpoint cannot be loaded.
@@ -52,6 +60,7 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
 
 
 def _compile_and_test(raft: Network) -> Int8Raft:
+    """Quantise a float32 RAFT; return its int8 networks, or why they are too inaccurate or slow."""
     # Without OpenVINO, this fails before any work.
     import_openvino()
     pair, reference = draw_pair(_TEST_SEED), TorchEstimator(raft)
@@ -64,10 +73,12 @@ def _compile_and_test(raft: Network) -> Int8Raft:
 
     deviation_px = np.median(np.linalg.norm(flow - float_flow, axis=-1))
     _log.info(
-        "int8 is %.1f times as fast, and deviates by %.3f px", float_s / seconds, deviation_px
+        "int8 is %.1f times as fast as float32, and deviates by %.3f px",
+        float_s / seconds,
+        deviation_px,
     )
     if not deviation_px <= _MAX_DEVIATION_PX:
-        problem = f"it deviates by {deviation_px:.2f} px with these weights on this CPU"
+        problem = f"with these weights on this CPU, its flow is {deviation_px:.2f} px off float32"
         return Int8Raft(problem=problem)
     if seconds > float_s and all(
         _time_flow(estimator, pair)[1] > _time_flow(reference, pair)[1]
@@ -79,7 +90,10 @@ def _compile_and_test(raft: Network) -> Int8Raft:
 
 
 def _time_flow(estimator: RaftEstimator, pair: tuple[Frame, Frame]) -> tuple[Flow, float]:
-    """Estimate a flow. Also return the processor time in s, which other programs hardly change."""
+    """Estimate the flow of an image pair, and return it with the CPU time taken, in seconds.
+
+    CPU time is measured instead of wall time, because other running programs hardly affect it.
+    """
     start = time.process_time()
     flow = estimator.estimate_forward(estimator.encode(pair[0]), estimator.encode(pair[1]))
     return flow, time.process_time() - start

@@ -1,4 +1,4 @@
-"""A checkpoint of RAFT that was compiled for OpenVINO, and its zip file in the cache."""
+"""The result of converting RAFT to int8 for OpenVINO, and the zip file in which it is cached."""
 
 import json
 from dataclasses import dataclass, field
@@ -11,7 +11,12 @@ from flowpose.io.storage.atomic import atomic_write
 
 
 class OpenVinoModel(NamedTuple):
-    """A network in OpenVINO's format: its operations as XML, and their constants."""
+    """A neural network serialised in OpenVINO's format.
+
+    Attributes:
+        graph: The content of the XML file, which describes the operations.
+        weights: The content of the binary file, which holds the constants.
+    """
 
     graph: bytes
     weights: bytes
@@ -19,12 +24,13 @@ class OpenVinoModel(NamedTuple):
 
 @dataclass(frozen=True)
 class Int8Raft:
-    """The result of compiling a checkpoint of RAFT.
+    """RAFT converted to 8-bit integers for OpenVINO, or the reason why that version is unusable.
 
     Attributes:
-        parts: The networks of `RaftParts`, by name. It is empty if int8 should not be used.
-        problem: Why int8 should not be used, in that case.
-        encoders: A digest of the weights of its encoders.
+        parts: The six sub-networks, by their field names in `RaftParts`. The dictionary is empty if
+            int8 should not be used.
+        problem: The reason why the test has rejected int8, for a warning. Otherwise it is empty.
+        encoders: The hash of the weights of RAFT's encoders before the conversion.
     """
 
     parts: dict[str, OpenVinoModel] = field(default_factory=dict)
@@ -33,7 +39,11 @@ class Int8Raft:
 
 
 def write_int8_raft(path: File, raft: Int8Raft) -> None:
-    """Write the result of `compile_raft`.
+    """Write RAFT's int8 conversion to a zip file, atomically.
+
+    Args:
+        path: The file to create or replace.
+        raft: The converted sub-networks, or the reason why there are none.
 
     Raises:
         FlowposeError: The disk is full.
@@ -47,7 +57,13 @@ def write_int8_raft(path: File, raft: Int8Raft) -> None:
 
 
 def read_int8_raft(path: File) -> Int8Raft:
-    """Read a compiled RAFT: its networks, or the reason why it has none.
+    """Read RAFT's int8 conversion from a zip file.
+
+    Args:
+        path: A file that `write_int8_raft` has written.
+
+    Returns:
+        The converted sub-networks, or the reason why there are none.
 
     Raises:
         InputError: The file is missing or damaged.

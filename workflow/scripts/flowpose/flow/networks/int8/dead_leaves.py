@@ -1,7 +1,8 @@
-"""Synthetic pairs of images, with the contrasts of photographs and with moving bars.
+"""Synthetic image pairs for calibrating and testing RAFT's conversion to int8.
 
-Their texture is the dead leaves model: discs of all sizes that cover each other (Lee, Mumford and
-Huang, IJCV 2001).
+The images show textured bars that move over a moving background. The texture follows the dead
+leaves model, in which discs of all sizes cover each other (Lee, Mumford and Huang, IJCV 2001). It
+has contrasts like those of photographs.
 """
 
 import cv2
@@ -23,7 +24,14 @@ _NOISE_SD = 2
 
 
 def draw_pair(seed: int) -> tuple[Frame, Frame]:
-    """Draw three bars that move over a moving background, as two RGB squares of `SIDE_PX`."""
+    """Generate a synthetic image pair in which three textured bars move over a moving background.
+
+    Args:
+        seed: The seed for the random textures, positions, motions and noise.
+
+    Returns:
+        Two 8-bit RGB images, each of shape (192, 192, 3).
+    """
     rng = np.random.default_rng(seed)
     canvases = np.zeros((2, _CANVAS_PX, _CANVAS_PX, 3), np.uint8)
     for layer, motion_px in enumerate(_MOTIONS_PX):
@@ -41,7 +49,10 @@ def draw_pair(seed: int) -> tuple[Frame, Frame]:
 
 
 def _draw_discs(rng: np.random.Generator) -> Frame:
-    """Fill a canvas with discs. Small ones are much more frequent, and are drawn last."""
+    """Generate a square RGB texture of randomly coloured, overlapping discs ("dead leaves").
+
+    The radii follow a power law, so small discs are far more frequent. They are drawn last.
+    """
     image = np.full((_CANVAS_PX, _CANVAS_PX, 3), 128, np.uint8)
     radii = np.minimum(_RADII_PX[0] * (1 + rng.pareto(1.25, _N_DISCS)), _RADII_PX[1])
     for radius in np.sort(radii)[::-1]:

@@ -1,4 +1,4 @@
-"""RAFT's inference in int8, with OpenVINO on a CPU. It needs no PyTorch."""
+"""RAFT's inference in 8-bit integers, with OpenVINO on a CPU. This module needs no PyTorch."""
 
 import importlib
 import sys
@@ -22,14 +22,17 @@ _MAX_FIXED_MAPS = 4096
 
 
 def import_openvino() -> Any:
-    """Import OpenVINO without its telemetry, which would report each import to its makers.
+    """Import OpenVINO with its telemetry disabled, which would otherwise report each import.
 
-    If the user's own program has imported OpenVINO before, its choice about the telemetry stays.
+    If the user's program has already imported OpenVINO, its telemetry setting is left as it is.
+
+    Returns:
+        The module `openvino`.
 
     Raises:
-        ImportError: It is not installed.
+        ImportError: OpenVINO is not installed.
     """
-    # The import of a module that is None fails. Then OpenVINO uses a stub that does nothing.
+    # A None in sys.modules makes the import fail. OpenVINO then uses a stub that does nothing.
     loaded = sys.modules.get(_TELEMETRY)
     sys.modules[_TELEMETRY] = None  # type: ignore[assignment]
     try:
@@ -41,12 +44,14 @@ def import_openvino() -> Any:
 
 
 class OpenVinoEstimator(RaftEstimator):
-    """RAFT in OpenVINO.
+    """An optical flow estimator that runs RAFT in 8-bit integers with OpenVINO on a CPU.
 
     Args:
-        raft: The result of `compile_raft`, which has its networks.
-        iterations: The most recurrent iterations for a flow that starts from zero.
-        cache: Where the encoded frames are kept for the finetunings.
+        raft: The converted RAFT. Its field `parts` must not be empty.
+        iterations: The maximum number of iterations for a flow that starts from zero.
+        threads: The number of CPU threads.
+        cache: The disk cache in which the encoder outputs are stored for later finetunings, or
+            None.
     """
 
     precision = "int8"
@@ -67,10 +72,19 @@ class OpenVinoEstimator(RaftEstimator):
         self._n_pairs = 1
 
     def encode_once(self, kind: str, frame: np.ndarray) -> Sequence[np.ndarray]:
-        """Get the "features" or the "context" of a padded frame: from the cache, if possible."""
+        """Encode a frame with one of RAFT's int8 encoders, or read the result from the disk cache.
+
+        Args:
+            kind: The encoder to run, "features" or "context".
+            frame: A padded 8-bit RGB frame, shape (1, h, w, 3).
+
+        Returns:
+            A list with one float32 feature map of shape (1, channels, h / 8, w / 8). The values are
+            rounded to float16, whether they come from the cache or not.
+        """
 
         def encode() -> np.ndarray:
-            # That halves the cache, and is much finer than int8.
+            # float16 halves the size of the cache, and is still much more precise than int8.
             return self._call(f"encode_{kind}", frame)[0].astype(np.float16)
 
         encoded = self._folder.get(hash_arrays(kind, [frame]), encode) if self._folder else encode()
@@ -78,11 +92,18 @@ class OpenVinoEstimator(RaftEstimator):
 
     @cached_property
     def _core(self) -> Any:
-        """A job that finds all its frames in the cache does not import OpenVINO."""
+        """OpenVINO's runtime object, created on first use.
+
+        A job that finds all of its encoded frames in the cache thus never imports OpenVINO.
+        """
         return import_openvino().Core()
 
     def _call(self, name: str, *inputs: np.ndarray) -> Sequence[np.ndarray]:
-        """Run a network, with a request that this thread keeps for it."""
+        """Run the sub-network of RAFT called `name` in OpenVINO, and return its outputs.
+
+        The sub-network is compiled on the first call for each set of input shapes. Each thread has
+        its own inference request, so several threads may call this method at once.
+        """
         shapes = tuple(array.shape for array in inputs)
         key, requests = (name, shapes), vars(self._thread).setdefault("requests", {})
         # The pyramid is too large to copy. It is not needed after the thread's next call.
@@ -97,7 +118,7 @@ class OpenVinoEstimator(RaftEstimator):
             return requests[key].infer(inputs, **options).to_tuple()
 
     def _specialise(self, model: OpenVinoModel, shapes: Sequence[tuple[int, ...]]) -> Any:
-        """Generate the machine code for inputs of fixed shapes, which is faster than for any."""
+        """Compile an OpenVINO model for fixed input shapes, which makes it run faster."""
         network = self._core.read_model(model.graph, model.weights)
         sizes = [[count if count <= _MAX_FIXED_MAPS else -1, *others] for count, *others in shapes]
         network.reshape(dict(enumerate(sizes)))
@@ -113,6 +134,9 @@ class OpenVinoEstimator(RaftEstimator):
 
     @contextmanager
     def _share_threads(self, area_px: int) -> Iterator[int]:
-        """Each pair gets one of OpenVINO's streams."""
+        """Yield how many pairs of images, of `area_px` pixels each, to process in parallel.
+
+        Sub-networks that are compiled afterwards get one OpenVINO stream for each of these pairs.
+        """
         self._n_pairs = count_parallel_pairs(self.threads, area_px)
         yield self._n_pairs

@@ -1,4 +1,7 @@
-"""RAFT in PyTorch, with its frozen encoders in int8. The fast finetuning uses it."""
+"""RAFT with its frozen encoders in int8 and its other layers in PyTorch.
+
+The fast finetuning and the flow after it use this mixture if the precision is `int8`.
+"""
 
 import torch
 
@@ -16,17 +19,28 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 
 
 class Int8Network(RaftNetwork):
-    """RAFT with `precision: int8`. It shares the encoded frames with the initial flow."""
+    """RAFT in PyTorch whose frozen encoders run in 8-bit integers, for `precision: int8`.
+
+    The layers that a fast finetuning trains stay in floating point. The encoder outputs are shared
+    through the disk cache with the initial flow, which has usually computed them already.
+    """
 
     _has_used_int8 = False
 
     @property
     def hardware(self) -> dict[str, str]:
-        """The precision is int8 once an estimator or a finetuning has got encoders in int8."""
+        """The device name and the precision in which the network runs, to record in result files.
+
+        The precision is reported as "int8" only once `make_encoders` has returned int8 encoders.
+        """
         return super().hardware | ({"precision": "int8"} if self._has_used_int8 else {})
 
     def make_encoders(self) -> Encoders:
-        """Prepare the encoders: in int8 if they are frozen and on a CPU, and if int8 works."""
+        """Create RAFT's frozen encoders in int8 if possible, and in PyTorch otherwise.
+
+        int8 requires a network in evaluation mode on the CPU, a disk cache for the sequence, and a
+        conversion that has passed its test.
+        """
         if not keeps_encodings(self):
             return super().make_encoders()
         assert self.cache and self.cache.frames is not None
@@ -40,12 +54,21 @@ class Int8Network(RaftNetwork):
 
 
 class _Int8Encoders(Encoders):
-    """Takes the encoded frames from an estimator in OpenVINO."""
+    """RAFT's two encoders, run in 8-bit integers by OpenVINO, with PyTorch tensors as outputs."""
 
     def __init__(self, raft: RaftNetwork, estimator: OpenVinoEstimator) -> None:
         super().__init__(raft)
         self._estimator = estimator
 
     def encode(self, kind: str, frame: PaddedFrame) -> FeatureMap:
+        """Encode a frame with one of RAFT's int8 encoders, or read the result from the disk cache.
+
+        Args:
+            kind: The encoder to run, "features" or "context".
+            frame: A padded 8-bit RGB frame on the CPU, shape (1, h, w, 3).
+
+        Returns:
+            The feature map in the network's precision, shape (1, channels, h / 8, w / 8).
+        """
         (encoded,) = self._estimator.encode_once(kind, frame.numpy())
         return self._convert(torch.from_numpy(encoded))

@@ -1,4 +1,9 @@
-"""Converting RAFT's convolutions to 8-bit integers, without training (Jacob et al., CVPR 2018)."""
+"""Post-training quantisation of RAFT's convolutions to 8-bit integers.
+
+The range of each convolution's input is measured on example images. The convolutions are then
+replaced by versions that round their inputs and weights (Jacob et al., CVPR 2018), and exported to
+OpenVINO.
+"""
 
 import warnings
 from collections.abc import Iterable
@@ -24,7 +29,8 @@ from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 _FLOAT32_LAYERS = ("motion_encoder.convflow1.0", "flow_head.conv2")
 # Weights get 7 bits. CPUs without VNNI add pairs of products in 16 bits, which 8 would overflow.
 _MAX_WEIGHT = 63
-# A channel that is quiet in the calibration is given this fraction of the largest channel's range.
+# A channel may happen to be near 0 in the calibration. So each channel's range is at least this
+# fraction of the largest range.
 _MIN_RANGE_FRACTION = 0.02
 # Avoids a division by 0 for a layer or a filter of zeros.
 _MIN_RANGE = 1e-9
@@ -34,14 +40,15 @@ Range = tuple[Float[Tensor, "c"], Float[Tensor, "c"]]
 
 
 def quantize_raft(raft: Network, pairs: Iterable[tuple[Frame, Frame]]) -> dict[str, OpenVinoModel]:
-    """Convert RAFT to int8, for images of any size.
+    """Quantise RAFT's convolutions to 8-bit integers, and export its sub-networks to OpenVINO.
 
     Args:
-        raft: RAFT in float32 on the CPU. It is not changed.
-        pairs: Pairs of RGB images, which show how large the inputs of each layer get.
+        raft: RAFT in float32 on the CPU. It is not modified.
+        pairs: Pairs of RGB images for calibration, on which the range of each layer's input is
+            measured. At least one pair is needed.
 
     Returns:
-        The networks of `RaftParts`, by name.
+        The six sub-networks, by their field names in `RaftParts`. They accept images of any size.
     """
     estimator = TorchEstimator(replace(raft, model=deepcopy(raft.model)))
     modules: dict[str, Any] = estimator.modules._asdict()
@@ -60,7 +67,8 @@ def quantize_raft(raft: Network, pairs: Iterable[tuple[Frame, Frame]]) -> dict[s
                 hooks.enter_context(conv.register_forward_pre_hook(record_range))
         for image, next_image in pairs:
             estimator.estimate_forward(estimator.encode(image), estimator.encode(next_image))
-    # The estimator calls the layers of these modules, but not the modules themselves.
+    # The estimator runs the encoders' layers without these two wrappers, so their hooks have
+    # recorded no example input.
     for name in ("encode_features", "encode_context"):
         examples[modules[name]] = (torch.from_numpy(pad(image)[None]),)
 
@@ -71,7 +79,10 @@ def quantize_raft(raft: Network, pairs: Iterable[tuple[Frame, Frame]]) -> dict[s
 
 
 def _find_convolutions(module: nn.Module) -> dict[str, nn.Conv2d]:
-    """List the convolutions that get 8 bits, by name."""
+    """Find the convolutions of a module that should be quantised, and return them by name.
+
+    The two layers that read or write the flow itself are left out, and stay in float32.
+    """
     return {
         name: layer
         for name, layer in module.named_modules()
@@ -80,10 +91,16 @@ def _find_convolutions(module: nn.Module) -> dict[str, nn.Conv2d]:
 
 
 class _QuantizedConv(nn.Module):
-    """A convolution that rounds its inputs and weights. OpenVINO turns it into one of integers.
+    """A convolution with simulated 8-bit quantisation, which OpenVINO turns into an integer one.
 
-    All channels of the input share one step, but their ranges differ. So half of each difference
-    is moved into the weights (SmoothQuant: Xiao et al., ICML 2023).
+    All input channels share one quantisation step, although their ranges differ. To lose less
+    precision, each channel is divided by the square root of its range, and its weights are
+    multiplied by that factor (SmoothQuant: Xiao et al., ICML 2023).
+
+    Args:
+        conv: The float32 convolution to replace.
+        low: The smallest value of each input channel during the calibration.
+        high: The largest value of each input channel during the calibration.
     """
 
     def __init__(self, conv: nn.Conv2d, low: Float[Tensor, "c"], high: Float[Tensor, "c"]) -> None:
@@ -101,6 +118,7 @@ class _QuantizedConv(nn.Module):
         self.weight = (weight / self.weight_steps).round().to(torch.int8)
 
     def forward(self, inputs: Tensor) -> Tensor:
+        """Round the input to 8 bits, and convolve it with the quantised weights."""
         rounded = torch.fake_quantize_per_tensor_affine(
             inputs * self.input_factors, self.input_step, 0, *self.input_bounds
         )
@@ -109,10 +127,13 @@ class _QuantizedConv(nn.Module):
 
 
 def _convert(module: nn.Module, example: tuple[Tensor, ...]) -> OpenVinoModel:
-    """Translate a module for OpenVINO. The sizes of the example are not kept."""
+    """Convert a PyTorch module to OpenVINO's format by tracing it on example inputs.
+
+    The converted model also accepts inputs of other sizes than those of the example.
+    """
     openvino = import_openvino()
     with warnings.catch_warnings(), torch.no_grad():
-        # They say that tracing is deprecated. Its successor takes several times as long.
+        # PyTorch warns that tracing is deprecated, but its successor takes several times as long.
         warnings.simplefilter("ignore")
         traced = torch.jit.trace(module.eval(), example, check_trace=False)
         model = openvino.convert_model(traced, example_input=example)

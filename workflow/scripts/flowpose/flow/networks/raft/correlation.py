@@ -1,6 +1,7 @@
-"""RAFT's correlation pyramid, and the lookup in it. Both equal torchvision's up to rounding.
+"""RAFT's all-pairs correlation pyramid, and the lookup of values in it.
 
-They are faster than those, and can be traced.
+Both functions equal torchvision's up to rounding, but they are faster, and can be traced for the
+conversion to int8.
 """
 
 from collections.abc import Sequence
@@ -16,14 +17,18 @@ N_LEVELS = 4
 def build_correlation_pyramid(
     features: Float[Tensor, "b c rows columns"], next_features: Float[Tensor, "b c _ _"]
 ) -> list[Tensor]:
-    """Correlate each cell of an image with all cells of the next one, at four resolutions.
+    """Build RAFT's correlation pyramid from the feature maps of two images.
+
+    Each feature vector of the first image is correlated with all feature vectors of the second. The
+    second image is used at four resolutions, each half of the one before.
 
     Args:
-        next_features: The second image needs at least 16 x 16 cells.
+        features: The feature map of the first image, or of a window in it.
+        next_features: The feature map of the whole second image, with at least 16 x 16 positions.
 
     Returns:
-        For each level, a map of the second image for each cell of the first. The shape is
-        (b * rows * columns, 1, rows of the level, columns of the level).
+        One tensor for each level, of shape (b * rows * columns, 1, rows of the level, columns of
+        the level). It has a correlation map of the second image for each position in the first.
     """
     queries = features.flatten(2).transpose(1, 2) / features.shape[1] ** 0.5
     # The correlation is linear, and pooling the features takes less time than pooling its maps.
@@ -38,11 +43,16 @@ def build_correlation_pyramid(
 def look_up(
     pyramid: Sequence[Tensor], positions: Float[Tensor, "b 2 rows columns"], radius: int
 ) -> Float[Tensor, "b c rows columns"]:
-    """Read the correlation around the position to which each cell has moved.
+    """Sample RAFT's correlation pyramid around the current match of each position.
 
     Args:
-        positions: x and y in the second image, in cells.
-        radius: A square with the side 2 * radius + 1 is read at each level.
+        pyramid: The levels of the pyramid, as `build_correlation_pyramid` returns them.
+        positions: For each cell (8 x 8 pixels) of the first image, the x and y in the second image
+            to which the current flow moves it, in cells.
+        radius: At each level, a square of side `2 * radius + 1` is sampled bilinearly.
+
+    Returns:
+        The correlation features, with `(2 * radius + 1) ** 2` channels for each level.
     """
     batch_size, _, rows, columns = positions.shape
     steps = torch.arange(-radius, radius + 1.0, device=positions.device)

@@ -1,4 +1,8 @@
-"""RAFT's frozen encoders, whose results are kept on disk. An edit here repeats all finetunings."""
+"""RAFT's feature and context encoders, run without gradients and with a disk cache.
+
+The inference and the fast finetuning both get their encoded frames here. Changing the code of this
+module makes the workflow repeat all finetunings of RAFT.
+"""
 
 import torch
 from jaxtyping import Float, UInt8
@@ -9,17 +13,21 @@ from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.tensors import as_images
 
 PaddedFrame = UInt8[Tensor, "1 h w 3"]
-# These have a row and a column for each cell of 8 x 8 px.
+# A feature map has one position for each cell of 8 x 8 px.
 FeatureMap = Float[Tensor, "1 _ rows columns"]
 # The name of the submodule of torchvision's RAFT that computes each kind of encoding.
 _ENCODERS = {"features": "feature_encoder", "context": "context_encoder"}
 
 
 class Encoders:
-    """Encodes each frame once for all flows and finetunings of a sequence.
+    """RAFT's feature and context encoders, frozen, with their outputs cached on disk.
 
-    The results are kept in `raft.cache`, and are the same without it. A GPU encodes faster than a
-    disk is read, so it keeps nothing.
+    With the cache, each frame is encoded only once for all flow estimates and fast finetunings of a
+    sequence. The outputs are identical with and without it. Nothing is cached on a GPU, which
+    encodes faster than a disk is read.
+
+    Args:
+        raft: The RAFT network. Its attribute `cache` says where the outputs are stored.
     """
 
     def __init__(self, raft: Network) -> None:
@@ -30,11 +38,16 @@ class Encoders:
             self._folder = raft.cache.open_encodings(name)
 
     def encode(self, kind: str, frame: PaddedFrame) -> FeatureMap:
-        """Read the result of an encoder from the folder, or compute it.
+        """Encode a frame with one of RAFT's encoders, or read the result from the disk cache.
 
         Args:
-            kind: "features" are what is correlated with another frame. "context" is the first
-                hidden state and the context, before their activation functions.
+            kind: "features" for the features that are correlated with those of another frame, or
+                "context" for the GRU's initial hidden state and context, before their activation
+                functions.
+            frame: A padded 8-bit RGB frame on the network's device, shape (1, h, w, 3).
+
+        Returns:
+            The feature map without gradients, shape (1, channels, h / 8, w / 8).
         """
         encoder = self._raft.model.get_submodule(_ENCODERS[kind])
         if not self._folder:
@@ -44,19 +57,27 @@ class Encoders:
         return self._convert(torch.from_numpy(array).permute(0, 3, 1, 2))
 
     def _convert(self, encoded: FeatureMap) -> FeatureMap:
-        """Give a stored result the type and the memory layout of a computed one."""
+        """Convert a cached feature map to the dtype and memory layout of a freshly computed one."""
         dtype = torch.bfloat16 if self._raft.precision == "bfloat16" else torch.float32
         return encoded.to(dtype, memory_format=torch.channels_last)
 
     @torch.no_grad()
     def _run(self, encoder: nn.Module, frame: PaddedFrame) -> Float[Tensor, "1 rows columns _"]:
-        """Run an encoder. The result has channels last, in which convolutions are faster."""
+        """Run an encoder on a padded RGB frame without gradients.
+
+        The feature map is returned with its channels last, the layout in which convolutions are
+        faster.
+        """
         with self._raft.autocast():
             return encoder(as_images(frame.permute(0, 3, 1, 2))).permute(0, 2, 3, 1).contiguous()
 
 
 def keeps_encodings(raft: Network) -> bool:
-    """Say whether RAFT's encoded frames are kept in its cache."""
+    """Check whether the outputs of RAFT's encoders can be cached on disk.
+
+    This requires a cache for a sequence of frames, a network on the CPU, and all layers in
+    evaluation mode.
+    """
     # While BatchNorm is trained, each call also changes the encoders.
     is_frozen = not any(layer.training for layer in raft.model.modules())
     has_folder = raft.cache is not None and raft.cache.frames is not None
@@ -64,7 +85,17 @@ def keeps_encodings(raft: Network) -> bool:
 
 
 def hash_encoders(model: nn.Module) -> str:
-    """Hash the weights of RAFT's encoders on a CPU. A fast finetuning does not change them."""
+    """Hash the weights of RAFT's two encoders, to identify their outputs in the disk cache.
+
+    A fast finetuning freezes the encoders, so the finetuned network has the same hash and can reuse
+    the cached outputs.
+
+    Args:
+        model: RAFT on the CPU.
+
+    Returns:
+        The hash as 32 hexadecimal digits.
+    """
     tensors = model.state_dict().items()
     names = tuple(_ENCODERS.values())
     return hash_arrays("", (value.numpy() for name, value in tensors if name.startswith(names)))

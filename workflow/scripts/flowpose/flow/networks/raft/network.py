@@ -1,4 +1,4 @@
-"""torchvision's RAFT as a `Network`."""
+"""The subclass of `Network` for torchvision's RAFT, which connects its inference and training."""
 
 from torchvision.models.optical_flow import RAFT
 
@@ -12,29 +12,62 @@ from flowpose.flow.networks.raft.weights import load_raft
 
 
 class RaftNetwork(Network):
-    """RAFT, which offers bfloat16, an initial flow and a fast training step."""
+    """The optical flow network RAFT in PyTorch, ready for inference or finetuning.
 
-    # Only a part of it is trained, for few iterations. That takes a higher rate.
+    Unlike other networks, RAFT can run in bfloat16, and has a fast finetuning that freezes its
+    encoders.
+    """
+
+    # The fast mode trains only RAFT's last layers for few iterations, which needs a higher rate.
     fast_learning_rate = 2.5e-4
 
     @classmethod
     def load(cls, name: str, weights: File | None) -> RAFT:
-        """Load `raft_large` or `raft_small` from a checkpoint."""
+        """Build RAFT and load its weights from a checkpoint.
+
+        Args:
+            name: The architecture, "raft_large" or "raft_small".
+            weights: The checkpoint file. It must not be None.
+
+        Returns:
+            torchvision's RAFT on the CPU, in evaluation mode.
+
+        Raises:
+            InputError: The file is missing or damaged, or has the weights of another network.
+        """
         assert weights is not None
         return load_raft(weights, name)
 
     def make_encoders(self) -> Encoders:
-        """Prepare the encoders for the estimator and the fast finetuning, which freezes them."""
+        """Create the frozen, cached encoders that RAFT's inference and fast finetuning use."""
         return Encoders(self)
 
     def make_estimator(self, threads: int = 1) -> TorchEstimator:
-        """Prepare RAFT for estimating flows, with this number of CPU threads."""
+        """Create an estimator that computes optical flow with RAFT on `threads` CPU threads."""
         return TorchEstimator(self, threads, self.make_encoders())
 
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
-        """Prepare all of RAFT for a finetuning on these frames."""
+        """Create a forward pass that trains all of RAFT on a sequence, as the paper's authors do.
+
+        Args:
+            frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+            memory_mb: The memory that the process may use on a CPU, in MB. If the activations would
+                not fit, gradient checkpointing is used. None means no limit.
+
+        Returns:
+            An object that loads frame pairs and predicts their flow with gradients.
+        """
         return ExactPass(self, frames, memory_mb)
 
     def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
-        """Prepare RAFT for a finetuning with frozen encoders."""
+        """Create the forward pass of RAFT's fast finetuning: frozen encoders, few iterations.
+
+        Args:
+            frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+            flows: The T-1 flow fields that RAFT gave before the training, in pixels. The iterations
+                start from them.
+
+        Returns:
+            An object that loads frame pairs and predicts their flow with gradients.
+        """
         return FastPass(self, frames, flows, self.make_encoders())

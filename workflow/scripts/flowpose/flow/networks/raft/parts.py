@@ -1,6 +1,9 @@
-"""RAFT as six networks for inference: faster than torchvision's, and equal up to rounding.
+"""RAFT split into six sub-networks for inference.
 
-estimator.py has the loop that calls them.
+Together, the sub-networks compute the same flow as torchvision's RAFT up to rounding, but faster.
+They contain no loop over the iterations, so each can be converted to int8 separately.
+`RaftEstimator` has the loop that calls them. A "cell" is one position of RAFT's coarse grid, and
+covers 8 x 8 pixels.
 """
 
 import torch
@@ -14,16 +17,24 @@ from flowpose.flow.networks.raft.correlation import N_LEVELS, build_correlation_
 from flowpose.flow.networks.raft.estimator import RaftParts
 from flowpose.flow.networks.tensors import as_images
 
-# These have a row and a column for each cell of 8 x 8 px.
+# These tensors have one position for each cell of 8 x 8 px.
 HiddenState = Float[Tensor, "1 k rows columns"]
 CellFlow = Float[Tensor, "1 2 rows columns"]  # in units of cells
 
 
 def split_raft(model: RAFT) -> RaftParts:
-    """Divide RAFT in evaluation mode into six modules, which share most of its layers.
+    """Split torchvision's RAFT into six sub-networks for faster inference.
 
-    The convolutions of a GRU read the hidden state, the context and the motion. They are linear,
-    and the context is the same in every iteration. So its terms are computed only once.
+    The convolutions of RAFT's GRU read the hidden state, the context features and the motion
+    features. They are linear, and the context is the same in every iteration. So the context's
+    contribution is moved into a sub-network that runs only once for each image pair.
+
+    Args:
+        model: RAFT in evaluation mode.
+
+    Returns:
+        The six PyTorch modules. They share all layers with `model`, except for the GRU's
+        convolutions, which are copied.
     """
     grus = [gru for gru in model.update_block.modules() if isinstance(gru, ConvGRU)]
     context_size = model.context_encoder.conv.out_channels - model.update_block.hidden_state_size
@@ -44,18 +55,19 @@ def split_raft(model: RAFT) -> RaftParts:
 
 
 class _Encode(nn.Module):
-    """From a padded RGB image to its features, or to its context."""
+    """A sub-network that normalises a padded RGB frame and runs one of RAFT's encoders on it."""
 
     def __init__(self, encoder: nn.Module) -> None:
         super().__init__()
         self.encoder = encoder
 
     def forward(self, frame: UInt8[Tensor, "1 h w 3"]) -> tuple[Tensor]:
+        """Encode a padded 8-bit RGB frame into a feature map at 1/8 of its resolution."""
         return (self.encoder(as_images(frame.permute(0, 3, 1, 2))),)
 
 
 class _Prepare(nn.Module):
-    """From the context to the first hidden state, and to what it adds to each gate."""
+    """The sub-network of RAFT that computes the GRU's initial state and constant inputs."""
 
     def __init__(self, model: RAFT, context_convs: nn.ModuleList) -> None:
         super().__init__()
@@ -63,20 +75,26 @@ class _Prepare(nn.Module):
         self.hidden_size = model.update_block.hidden_state_size
 
     def forward(self, encoded: Float[Tensor, "1 c rows columns"]) -> tuple[Tensor, ...]:
+        """Compute the GRU's initial hidden state and context terms from the encoded context.
+
+        There is one context term for each convolution of the GRU, to whose output it is added in
+        every iteration.
+        """
         hidden_state = encoded[:, : self.hidden_size].tanh()
         context = encoded[:, self.hidden_size :].relu()
         return hidden_state, *[conv(context) for conv in self.context_convs]
 
 
 class _Correlate(nn.Module):
-    """From the features of two images to their correlation pyramid."""
+    """The sub-network of RAFT that builds the correlation pyramid of two feature maps."""
 
     def forward(self, features: Tensor, next_features: Tensor) -> tuple[Tensor, ...]:
+        """Correlate the feature maps of two images, and return the four levels of the pyramid."""
         return tuple(build_correlation_pyramid(features, next_features))
 
 
 class _Update(nn.Module):
-    """From a hidden state and a flow to the next ones."""
+    """The sub-network that runs one of RAFT's recurrent iterations on the coarse flow."""
 
     def __init__(self, model: RAFT, recurrent_convs: nn.ModuleList) -> None:
         super().__init__()
@@ -88,6 +106,18 @@ class _Update(nn.Module):
     def forward(
         self, hidden_state: HiddenState, flow: CellFlow, grid: CellFlow, *constants: Tensor
     ) -> tuple[HiddenState, CellFlow]:
+        """Run one iteration of RAFT: look up the correlation, update the GRU, and correct the flow.
+
+        Args:
+            hidden_state: The GRU's current hidden state.
+            flow: The current flow on RAFT's coarse grid, in cells of 8 x 8 pixels.
+            grid: The x and y of each cell in the first image, in cells.
+            *constants: The four levels of the correlation pyramid, followed by the context's
+                contribution to each convolution of the GRU.
+
+        Returns:
+            The new hidden state and the new flow.
+        """
         pyramid, context_terms = constants[:N_LEVELS], iter(constants[N_LEVELS:])
         correlation, dtype = look_up(pyramid, grid + flow, self.radius), hidden_state.dtype
         motion = self.motion_encoder(flow.to(dtype), correlation.to(dtype))
@@ -101,20 +131,38 @@ class _Update(nn.Module):
 
 
 class _Upsample(nn.Module):
-    """From the last hidden state and flow to the flow of each pixel in px, shape (1, h, w, 2)."""
+    """The sub-network that upsamples RAFT's coarse flow to the resolution of the padded image."""
 
     def __init__(self, model: RAFT) -> None:
         super().__init__()
         self.mask_predictor = model.mask_predictor
 
     def forward(self, hidden_state: HiddenState, flow: CellFlow) -> tuple[Tensor]:
+        """Upsample a flow in cells of 8 x 8 pixels to a flow in pixels, shape (1, h, w, 2).
+
+        The large RAFT predicts the upsampling weights from the hidden state. The small RAFT
+        interpolates bilinearly.
+        """
         mask = None if self.mask_predictor is None else self.mask_predictor(hidden_state).float()
         return (upsample_flow(flow, mask).permute(0, 2, 3, 1),)
 
 
 @torch.no_grad()
 def _split_convolutions(convs: list[nn.Conv2d], context_size: int) -> tuple[nn.Conv2d, nn.Conv2d]:
-    """Stack a GRU's convolutions, and divide them into one of the context and one of the rest."""
+    """Split GRU convolutions into one that reads the context and one that reads the other inputs.
+
+    The convolutions are first stacked along their output channels. The outputs of the two results
+    add up to the output of that stack.
+
+    Args:
+        convs: Convolutions whose input channels are the hidden state, the context features and the
+            motion features, in that order.
+        context_size: The number of channels of the context features.
+
+    Returns:
+        The convolution of the context, which has the bias, and the convolution of the hidden state
+        and the motion features.
+    """
     weight = torch.cat([conv.weight for conv in convs])
     bias = torch.cat([conv.bias for conv in convs if conv.bias is not None])
     hidden_size = convs[0].out_channels
@@ -123,7 +171,7 @@ def _split_convolutions(convs: list[nn.Conv2d], context_size: int) -> tuple[nn.C
     def make_conv(weight: Tensor, bias: Tensor | None) -> nn.Conv2d:
         n_outputs, n_inputs, height, width = weight.shape
         padding = height // 2, width // 2
-        # On the meta device, it draws no random weights.
+        # On the meta device, the layer draws no random weights, which would only be replaced.
         conv = nn.Conv2d(n_inputs, n_outputs, (height, width), padding=padding, device="meta")
         conv.weight = nn.Parameter(weight.clone(), requires_grad=False)
         conv.bias = None if bias is None else nn.Parameter(bias, requires_grad=False)

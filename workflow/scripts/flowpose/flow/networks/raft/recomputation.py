@@ -1,4 +1,8 @@
-"""Trading time for memory in a training step (gradient checkpointing: Chen et al., 2016)."""
+"""Gradient checkpointing for the training of RAFT (Chen et al., 2016).
+
+When memory is short, activations are recomputed in the backward pass instead of being stored. That
+takes more time, but gives the same gradients.
+"""
 
 import logging
 from collections.abc import Callable, Iterator
@@ -11,7 +15,8 @@ from torch.utils.checkpoint import checkpoint
 
 from flowpose._utils.memory import PROCESS_MB, estimate_training_mb
 
-# Of a GPU's free memory, the rest is left for cuDNN's workspaces and for fragmentation.
+# Activations may fill this fraction of a GPU's free memory. The rest is left for cuDNN's workspaces
+# and for fragmentation.
 _USABLE_GPU_FRACTION = 0.8
 
 _log = logging.getLogger(__name__)
@@ -20,12 +25,16 @@ _log = logging.getLogger(__name__)
 def should_recompute(
     device: torch.device, image_shape: tuple[int, int], *, iterations: int, memory_mb: float | None
 ) -> bool:
-    """Decide whether memory is too short to store all activations of a training step.
+    """Decide whether training RAFT needs gradient checkpointing to fit into memory.
 
     Args:
-        device: Where RAFT is trained. On a GPU, its free memory decides.
-        image_shape: Height and width of the images, px.
-        memory_mb: The memory that the process may use on a CPU. None is no limit.
+        device: The device on which RAFT is trained. On a GPU, its free memory is the limit.
+        image_shape: The height and width of the frames in pixels.
+        iterations: The number of RAFT's iterations in a training step.
+        memory_mb: The memory that the process may use on a CPU, in MB. None means no limit.
+
+    Returns:
+        True if storing all activations of a training step is expected to exceed the limit.
     """
     if device.type == "cuda":
         torch.cuda.empty_cache()
@@ -36,17 +45,22 @@ def should_recompute(
         return False
     needed_mb = estimate_training_mb(*image_shape, iterations=iterations, recompute=False)
     if needed_mb > available_mb:
-        _log.info("using gradient checkpointing: %.0f of %.0f MB are free", available_mb, needed_mb)
+        _log.info("gradient checkpointing: %.0f MB needed, %.0f MB free", needed_mb, available_mb)
     return needed_mb > available_mb
 
 
 def call(function: Callable[..., Any], *inputs: Tensor, recompute: bool) -> Any:
-    """Call a part of a network.
+    """Call a sub-network, optionally with gradient checkpointing.
 
     Args:
-        function: A module, or a function without BatchNorm.
-        recompute: Whether to compute its activations again in the backward pass, instead of storing
-            them. The gradients are the same.
+        function: A PyTorch module, or a plain function that runs no BatchNorm layer. Only a
+            module's BatchNorm statistics can be protected from a second update.
+        *inputs: The tensors to pass to `function`.
+        recompute: Whether to recompute the activations in the backward pass instead of storing
+            them. The gradients are the same either way.
+
+    Returns:
+        The result of `function(*inputs)`.
     """
     if not recompute:
         return function(*inputs)
@@ -56,7 +70,11 @@ def call(function: Callable[..., Any], *inputs: Tensor, recompute: bool) -> Any:
 
 @contextmanager
 def _preserve_buffers(module: object) -> Iterator[None]:
-    """Keep BatchNorm from counting an image twice when its activations are recomputed."""
+    """Restore a module's buffers to their earlier values when the `with` block ends.
+
+    Recomputing activations would otherwise update BatchNorm's running statistics a second time. For
+    an object that is not a PyTorch module, nothing is done.
+    """
     buffers = list(module.buffers()) if isinstance(module, nn.Module) else []
     values = [buffer.clone() for buffer in buffers]
     try:

@@ -1,4 +1,4 @@
-"""RAFT's inference in PyTorch: in float32 or in bfloat16."""
+"""RAFT's inference with PyTorch as the backend, on a CPU or a GPU, in float32 or bfloat16."""
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
@@ -17,13 +17,17 @@ from flowpose.flow.networks.tensors import upload
 
 
 class TorchEstimator(RaftEstimator):
-    """RAFT in PyTorch. The network must be in evaluation mode.
+    """An optical flow estimator that runs RAFT in PyTorch.
 
     Args:
-        encoders: None runs RAFT's own.
+        raft: The RAFT network in evaluation mode, with its number of iterations and its precision.
+        threads: The number of CPU threads.
+        encoders: The object that encodes the frames, such as an int8 version. None runs RAFT's own
+            encoders.
 
     Attributes:
-        modules: The networks that `parts` call.
+        modules: RAFT's six sub-networks as plain PyTorch modules, which the conversion to int8
+            needs.
     """
 
     def __init__(self, raft: Network, threads: int = 1, encoders: Encoders | None = None) -> None:
@@ -45,7 +49,11 @@ class TorchEstimator(RaftEstimator):
         super().__init__(parts, raft.iterations, threads)
 
     def _wrap(self, module: Part, autocast: Callable[[], AbstractContextManager[Any]]) -> Part:
-        """Let a module take arrays, too, and run without gradients."""
+        """Wrap a sub-network of RAFT so that it accepts NumPy arrays and runs without gradients.
+
+        Arrays are copied to the network's device. Each call runs inside the context manager that
+        `autocast` returns, which sets the precision.
+        """
 
         @torch.no_grad()
         def call(*inputs: np.ndarray | Tensor) -> Any:
@@ -57,7 +65,12 @@ class TorchEstimator(RaftEstimator):
 
     @contextmanager
     def _share_threads(self, area_px: int) -> Iterator[int]:
-        """PyTorch's number of threads is global, so only one of these can be open at a time."""
+        """Decide how many image pairs to process in parallel, and yield that number.
+
+        On a CPU, small images (`area_px` pixels each) get one thread per pair, and PyTorch is
+        limited to one thread inside the `with` block. That limit is global, so only one such block
+        may be open at a time. Large images and GPUs process one pair at a time.
+        """
         n_pairs = count_parallel_pairs(self.threads, area_px) if self._device.type == "cpu" else 1
         with ExitStack() as stack:
             if n_pairs > 1:

@@ -1,4 +1,11 @@
-"""RAFT's exact and fast forward pass for training. An edit here repeats all finetunings."""
+"""RAFT's forward passes for finetuning.
+
+`ExactPass` trains the whole network, as the paper's authors do. `FastPass` freezes the encoders and
+runs a few iterations around the person. A "cell" is one position of RAFT's coarse grid, and covers
+8 x 8 pixels.
+
+Changing the code of this module makes the workflow repeat all finetunings of RAFT.
+"""
 
 from collections.abc import Sequence
 from contextlib import nullcontext
@@ -24,19 +31,22 @@ from flowpose.flow.networks.raft.estimator import CONTINUED_ITERATIONS
 from flowpose.flow.networks.raft.recomputation import call, should_recompute
 from flowpose.flow.networks.tensors import as_images, pad_image, upload
 
-# The window of a fast step reaches this far beyond the skeleton.
+# In a fast finetuning, the training window reaches this many cells beyond the drawn skeleton.
 _MARGIN_CELLS = 2
 
 Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
 
 
 class ExactPass(ForwardPass):
-    """All of RAFT from the frames, as in the authors' code.
+    """The forward pass that runs and trains all of RAFT, as the code of the paper's authors does.
+
+    If memory is too short to store all activations, gradient checkpointing is used, which gives the
+    same gradients.
 
     Args:
-        raft: RAFT, whose layers run in its precision.
-        frames: The T frames of the sequence, RGB.
-        memory_mb: The memory that the process may use on a CPU. None is no limit.
+        raft: The RAFT network, with its number of iterations and its precision.
+        frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+        memory_mb: The memory that the process may use on a CPU, in MB. None means no limit.
     """
 
     dtype = np.float64
@@ -51,11 +61,18 @@ class ExactPass(ForwardPass):
         )
 
     def load(self, t: int) -> tuple[Tensor, ...]:
-        """Load the two frames of pair t."""
+        """Pad the frames `t` and `t + 1`, and copy them to RAFT's device with channels first."""
         return tuple(pad_image(self._frames[n], self._device) for n in (t, t + 1))
 
     def predict(self, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
-        """Run the encoders and all iterations."""
+        """Predict the flow between two frames with RAFT's encoders and all of its iterations.
+
+        Args:
+            inputs: The two padded frames that `load` has returned.
+
+        Returns:
+            The flow in pixels, without the padding.
+        """
         images = as_images(torch.stack(inputs))
         recompute = self._recompute and torch.is_grad_enabled()
         with self._raft.autocast():
@@ -66,11 +83,14 @@ class ExactPass(ForwardPass):
 
 
 class FastInputs(NamedTuple):
-    """What a fast step starts from.
+    """The inputs of one training step of RAFT's fast finetuning, on the network's device.
 
     Attributes:
-        flow: The padded flow, px.
-        window: The part of the flow to predict. None is the frame without its padding.
+        frame: The padded first frame, as 8-bit RGB of shape (1, h, w, 3).
+        next_frame: The padded second frame, in the same format.
+        flow: The padded flow from which the iterations start, in pixels.
+        window: The rows and columns in which to predict the flow, in cells of 8 x 8 pixels. None
+            predicts the whole frame, without its padding.
     """
 
     frame: PaddedFrame
@@ -80,17 +100,20 @@ class FastInputs(NamedTuple):
 
 
 class FastPass(ForwardPass):
-    """RAFT with frozen encoders (docs/paper.md).
+    """The forward pass of RAFT's fast finetuning, which trains only the last layers.
 
-    Only the GRU, the flow head and the upsampling get gradients. A step leaves nothing behind but
-    the weights. So memory and checkpoints do not grow with the video.
+    Each training step starts from the flow that RAFT gave before the training. It runs at most
+    three iterations, and only in a window around the pixels whose target differs from that flow.
+    Only the GRU, the flow head and the upsampling get gradients; the encoders are frozen. No state
+    but the weights passes from step to step, so memory use and checkpoints do not grow with the
+    video (docs/paper.md).
 
     Args:
-        raft: RAFT, whose layers run in its precision.
-        frames: The T frames of the sequence, RGB.
-        flows: Its own T-1 flows before the training, px. A step continues its flow, in a window
-            around the pixels whose target is another.
-        encoders: None runs RAFT's own.
+        raft: The RAFT network, with its number of iterations and its precision.
+        frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+        flows: The T-1 flow fields that RAFT gave before the training, each (H, W, 2), in pixels.
+        encoders: The object that encodes the frames, such as an int8 version. None runs RAFT's own
+            encoders.
     """
 
     dtype = np.float32
@@ -106,11 +129,23 @@ class FastPass(ForwardPass):
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
 
     def load(self, t: int) -> FastInputs:
-        """Load the two frames of pair t, and the flow to start from."""
+        """Load the frames `t` and `t + 1` and their earlier flow, to predict the whole frame."""
         return self._load(t, self._flows[t])
 
     def load_step(self, t: int, target: Flow) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
-        """Load pair t, with a window around the pixels whose target differs from their flow."""
+        """Load the inputs of a training step, restricted to the region where the target is new.
+
+        That region is the bounding box, with a margin, of the pixels in which the target differs
+        from RAFT's earlier flow. These are the pixels on which the skeleton was drawn.
+
+        Args:
+            t: The index of the first frame of the pair.
+            target: The target flow of the whole frame in pixels, shape (H, W, 2).
+
+        Returns:
+            The inputs for `predict`, and the target cut to the region. If no pixel differs, the
+            region is the whole frame.
+        """
         flow = self._flows[t]
         is_drawn = np.any(pad(target != flow), axis=-1)
         if not is_drawn.any():
@@ -119,7 +154,18 @@ class FastPass(ForwardPass):
         return self._load(t, flow, window), pad(target)[in_px(window)]
 
     def predict(self, inputs: FastInputs) -> Float[Tensor, "1 2 H W"]:
-        """Run the iterations. The correlation and the flow stay in float32."""
+        """Predict the flow by running a few of RAFT's iterations from an earlier flow.
+
+        Only the last iteration and the upsampling are differentiated. The correlation and the flow
+        stay in float32, even if the layers run in bfloat16.
+
+        Args:
+            inputs: The two frames, the flow to start from, and the window to predict.
+
+        Returns:
+            The flow in pixels: in the window if there is one, and otherwise in the whole unpadded
+            frame.
+        """
         model, block = self.model, self.model.update_block
         features, encoded, next_features = self._encode(inputs)
         flow = avg_pool2d(inputs.flow[None], CELL_PX) / CELL_PX
@@ -146,10 +192,11 @@ class FastPass(ForwardPass):
         return flow if inputs.window else flow[..., *locate_image(self._shape)]
 
     def _encode(self, inputs: FastInputs) -> tuple[FeatureMap, FeatureMap, FeatureMap]:
-        """Get the features and the context of the frame, and the features of the next one."""
+        """Return the first frame's features and context, and the second frame's features."""
         threads, encoders = torch.get_num_threads(), self._encoders
-        # The estimator gives small frames one thread each, which rounds differently. So does this,
-        # or else the weights would depend on which of the two has encoded a frame.
+        # The flow estimator encodes a small frame with one thread, and the thread count affects
+        # the rounding. Training must do likewise, because both share the cache: otherwise the
+        # weights would depend on which of the two has encoded a frame first.
         is_small = count_parallel_pairs(threads, self._shape[0] * self._shape[1]) > 1
         torch.set_num_threads(1 if is_small and self._device.type == "cpu" else threads)
         try:
@@ -162,7 +209,7 @@ class FastPass(ForwardPass):
             torch.set_num_threads(threads)
 
     def _load(self, t: int, flow: Flow, window: Window | None = None) -> FastInputs:
-        """Pad the frames of pair t and a flow, and copy them to the device."""
+        """Pad the frames `t` and `t + 1` and their starting flow, and copy them to the device."""
         frame, next_frame = (upload(pad(self._frames[n])[None], self._device) for n in (t, t + 1))
         return FastInputs(frame, next_frame, pad_image(flow, self._device).float(), window)
 
@@ -170,15 +217,20 @@ class FastPass(ForwardPass):
 def predict_flow(
     model: RAFT, images: Float[Tensor, "2 3 h w"], *, iterations: int, recompute: bool = False
 ) -> Float[Tensor, "1 2 h w"]:
-    """Predict the flow between two images in px, with gradients through all iterations.
+    """Run RAFT on two images, and return the flow with gradients through all iterations.
 
-    The operations are those of torchvision's `RAFT.forward`, in the same order, because finetuning
-    amplifies rounding errors. But only the flow of the last iteration is upsampled.
+    The operations are those of torchvision's `RAFT.forward` in the same order, because finetuning
+    amplifies rounding differences. Unlike there, only the flow of the last iteration is upsampled.
 
     Args:
         model: RAFT, in training or evaluation mode.
-        images: Two padded images with values from -1 to 1.
-        recompute: Whether to save memory by computing activations again in the backward pass.
+        images: The two padded RGB images, with values from -1 to 1.
+        iterations: The number of recurrent iterations.
+        recompute: Whether to save memory by recomputing activations in the backward pass (gradient
+            checkpointing).
+
+    Returns:
+        The flow from the first image to the second in pixels, still with the padding.
     """
     features = call(model.feature_encoder, images, recompute=recompute)
     # A copy, so that the model does not keep the correlation pyramid after the step.
@@ -203,7 +255,7 @@ def predict_flow(
 
 
 def _upsample(model: RAFT, flow: FeatureMap, hidden_state: FeatureMap) -> Float[Tensor, "1 2 h w"]:
-    """Turn the flow of each cell, in cells, into that of each pixel, in px."""
+    """Upsample RAFT's coarse flow, in cells of 8 x 8 pixels, to a full-size flow in pixels."""
     mask = None
     if model.mask_predictor is not None:
         mask = model.mask_predictor(hidden_state).to(flow.dtype)
@@ -211,14 +263,19 @@ def _upsample(model: RAFT, flow: FeatureMap, hidden_state: FeatureMap) -> Float[
 
 
 def _split_context(model: RAFT, encoded: FeatureMap) -> tuple[FeatureMap, FeatureMap]:
-    """Divide the result of the context encoder into the first hidden state and the context."""
+    """Split the output of RAFT's context encoder into the initial hidden state and the context."""
     hidden_size = model.update_block.hidden_state_size
     return encoded[:, :hidden_size].tanh(), encoded[:, hidden_size:].relu()
 
 
 def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> FeatureMap:
-    """Do what `look_up` does, with the rounding of torchvision's `index_pyramid`."""
-    # That function would copy its offsets from the CPU, and so wait for a GPU in every iteration.
+    """Sample RAFT's correlation pyramid around each position, rounding exactly as torchvision does.
+
+    At each level, a square of side `2 * radius + 1` is read around the positions, which are in
+    cells of 8 x 8 pixels. The result equals that of torchvision's `index_pyramid`. The function
+    `look_up` is faster, but rounds differently.
+    """
+    # `index_pyramid` copies its offsets from the CPU, and so waits for a GPU in every iteration.
     _, _, rows, columns = positions.shape
     steps = torch.arange(-radius, radius + 1.0, device=positions.device)
     offsets = torch.stack(torch.meshgrid(steps, steps, indexing="ij"), -1)

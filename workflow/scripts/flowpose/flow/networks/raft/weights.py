@@ -1,4 +1,8 @@
-"""Loading RAFT's weights, with the names of its authors or of torchvision."""
+"""Loading of RAFT's checkpoints into torchvision's implementation.
+
+The original RAFT repository (princeton-vl) names its layers differently from torchvision. Both
+namings are accepted.
+"""
 
 import re
 
@@ -31,17 +35,18 @@ _RENAMES = [
 
 
 def load_raft(path: File, model: str = "raft_large") -> RAFT:
-    """Load RAFT from a checkpoint of princeton-vl, torchvision or flowpose.
+    """Load RAFT from a checkpoint of the original repository, of torchvision or of flowpose.
 
     Args:
-        path: The checkpoint. No code in it is run.
+        path: The checkpoint file. No code in it is executed.
         model: The architecture, "raft_large" or "raft_small".
 
     Returns:
-        RAFT on the CPU, in evaluation mode.
+        torchvision's RAFT with these weights, on the CPU and in evaluation mode.
 
     Raises:
-        InputError: The file is missing or damaged, or has the weights of another network.
+        InputError: The architecture is unknown, or the file is missing, is damaged or has the
+            weights of another network.
     """
     check(model in _BUILDERS, f"model: {model}", f"must be {' or '.join(_BUILDERS)}")
     state, _ = read_checkpoint(path, model)
@@ -61,7 +66,11 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
 
 
 def _convert_key(key: str) -> str | None:
-    """Translate a key of princeton-vl to torchvision's. Return None for a duplicate."""
+    """Translate a tensor's name from the original RAFT repository to torchvision's name.
+
+    The result is None for a tensor that the original checkpoint stores twice, and that can be
+    dropped.
+    """
     key = key.removeprefix("module.")
     # The norm of a block's shortcut is stored twice.
     if re.search(r"layer\d\.\d\.norm[34]\.", key):
