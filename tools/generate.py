@@ -96,11 +96,11 @@ def list_keys(model: type[BaseModel], prefix: str = "") -> Iterator[list[str]]:
         if field.description is None:
             # An optional section is annotated as `Section | None`.
             section = (*get_args(field.annotation), field.annotation)[0]
-            assert issubclass(section, BaseModel), f"define {name} with key(default, meaning)"
+            assert issubclass(section, BaseModel), f"describe {name} in a docstring below it"
             yield from list_keys(section, f"{prefix}{name}.")
         else:
             default = "required" if field.is_required() else format_value(field.default)
-            yield [f"`{prefix}{name}`", default, field.description]
+            yield [f"`{prefix}{name}`", default, " ".join(field.description.split())]
 
 
 def format_value(value: Any) -> str:

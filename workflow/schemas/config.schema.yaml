@@ -359,7 +359,7 @@ $defs:
               frames of the video. docs/own-model.md describes the function and these keys.'
             properties:
               model:
-                description: the function that builds the model, such as `my_model.py:build`
+                description: The function that builds the model, such as `my_model.py:build`.
                 pattern: ^[^{}]+\.py:\w+$
                 type: string
               skeleton:
@@ -376,7 +376,9 @@ $defs:
                     type: string
                   minItems: 1
                   type: array
-                description: 'the model''s joints: a skeleton''s name, or [a list of joint names](own-estimates.md#from-any-other-tool)'
+                description: 'The model''s joints: a skeleton''s name, or [a list of joint
+
+                  names](own-estimates.md#from-any-other-tool).'
               axes:
                 anyOf:
                 - enum:
@@ -386,18 +388,18 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                description: the [coordinate axes](own-estimates.md#axes) of the pose
+                description: The [coordinate axes](own-estimates.md#axes) of the pose.
               boxes:
                 default: false
-                description: '`true` also gives the model [the person''s box](#boxes) in each frame'
+                description: '`true` also gives the model [the person''s box](#boxes) in each frame.'
                 type: boolean
               only_used_frames:
                 default: false
-                description: '`true` gives the model only the frames that the config key `frames` selects'
+                description: '`true` gives the model only the frames that the config key `frames` selects.'
                 type: boolean
               gpu:
                 default: true
-                description: '`false` runs the model on the CPU, and leaves the GPU to other jobs'
+                description: '`false` runs the model on the CPU, and leaves the GPU to other jobs.'
                 type: boolean
               weights:
                 anyOf:
@@ -405,10 +407,10 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                description: a file or a folder, whose path is passed as in `build(device, weights)`
+                description: A file or a folder, whose path is passed as in `build(device, weights)`.
               files:
                 default: []
-                description: further files or folders that the model reads
+                description: Further files or folders that the model reads.
                 items:
                   pattern: ^[^{}]+$
                   type: string
@@ -419,15 +421,18 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                description: the file of a [conda environment](#an-environment-of-its-own) for the model
+                description: The file of a [conda environment](#an-environment-of-its-own) for the model.
             required:
             - model
             - skeleton
             type: object
           - type: 'null'
           default: null
-          description: 'the 3D pose: [a model](../docs/own-model.md), or a file in one of [these formats](../docs/own-estimates.md#formats).
-            Paths may have [placeholders](#estimates-of-many-sequences), such as `{sequence}`'
+          description: 'The 3D pose: [a model](../docs/own-model.md), or a file in one of [these
+
+            formats](../docs/own-estimates.md#formats). Paths may have
+
+            [placeholders](#estimates-of-many-sequences), such as `{sequence}`.'
         keypoints:
           anyOf:
           - additionalProperties: false
@@ -804,7 +809,7 @@ $defs:
               frames of the video. docs/own-model.md describes the function and these keys.'
             properties:
               model:
-                description: the function that builds the model, such as `my_model.py:build`
+                description: The function that builds the model, such as `my_model.py:build`.
                 pattern: ^[^{}]+\.py:\w+$
                 type: string
               skeleton:
@@ -821,7 +826,9 @@ $defs:
                     type: string
                   minItems: 1
                   type: array
-                description: 'the model''s joints: a skeleton''s name, or [a list of joint names](own-estimates.md#from-any-other-tool)'
+                description: 'The model''s joints: a skeleton''s name, or [a list of joint
+
+                  names](own-estimates.md#from-any-other-tool).'
               axes:
                 anyOf:
                 - enum:
@@ -831,18 +838,18 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                description: the [coordinate axes](own-estimates.md#axes) of the pose
+                description: The [coordinate axes](own-estimates.md#axes) of the pose.
               boxes:
                 default: false
-                description: '`true` also gives the model [the person''s box](#boxes) in each frame'
+                description: '`true` also gives the model [the person''s box](#boxes) in each frame.'
                 type: boolean
               only_used_frames:
                 default: false
-                description: '`true` gives the model only the frames that the config key `frames` selects'
+                description: '`true` gives the model only the frames that the config key `frames` selects.'
                 type: boolean
               gpu:
                 default: true
-                description: '`false` runs the model on the CPU, and leaves the GPU to other jobs'
+                description: '`false` runs the model on the CPU, and leaves the GPU to other jobs.'
                 type: boolean
               weights:
                 anyOf:
@@ -850,10 +857,10 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                description: a file or a folder, whose path is passed as in `build(device, weights)`
+                description: A file or a folder, whose path is passed as in `build(device, weights)`.
               files:
                 default: []
-                description: further files or folders that the model reads
+                description: Further files or folders that the model reads.
                 items:
                   pattern: ^[^{}]+$
                   type: string
@@ -864,14 +871,14 @@ $defs:
                   type: string
                 - type: 'null'
                 default: null
-                description: the file of a [conda environment](#an-environment-of-its-own) for the model
+                description: The file of a [conda environment](#an-environment-of-its-own) for the model.
             required:
             - model
             - skeleton
             type: object
           - type: 'null'
           default: null
-          description: the 2D keypoints, given like `pose`. MediaPipe provides whichever is `null`
+          description: The 2D keypoints, given like `pose`. MediaPipe provides whichever is `null`.
         error_mm:
           anyOf:
           - maximum: 500
@@ -879,9 +886,13 @@ $defs:
             type: number
           - type: 'null'
           default: null
-          description: the [typical MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose
-            in mm. The smaller the error, the less the guided method changes another tool's pose. The
-            default is 60, or 110 for MediaPipe's pose and for a pose lifted from keypoints alone
+          description: 'The [typical MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose
+            in mm. The
+
+            smaller the error, the less the guided method changes another tool''s pose. The default is
+            60, or
+
+            110 for MediaPipe''s pose and for a pose lifted from keypoints alone.'
       type: object
     - required:
       - file
@@ -903,14 +914,15 @@ $defs:
       mode:
         default: fast
         description: '`exact` trains as the paper''s authors do. [`fast`](../docs/paper.md#the-fast-finetuning)
-          freezes BatchNorm and RAFT''s encoders, and takes fewer optimiser steps'
+
+          freezes BatchNorm and RAFT''s encoders, and takes fewer optimiser steps.'
         enum:
         - fast
         - exact
         type: string
       epochs:
         default: 3
-        description: passes over all frame pairs, with a step per pair; 8 in exact mode
+        description: Passes over all frame pairs, with a step per pair; 8 in exact mode.
         minimum: 1
         type: integer
       max_steps:
@@ -919,27 +931,35 @@ $defs:
           type: integer
         - type: 'null'
         default: 160
-        description: maximum number of optimiser steps, however long the video is. `null` means no limit,
-          and is the default in exact mode. 0 is a control experiment without training
+        description: 'Maximum number of optimiser steps, however long the video is. `null` means no limit,
+          and is
+
+          the default in exact mode. 0 is a control experiment without training.'
       learning_rate:
         anyOf:
         - exclusiveMinimum: 0
           type: number
         - type: 'null'
         default: null
-        description: Adam's peak learning rate. `null` means `2.5e-4` for RAFT, of which only some layers
-          are trained, and `6e-5` for other networks. In exact mode, the rate is a constant `1e-5`
+        description: 'Adam''s peak learning rate. `null` means `2.5e-4` for RAFT, of which only some layers
+          are
+
+          trained, and `6e-5` for other networks. In exact mode, the rate is a constant `1e-5`.'
       batch_norm:
         default: frozen
         description: '`frozen` keeps BatchNorm''s pretrained statistics. `train`, the default in exact
-          mode, uses those of each single image, which [can raise the error](../docs/paper.md#against-the-exact-mode)'
+          mode, uses
+
+          those of each single image, which [can raise the
+
+          error](../docs/paper.md#against-the-exact-mode).'
         enum:
         - frozen
         - train
         type: string
       loss:
         default: smooth_l1
-        description: 'loss on the flow: `smooth_l1`, `l1`, or `l2` (the squared distance)'
+        description: 'Loss on the flow: `smooth_l1`, `l1`, or `l2` (the squared distance).'
         enum:
         - smooth_l1
         - l1
@@ -947,8 +967,10 @@ $defs:
         type: string
       limb_width:
         default: 3 %
-        description: width of the limbs that are drawn into the target flow, in % of the frame's longer
-          side or in px of the original video. The paper's authors use `30 px` in videos of 1000 px
+        description: 'Width of the limbs that are drawn into the target flow, in % of the frame''s longer
+          side or in
+
+          px of the original video. The paper''s authors use `30 px` in videos of 1000 px.'
         pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
         type: string
     type: object
@@ -965,9 +987,12 @@ $defs:
     properties:
       model:
         default: raft_large
-        description: 'the flow estimator: `raft_large`, `raft_small`, or `dis` (dense inverse search,
-          much faster and nearly as good for the pose). For [other sources](../docs/own-network.md), write
-          `ptlflow:MODEL`, `FILE.py:FUNCTION` or `folder:PATH`'
+        description: 'The flow estimator: `raft_large`, `raft_small`, or `dis` (dense inverse search,
+          much faster
+
+          and nearly as good for the pose). For [other sources](../docs/own-network.md), write
+
+          `ptlflow:MODEL`, `FILE.py:FUNCTION` or `folder:PATH`.'
         pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
         type: string
       weights:
@@ -976,12 +1001,16 @@ $defs:
           type: string
         - type: 'null'
         default: resources/downloads/raft-sintel/raft-sintel.pth
-        description: a checkpoint of the network, such as a finetuned one. Only `raft_large` has a default.
-          A ptlflow model also accepts a checkpoint name, such as `things`
+        description: 'A checkpoint of the network, such as a finetuned one. Only `raft_large` has a default.
+          A
+
+          ptlflow model also accepts a checkpoint name, such as `things`.'
       files:
         default: []
-        description: further files or folders that your own network reads, such as its config. If one
-          changes, the network's flows and finetunings are computed again
+        description: 'Further files or folders that your own network reads, such as its config. If one
+          changes, the
+
+          network''s flows and finetunings are computed again.'
         items:
           pattern: ^[^{}]+$
           type: string
@@ -992,24 +1021,35 @@ $defs:
           type: integer
         - type: 'null'
         default: 20
-        description: number of RAFT's update iterations for each pair of frames. Other networks use their
-          own default unless this key is set
+        description: 'Number of RAFT''s update iterations for each pair of frames. Other networks use
+          their own
+
+          default unless this key is set.'
       inference:
         default: fast
-        description: the [mode](../docs/paper.md#the-fast-finetuning) of inference. `exact` runs the network
-          as the paper's authors do, and saves the flow near the person without rounding. With `fast`,
-          RAFT stops iterating once the flow has converged
+        description: 'The [mode](../docs/paper.md#the-fast-finetuning) of inference. `exact` runs the
+          network as
+
+          the paper''s authors do, and saves the flow near the person without rounding. With `fast`, RAFT
+
+          stops iterating once the flow has converged.'
         enum:
         - fast
         - exact
         type: string
       precision:
         default: auto
-        description: 'the network''s number format: `float32`, `tf32`, or for RAFT also `bfloat16` or
-          `int8`. `tf32` is [faster on a GPU](../docs/cluster.md#gpus), and means float32 on a CPU. `auto`
-          is bfloat16 in the fast mode if the hardware supports it, and otherwise float32. On a CPU, [`int8`](../docs/method.md#raft-in-int8)
-          applies to the pretrained network and to the frozen encoders of a fast finetuning; everything
-          else runs as with `auto`'
+        description: 'The network''s number format: `float32`, `tf32`, or for RAFT also `bfloat16` or
+          `int8`. `tf32`
+
+          is [faster on a GPU](../docs/cluster.md#gpus), and means float32 on a CPU. `auto` is bfloat16
+          in
+
+          the fast mode if the hardware supports it, and otherwise float32. On a CPU,
+
+          [`int8`](../docs/method.md#raft-in-int8) applies to the pretrained network and to the frozen
+
+          encoders of a fast finetuning; everything else runs as with `auto`.'
         enum:
         - auto
         - float32
@@ -1023,18 +1063,25 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: 'only for the guided method''s `crop_flow`: the number of pixels to which [the person''s
+        description: 'Only for the guided method''s `crop_flow`: the number of pixels to which [the person''s
+
           crop](../docs/method.md#adapting-the-flow) is zoomed; more take longer. `null` is the area of
-          a cropped frame, or 36 % of a whole one, but at most 110,000'
+          a
+
+          cropped frame, or 36 % of a whole one, but at most 110,000.'
       use_pose_motion:
         default: true
-        description: 'only for the guided method''s `crop_flow`: `false` is a control experiment, in which
-          the pose only locates the person, and the motion of its joints is not used'
+        description: 'Only for the guided method''s `crop_flow`: `false` is a control experiment, in which
+          the pose
+
+          only locates the person, and the motion of its joints is not used.'
         type: boolean
       fusion:
         default: full
-        description: 'only for the guided method''s `crop_flow`: `preview` is faster than `full`, as it
-          skips the rounds of [merging candidate flows](../docs/fusion.md) whose gain is hardly visible'
+        description: 'Only for the guided method''s `crop_flow`: `preview` is faster than `full`, as it
+          skips the
+
+          rounds of [merging candidate flows](../docs/fusion.md) whose gain is hardly visible.'
         enum:
         - full
         - preview
@@ -1052,7 +1099,7 @@ $defs:
     properties:
       first:
         default: 1
-        description: index of the first frame to process, counted from 0 at `start`
+        description: Index of the first frame to process, counted from 0 at `start`.
         minimum: 0
         type: integer
       step:
@@ -1061,54 +1108,56 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: process every n-th frame; 5 unless `rate` is set
+        description: Process every n-th frame; 5 unless `rate` is set.
       rate:
         anyOf:
         - exclusiveMinimum: 0
           type: number
         - type: 'null'
         default: null
-        description: frames to process per second, roughly; replaces `step`
+        description: Frames to process per second, roughly; replaces `step`.
       count:
         anyOf:
         - minimum: 3
           type: integer
         - type: 'null'
         default: null
-        description: 'maximum number of frames to process. With this limit, `person: largest` selects
-          the largest person at the start of the video, if MediaPipe finds a person there'
+        description: 'Maximum number of frames to process. With this limit, `person: largest` selects
+          the largest
+
+          person at the start of the video, if MediaPipe finds a person there.'
       start:
         anyOf:
         - minimum: 0
           type: number
         - type: 'null'
         default: null
-        description: time in the video at which to start, in seconds
+        description: Time in the video at which to start, in seconds.
       end:
         anyOf:
         - minimum: 0
           type: number
         - type: 'null'
         default: null
-        description: time in the video at which to stop, in seconds
+        description: Time in the video at which to stop, in seconds.
       width:
         anyOf:
         - minimum: 16
           type: integer
         - type: 'null'
         default: null
-        description: width in px to which the cropped frames are scaled
+        description: Width in px to which the cropped frames are scaled.
       max_side:
         anyOf:
         - minimum: 16
           type: integer
         - type: 'null'
         default: null
-        description: scale the cropped frames down to this longer side in px; replaces `width`
+        description: Scale the cropped frames down to this longer side in px; replaces `width`.
       jpeg:
         default: false
         description: '`true` compresses a video file''s scaled frames as JPEG, as the paper''s authors
-          do'
+          do.'
         type: boolean
     type: object
   Human36m:
@@ -1117,17 +1166,17 @@ $defs:
     properties:
       folder:
         default: data/h36m
-        description: folder of [Human3.6M](../docs/reproduce.md)'s videos
+        description: Folder of [Human3.6M](../docs/reproduce.md)'s videos.
         pattern: ^[^{}]+$
         type: string
       labels_3d:
         default: data/h36m/data_3d_h36m.npz
-        description: VideoPose3D's 3D labels
+        description: VideoPose3D's 3D labels.
         pattern: ^[^{}]+$
         type: string
       labels_2d:
         default: data/h36m/data_2d_h36m_gt.npz
-        description: VideoPose3D's 2D labels
+        description: VideoPose3D's 2D labels.
         pattern: ^[^{}]+$
         type: string
       raw:
@@ -1135,12 +1184,14 @@ $defs:
           pattern: ^[^{}]+$
           type: string
         default: {}
-        description: for each subject, the folder or `.tgz` of the original `D3_Positions`. If set, the
-          3D and 2D label files are generated from these
+        description: 'For each subject, the folder or `.tgz` of the original `D3_Positions`. If set, the
+          3D and 2D
+
+          label files are generated from these.'
         type: object
       joints_2d:
         default: 17
-        description: 'joints in the 2D labels made from `raw`: 17 or 32'
+        description: 'Joints in the 2D labels made from `raw`: 17 or 32.'
         enum:
         - 17
         - 32
@@ -1149,7 +1200,7 @@ $defs:
         default:
         - S9
         - S11
-        description: subjects to use
+        description: Subjects to use.
         items:
           enum:
           - S1
@@ -1172,11 +1223,11 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: actions to use; all by default. `Walking` selects every take, `Walking 1` one
+        description: Actions to use; all by default. `Walking` selects every take, `Walking 1` one.
       cameras:
         default:
         - '60457274'
-        description: IDs of the cameras
+        description: IDs of the cameras.
         items:
           enum:
           - '54138969'
@@ -1188,7 +1239,7 @@ $defs:
         type: array
       without_shifted:
         default: false
-        description: '`true` leaves out three recordings of S9 whose labels are shifted'
+        description: '`true` leaves out three recordings of S9 whose labels are shifted.'
         type: boolean
     type: object
   MethodEntry:
@@ -1209,7 +1260,7 @@ $defs:
             type: string
           minItems: 1
           type: array
-        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `initial` (no refinement)'
+        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `initial` (no refinement).'
       estimator:
         anyOf:
         - minLength: 1
@@ -1221,7 +1272,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the preset that provides the initial pose and keypoints
+        description: The preset that provides the initial pose and keypoints.
       flow:
         anyOf:
         - minLength: 1
@@ -1233,7 +1284,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the preset that estimates the initial flow; `paper` finetunes it
+        description: The preset that estimates the initial flow; `paper` finetunes it.
       crop_flow:
         anyOf:
         - minLength: 1
@@ -1245,9 +1296,10 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the flow preset that `guided` runs on zoomed crops of the person; by default the
-          same as `flow`. `none` leaves the initial flow unchanged, and is the default for a folder of
-          flows
+        description: 'The flow preset that `guided` runs on zoomed crops of the person; by default the
+          same as
+
+          `flow`. `none` leaves the initial flow unchanged, and is the default for a folder of flows.'
       finetuning:
         anyOf:
         - minLength: 1
@@ -1259,7 +1311,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the preset for `paper`'s training; `none` skips it
+        description: The preset for `paper`'s training; `none` skips it.
       refinement:
         anyOf:
         - minLength: 1
@@ -1271,7 +1323,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: the preset with the settings of the pose refinement
+        description: The preset with the settings of the pose refinement.
       cycles:
         anyOf:
         - minimum: 1
@@ -1283,24 +1335,30 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: how often the pose and the flow improve each other in turn. The last of several cycles
-          of `paper` changes only the flow. A method that leaves the flow unchanged has one cycle
+        description: 'How often the pose and the flow improve each other in turn. The last of several
+          cycles of
+
+          `paper` changes only the flow. A method that leaves the flow unchanged has one cycle.'
       name:
         anyOf:
         - minLength: 1
           type: string
         - type: 'null'
         default: null
-        description: the method's name in the table; by default, that of the algorithm. If several rows
-          have the same name, the presets in which they differ are appended
+        description: 'The method''s name in the table; by default, that of the algorithm. If several rows
+          have the
+
+          same name, the presets in which they differ are appended.'
       compared_with:
         anyOf:
         - minLength: 1
           type: string
         - type: 'null'
         default: null
-        description: the name of the baseline row for the paired differences; by default, the method's
-          initial estimate. A name that several rows share selects the one row with this method's estimator
+        description: 'The name of the baseline row for the paired differences; by default, the method''s
+          initial
+
+          estimate. A name that several rows share selects the one row with this method''s estimator.'
     required:
     - algorithm
     type: object
@@ -1317,12 +1375,16 @@ $defs:
           type: number
         - type: 'null'
         default: null
-        description: true frame rate of the recording in Hz, for a folder of images or a slow-motion video.
-          The times and the rate in `frames` then refer to real time
+        description: 'True frame rate of the recording in Hz, for a folder of images or a slow-motion
+          video. The
+
+          times and the rate in `frames` then refer to real time.'
       rotate:
         default: 0
-        description: '[rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180
-          or 270 degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video'
+        description: '[Rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180
+          or 270
+
+          degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.'
         maximum: 270
         minimum: 0
         multipleOf: 90
@@ -1333,8 +1395,9 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: 'focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm equivalent).
-          By default, the file''s metadata is used, or 0.85 times the longer side'
+        description: 'Focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm equivalent).
+
+          By default, the file''s metadata is used, or 0.85 times the longer side.'
       intrinsics:
         anyOf:
         - maxItems: 4
@@ -1352,7 +1415,9 @@ $defs:
         - type: 'null'
         default: null
         description: '`[fx, fy, cx, cy]` of a calibrated camera in px of the original video, as in OpenCV.
-          This overrides `focal_length`. Human3.6M and 3DPW come with their own intrinsics'
+          This
+
+          overrides `focal_length`. Human3.6M and 3DPW come with their own intrinsics.'
       height:
         anyOf:
         - maximum: 2.6
@@ -1360,7 +1425,7 @@ $defs:
           type: number
         - type: 'null'
         default: null
-        description: the person's height in m; the guided method scales the joints and trajectory to it
+        description: The person's height in m; the guided method scales the joints and trajectory to it.
       crop:
         anyOf:
         - maxItems: 4
@@ -1379,8 +1444,10 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: 'the region to process: `[x, y, width, height]` in px of the original video, `person`
-          for a crop that follows the person, or `null` for the whole image'
+        description: 'The region to process: `[x, y, width, height]` in px of the original video, `person`
+          for a
+
+          crop that follows the person, or `null` for the whole image.'
       person:
         anyOf:
         - minimum: 1
@@ -1388,13 +1455,18 @@ $defs:
         - const: largest
           type: string
         default: largest
-        description: 'the person to process: a number from `people.png`, or `largest` for the one who
-          is largest, most central and moves most. People in another tool''s keypoints are numbered by
-          the same ranking'
+        description: 'The person to process: a number from `people.png`, or `largest` for the one who
+          is largest,
+
+          most central and moves most. People in another tool''s keypoints are numbered by the same
+
+          ranking.'
       detector:
         default: mediapipe
-        description: 'the [person detector](../docs/detectors.md) of flowpose''s tracker: `mediapipe`,
-          your own function such as `my.py:build`, or the name of a model on Hugging Face'
+        description: 'The [person detector](../docs/detectors.md) of flowpose''s tracker: `mediapipe`,
+          your own
+
+          function such as `my.py:build`, or the name of a model on Hugging Face.'
         pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
         type: string
       landmarks:
@@ -1403,8 +1475,10 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: the file of [another landmark network](../docs/detectors.md#the-landmark-network)
-          of MediaPipe, such as `pose_landmark_heavy.tflite`
+        description: 'The file of [another landmark network](../docs/detectors.md#the-landmark-network)
+          of
+
+          MediaPipe, such as `pose_landmark_heavy.tflite`.'
       cuts:
         anyOf:
         - items:
@@ -1414,13 +1488,15 @@ $defs:
         - const: auto
           type: string
         default: auto
-        description: the first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted
-          from 0. `auto` detects the cuts, and `[]` treats the video as one continuous shot
+        description: 'The first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted
+          from
+
+          0. `auto` detects the cuts, and `[]` treats the video as one continuous shot.'
       frames:
         $ref: '#/$defs/FrameSettings'
       estimators:
         default: {}
-        description: named presets of [pose estimators](#estimators), for methods to select
+        description: Named presets of [pose estimators](#estimators), for methods to select.
         patternProperties:
           ^[\w-]+$:
             $ref: '#/$defs/EstimateSettings'
@@ -1431,11 +1507,13 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: 'the estimator whose keypoints place the moving crop of `crop: person`, for all methods;
-          `mediapipe` by default. If this estimator is flowpose''s own tracker, the sequence is also trimmed
-          to begin and end with the tracked person'
+        description: 'The estimator whose keypoints place the moving crop of `crop: person`, for all methods;
+
+          `mediapipe` by default. If this estimator is flowpose''s own tracker, the sequence is also
+
+          trimmed to begin and end with the tracked person.'
       video:
-        description: a video, or a folder of numbered images
+        description: A video, or a folder of numbered images.
         pattern: ^[^{}]+$
         type: string
       truth:
@@ -1542,7 +1620,7 @@ $defs:
           type: object
         - type: 'null'
         default: null
-        description: ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)
+        description: Ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats).
       true_flow:
         anyOf:
         - additionalProperties: false
@@ -1571,21 +1649,21 @@ $defs:
           type: object
         - type: 'null'
         default: null
-        description: ground-truth optical flow, given like `truth`
+        description: Ground-truth optical flow, given like `truth`.
       subject:
         anyOf:
         - minLength: 1
           type: string
         - type: 'null'
         default: null
-        description: the subject's name, for tables and for `{subject}` in paths
+        description: The subject's name, for tables and for `{subject}` in paths.
       action:
         anyOf:
         - minLength: 1
           type: string
         - type: 'null'
         default: null
-        description: the action's name, for tables and for `{action}` in paths
+        description: The action's name, for tables and for `{action}` in paths.
     required:
     - video
     type: object
@@ -1595,12 +1673,12 @@ $defs:
     properties:
       folder:
         default: data/3dpw
-        description: the folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw)
+        description: The folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw).
         pattern: ^[^{}]*[^{}/]$
         type: string
       split:
         default: test
-        description: '`train`, `validation` or `test`'
+        description: '`train`, `validation` or `test`.'
         enum:
         - train
         - validation
@@ -1615,7 +1693,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: videos to use, if not all, such as `[flat_guitar_01]`
+        description: Videos to use, if not all, such as `[flat_guitar_01]`.
     type: object
   PaperWeights:
     additionalProperties: false
@@ -1627,32 +1705,34 @@ $defs:
     properties:
       prior:
         default: 400.0
-        description: weight of staying near the initial pose in [the paper's energy](../docs/paper.md#5-pose-optimisation)
+        description: 'Weight of staying near the initial pose in [the paper''s
+
+          energy](../docs/paper.md#5-pose-optimisation).'
         minimum: 0
         type: number
       temporal:
         default: 300.0
-        description: weight of the penalty on joint motion between frames
+        description: Weight of the penalty on joint motion between frames.
         minimum: 0
         type: number
       bones:
         default: 10000.0
-        description: weight of the penalty on changes in bone length
+        description: Weight of the penalty on changes in bone length.
         minimum: 0
         type: number
       camera:
         default: 0.1
-        description: weight of the penalty on camera motion between frames
+        description: Weight of the penalty on camera motion between frames.
         minimum: 0
         type: number
       keypoints:
         default: 0.01
-        description: weight of the reprojection error to the 2D keypoints
+        description: Weight of the reprojection error to the 2D keypoints.
         minimum: 0
         type: number
       flow:
         default: 0.01
-        description: weight of the gap between the joints' 2D motion and the flow
+        description: Weight of the gap between the joints' 2D motion and the flow.
         minimum: 0
         type: number
     type: object
@@ -1664,16 +1744,16 @@ $defs:
       The user writes a Python function that computes the term''s residual; see docs/extend.md.'
     properties:
       function:
-        description: the function that computes the residual, such as `my_terms.py:acceleration`
+        description: The function that computes the residual, such as `my_terms.py:acceleration`.
         pattern: ^[^{}]+\.py:\w+$
         type: string
       weight:
-        description: weight of the term in the energy; 0 switches it off
+        description: Weight of the term in the energy; 0 switches it off.
         minimum: 0
         type: number
       files:
         default: []
-        description: files or folders that the function reads; if one changes, the pose is refined again
+        description: Files or folders that the function reads; if one changes, the pose is refined again.
         items:
           pattern: ^[^{}]+$
           type: string
@@ -1698,12 +1778,16 @@ properties:
       type: number
     - type: 'null'
     default: null
-    description: true frame rate of the recording in Hz, for a folder of images or a slow-motion video.
-      The times and the rate in `frames` then refer to real time
+    description: 'True frame rate of the recording in Hz, for a folder of images or a slow-motion video.
+      The
+
+      times and the rate in `frames` then refer to real time.'
   rotate:
     default: 0
-    description: '[rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or
-      270 degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video'
+    description: '[Rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or
+      270
+
+      degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.'
     maximum: 270
     minimum: 0
     multipleOf: 90
@@ -1714,8 +1798,9 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm equivalent).
-      By default, the file''s metadata is used, or 0.85 times the longer side'
+    description: 'Focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm equivalent).
+
+      By default, the file''s metadata is used, or 0.85 times the longer side.'
   intrinsics:
     anyOf:
     - maxItems: 4
@@ -1733,7 +1818,9 @@ properties:
     - type: 'null'
     default: null
     description: '`[fx, fy, cx, cy]` of a calibrated camera in px of the original video, as in OpenCV.
-      This overrides `focal_length`. Human3.6M and 3DPW come with their own intrinsics'
+      This
+
+      overrides `focal_length`. Human3.6M and 3DPW come with their own intrinsics.'
   height:
     anyOf:
     - maximum: 2.6
@@ -1741,7 +1828,7 @@ properties:
       type: number
     - type: 'null'
     default: null
-    description: the person's height in m; the guided method scales the joints and trajectory to it
+    description: The person's height in m; the guided method scales the joints and trajectory to it.
   crop:
     anyOf:
     - maxItems: 4
@@ -1760,8 +1847,10 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'the region to process: `[x, y, width, height]` in px of the original video, `person`
-      for a crop that follows the person, or `null` for the whole image'
+    description: 'The region to process: `[x, y, width, height]` in px of the original video, `person`
+      for a
+
+      crop that follows the person, or `null` for the whole image.'
   person:
     anyOf:
     - minimum: 1
@@ -1769,12 +1858,17 @@ properties:
     - const: largest
       type: string
     default: largest
-    description: 'the person to process: a number from `people.png`, or `largest` for the one who is largest,
-      most central and moves most. People in another tool''s keypoints are numbered by the same ranking'
+    description: 'The person to process: a number from `people.png`, or `largest` for the one who is largest,
+
+      most central and moves most. People in another tool''s keypoints are numbered by the same
+
+      ranking.'
   detector:
     default: mediapipe
-    description: 'the [person detector](../docs/detectors.md) of flowpose''s tracker: `mediapipe`, your
-      own function such as `my.py:build`, or the name of a model on Hugging Face'
+    description: 'The [person detector](../docs/detectors.md) of flowpose''s tracker: `mediapipe`, your
+      own
+
+      function such as `my.py:build`, or the name of a model on Hugging Face.'
     pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
     type: string
   landmarks:
@@ -1783,8 +1877,9 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: the file of [another landmark network](../docs/detectors.md#the-landmark-network) of
-      MediaPipe, such as `pose_landmark_heavy.tflite`
+    description: 'The file of [another landmark network](../docs/detectors.md#the-landmark-network) of
+
+      MediaPipe, such as `pose_landmark_heavy.tflite`.'
   cuts:
     anyOf:
     - items:
@@ -1794,13 +1889,15 @@ properties:
     - const: auto
       type: string
     default: auto
-    description: the first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted
-      from 0. `auto` detects the cuts, and `[]` treats the video as one continuous shot
+    description: 'The first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted
+      from
+
+      0. `auto` detects the cuts, and `[]` treats the video as one continuous shot.'
   frames:
     $ref: '#/$defs/FrameSettings'
   estimators:
     default: {}
-    description: named presets of [pose estimators](#estimators), for methods to select
+    description: Named presets of [pose estimators](#estimators), for methods to select.
     patternProperties:
       ^[\w-]+$:
         $ref: '#/$defs/EstimateSettings'
@@ -1811,11 +1908,13 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'the estimator whose keypoints place the moving crop of `crop: person`, for all methods;
-      `mediapipe` by default. If this estimator is flowpose''s own tracker, the sequence is also trimmed
-      to begin and end with the tracked person'
+    description: 'The estimator whose keypoints place the moving crop of `crop: person`, for all methods;
+
+      `mediapipe` by default. If this estimator is flowpose''s own tracker, the sequence is also
+
+      trimmed to begin and end with the tracked person.'
   dataset:
-    description: name of the dataset; results are in `results/<dataset>/`
+    description: Name of the dataset; results are in `results/<dataset>/`.
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
     type: string
   videos:
@@ -1824,12 +1923,14 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: a folder of videos, one video, or a folder of images
+    description: A folder of videos, one video, or a folder of images.
   sequences:
     anyOf:
     - default: {}
-      description: the name and [keys](#keys-of-a-sequence) of each sequence (one person in one video),
-        or the path of a table of them. With `videos`, this adds keys to single videos of that folder
+      description: 'The name and [keys](#keys-of-a-sequence) of each sequence (one person in one video),
+        or the
+
+        path of a table of them. With `videos`, this adds keys to single videos of that folder.'
       patternProperties:
         ^\w[\w. +-]*$:
           $ref: '#/$defs/SequenceEntry'
@@ -1939,8 +2040,9 @@ properties:
       type: object
     - type: 'null'
     default: null
-    description: the [ground-truth joints of many sequences](#ground-truth-of-many-sequences), with `{sequence}`
-      in the path
+    description: 'The [ground-truth joints of many sequences](#ground-truth-of-many-sequences), with
+
+      `{sequence}` in the path.'
   true_flow:
     anyOf:
     - additionalProperties: false
@@ -1969,31 +2071,31 @@ properties:
       type: object
     - type: 'null'
     default: null
-    description: the ground-truth flow of many sequences, with `{sequence}` in the path
+    description: The ground-truth flow of many sequences, with `{sequence}` in the path.
   exclude:
     default: []
-    description: names of sequences to leave out; the tables list them as missing
+    description: Names of sequences to leave out; the tables list them as missing.
     items:
       minLength: 1
       type: string
     type: array
   flows:
     default: {}
-    description: named presets of [flow estimators](#flows)
+    description: Named presets of [flow estimators](#flows).
     patternProperties:
       ^[\w-]+$:
         $ref: '#/$defs/FlowSettings'
     type: object
   finetunings:
     default: {}
-    description: named presets for [finetuning a flow network](#finetunings)
+    description: Named presets for [finetuning a flow network](#finetunings).
     patternProperties:
       ^[\w-]+$:
         $ref: '#/$defs/FinetuningSettings'
     type: object
   refinements:
     default: {}
-    description: named presets for [refining a pose](#refinements)
+    description: Named presets for [refining a pose](#refinements).
     patternProperties:
       ^[\w-]+$:
         anyOf:
@@ -2005,19 +2107,19 @@ properties:
           properties:
             steps:
               default: 1500
-              description: maximum number of optimiser (Adam) steps for the pose
+              description: Maximum number of optimiser (Adam) steps for the pose.
               minimum: 1
               type: integer
             learning_rate:
               default: 0.001
-              description: Adam's learning rate for the pose
+              description: Adam's learning rate for the pose.
               exclusiveMinimum: 0
               type: number
             weights:
               $ref: '#/$defs/PaperWeights'
             terms:
               default: {}
-              description: '[additional energy terms](../docs/extend.md#a-new-term) of your own, by name'
+              description: '[Additional energy terms](../docs/extend.md#a-new-term) of your own, by name.'
               patternProperties:
                 ^[\w-]+$:
                   $ref: '#/$defs/TermSettings'
@@ -2035,79 +2137,86 @@ properties:
           properties:
             sigma_prior_m:
               default: 0.05
-              description: expected distance in m of a joint from the initial estimate, at the default
-                `error_mm`. Each sigma divides one term of [the energy](../docs/method.md#refining-the-pose),
-                so a smaller sigma makes that term stronger. Speeds are in m per 0.1 s
+              description: 'Expected distance in m of a joint from the initial estimate, at the default
+                `error_mm`. Each
+
+                sigma divides one term of [the energy](../docs/method.md#refining-the-pose), so a smaller
+                sigma
+
+                makes that term stronger. Speeds are in m per 0.1 s.'
               exclusiveMinimum: 0
               type: number
             sigma_keypoint_m:
               default: 0.03
-              description: expected distance of a projected joint from its keypoint
+              description: Expected distance of a projected joint from its keypoint.
               exclusiveMinimum: 0
               type: number
             sigma_flow_m:
               default: 0.03
-              description: expected gap between a joint's 2D motion and the flow
+              description: Expected gap between a joint's 2D motion and the flow.
               exclusiveMinimum: 0
               type: number
             sigma_flow_per_speed:
               default: 0.2
-              description: fraction of a joint's speed added to `sigma_flow_m`, as fast flow is less accurate
+              description: Fraction of a joint's speed added to `sigma_flow_m`, as fast flow is less accurate.
               exclusiveMinimum: 0
               type: number
             sigma_bone_m:
               default: 0.01
-              description: expected rate of change of a bone's length
+              description: Expected rate of change of a bone's length.
               exclusiveMinimum: 0
               type: number
             sigma_trunk_m:
               default: 0.05
-              description: expected rate of change of the hip-shoulder distance, as the back can bend
+              description: Expected rate of change of the hip-shoulder distance, as the back can bend.
               exclusiveMinimum: 0
               type: number
             sigma_contact_m:
               default: 0.02
-              description: expected speed of an ankle during ground contact
+              description: Expected speed of an ankle during ground contact.
               exclusiveMinimum: 0
               type: number
             sigma_stance_m:
               default: 0.004
-              description: expected ankle speed in a ground contact of 0.5 s
+              description: Expected ankle speed in a ground contact of 0.5 s.
               exclusiveMinimum: 0
               type: number
             sigma_acceleration_m:
               default: 0.05
-              description: "expected acceleration of a slow joint relative to the root, in m per (0.1\
-                \ s)\xB2"
+              description: "Expected acceleration of a slow joint relative to the root, in m per (0.1\
+                \ s)\xB2."
               exclusiveMinimum: 0
               type: number
             sigma_acceleration_per_speed:
               default: 0.3
-              description: fraction of a joint's speed that is added to `sigma_acceleration_m`
+              description: Fraction of a joint's speed that is added to `sigma_acceleration_m`.
               exclusiveMinimum: 0
               type: number
             sigma_root_xy_m:
               default: 0.1
-              description: expected root acceleration parallel to the image plane
+              description: Expected root acceleration parallel to the image plane.
               exclusiveMinimum: 0
               type: number
             sigma_root_z_m:
               default: 0.004
-              description: expected root acceleration in depth. The default is small, because errors in
-                the person's scale look like motion in depth. In a jump, it rises up to `sigma_root_xy_m`
+              description: 'Expected root acceleration in depth. The default is small, because errors
+                in the person''s
+
+                scale look like motion in depth. In a jump, it rises up to `sigma_root_xy_m`.'
               exclusiveMinimum: 0
               type: number
             sigma_rotation_deg:
               default: 24.0
-              description: expected error of the initial pose's global orientation, at an `error_mm` of
-                60
+              description: Expected error of the initial pose's global orientation, at an `error_mm` of
+                60.
               exclusiveMinimum: 0
               type: number
             flow:
               default: dense
-              description: 'the flow against which the first cycle refines the pose: `dense` is the method''s
-                initial flow; `sparse` is computed only at the keypoints, so that the pose needs no dense
-                flow'
+              description: 'The flow against which the first cycle refines the pose: `dense` is the method''s
+                initial
+
+                flow; `sparse` is computed only at the keypoints, so that the pose needs no dense flow.'
               enum:
               - dense
               - sparse
@@ -2118,15 +2227,17 @@ properties:
               - pattern: ^[^{}]+$
                 type: string
               default: true
-              description: whether flowpose's [2D-to-3D lifting network](../docs/lifter.md) corrects the
-                depth of the joints. The path of a file runs that network with other weights
+              description: 'Whether flowpose''s [2D-to-3D lifting network](../docs/lifter.md) corrects
+                the depth of the
+
+                joints. The path of a file runs that network with other weights.'
             repair:
               default: true
-              description: whether left/right swaps, lost limbs and outliers are repaired
+              description: Whether left/right swaps, lost limbs and outliers are repaired.
               type: boolean
             follow_flow:
               default: true
-              description: '`false` uses the flow only for `repair` and foot contacts'
+              description: '`false` uses the flow only for `repair` and foot contacts.'
               type: boolean
           type: object
         - additionalProperties: false
@@ -2134,7 +2245,7 @@ properties:
           properties:
             filter:
               default: gaussian
-              description: 'the temporal filter: `gaussian` or `savitzky_golay`. Both ignore camera motion'
+              description: 'The temporal filter: `gaussian` or `savitzky_golay`. Both ignore camera motion.'
               enum:
               - gaussian
               - savitzky_golay
@@ -2144,7 +2255,7 @@ properties:
   methods:
     default:
     - algorithm: guided
-    description: the [methods](#methods) to run, as rows of the results table
+    description: The [methods](#methods) to run, as rows of the results table.
     items:
       $ref: '#/$defs/MethodEntry'
     minItems: 1
@@ -2155,11 +2266,13 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: the name of the method whose page and exports go directly into each sequence's folder.
-      The default is the last method without `compared_with`
+    description: 'The name of the method whose page and exports go directly into each sequence''s folder.
+      The
+
+      default is the last method without `compared_with`.'
   device:
     default: auto
-    description: '`cpu`, `cuda`, or `auto` for a GPU if there is one'
+    description: '`cpu`, `cuda`, or `auto` for a GPU if there is one.'
     enum:
     - auto
     - cpu
@@ -2167,13 +2280,13 @@ properties:
     type: string
   results:
     default: results
-    description: folder for all results
+    description: Folder for all results.
     pattern: ^[^{}]*[^{}/]$
     type: string
   exports:
     default:
     - table.csv
-    description: the [files](../docs/exports.md) to make if Snakemake is given no target
+    description: The [files](../docs/exports.md) to make if Snakemake is given no target.
     items:
       enum:
       - table.csv
@@ -2193,7 +2306,7 @@ properties:
     type: array
   allow_missing:
     default: false
-    description: '`true` skips sequences whose files are missing'
+    description: '`true` skips sequences whose files are missing.'
     type: boolean
   metrics:
     anyOf:
@@ -2204,17 +2317,17 @@ properties:
       type: array
     - type: 'null'
     default: null
-    description: the [metrics](../docs/results.md#metrics) of the tables, such as `[mpjpe_mm, epe_px]`
+    description: The [metrics](../docs/results.md#metrics) of the tables, such as `[mpjpe_mm, epe_px]`.
   note:
     anyOf:
     - minLength: 1
       type: string
     - type: 'null'
     default: null
-    description: a sentence that the tables add to their captions
+    description: A sentence that the tables add to their captions.
   downloads:
     default: {}
-    description: '[files to download](#downloads)'
+    description: '[Files to download](#downloads).'
     patternProperties:
       ^[A-Za-z0-9_][A-Za-z0-9_-]*$:
         $ref: '#/$defs/Download'
@@ -2225,11 +2338,13 @@ properties:
       type: object
     - type: 'null'
     default: null
-    description: settings of the rule `extract`, which processes [a whole data set](../docs/data-set.md#on-a-cluster)
+    description: 'Settings of the rule `extract`, which processes [a whole data
+
+      set](../docs/data-set.md#on-a-cluster).'
   custom:
     additionalProperties: true
     default: {}
-    description: any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)
+    description: Any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own).
     type: object
   human36m:
     anyOf:

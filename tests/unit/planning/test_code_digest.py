@@ -1,3 +1,4 @@
+import ast
 import shutil
 import subprocess
 import sys
@@ -6,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from flowpose._utils.syntax import digest_tree
 from planning import code_digest
 
 FILES = {
@@ -238,3 +240,11 @@ def test_a_name_of_the_api_stands_for_all_its_modules(tmp_path):
     """The package imports them only when the name is used."""
     (script := tmp_path / "mine.py").write_text("from flowpose import refine_pose")
     assert "flowpose/guided/refinement/energy.py" in code_digest.digest_code(str(script))
+
+
+def test_the_description_of_a_setting_is_no_code():
+    def digest(default, description):
+        code = f'class Keys:\n    epochs: int = {default}\n    """{description}"""'
+        return digest_tree(ast.parse(code))[0]
+
+    assert digest(8, "Passes.") == digest(8, "Epochs.") != digest(9, "Epochs.")

@@ -32,7 +32,6 @@ from flowpose.settings import (
     Text,
     VideoSettings,
     fill_in_step,
-    key,
     merge,
 )
 from flowpose.settings.merging import get_value
@@ -149,23 +148,34 @@ class Download(Model):
 class Human36m(Model):
     """The config section `human36m`: the paths of Human3.6M, and the recordings to use."""
 
-    folder: FilePath = key("data/h36m", "folder of [Human3.6M](../docs/reproduce.md)'s videos")
-    labels_3d: FilePath = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
-    labels_2d: FilePath = key("data/h36m/data_2d_h36m_gt.npz", "VideoPose3D's 2D labels")
-    raw: dict[str, FilePath] = key(
-        {},
-        "for each subject, the folder or `.tgz` of the original `D3_Positions`. If set, the 3D and "
-        "2D label files are generated from these",
-    )
-    joints_2d: Literal[17, 32] = key(17, "joints in the 2D labels made from `raw`: 17 or 32")
-    subjects: Annotated[list[Subject], Field(min_length=1)] = key(["S9", "S11"], "subjects to use")
-    actions: Annotated[list[Action], Field(min_length=1)] | None = key(
-        None, "actions to use; all by default. `Walking` selects every take, `Walking 1` one"
-    )
-    cameras: Annotated[list[Camera], Field(min_length=1)] = key(["60457274"], "IDs of the cameras")
-    without_shifted: bool = key(
-        False, "`true` leaves out three recordings of S9 whose labels are shifted"
-    )
+    folder: FilePath = "data/h36m"
+    """Folder of [Human3.6M](../docs/reproduce.md)'s videos."""
+
+    labels_3d: FilePath = "data/h36m/data_3d_h36m.npz"
+    """VideoPose3D's 3D labels."""
+
+    labels_2d: FilePath = "data/h36m/data_2d_h36m_gt.npz"
+    """VideoPose3D's 2D labels."""
+
+    raw: dict[str, FilePath] = {}
+    """For each subject, the folder or `.tgz` of the original `D3_Positions`. If set, the 3D and 2D
+    label files are generated from these.
+    """
+
+    joints_2d: Literal[17, 32] = 17
+    """Joints in the 2D labels made from `raw`: 17 or 32."""
+
+    subjects: Annotated[list[Subject], Field(min_length=1)] = ["S9", "S11"]
+    """Subjects to use."""
+
+    actions: Annotated[list[Action], Field(min_length=1)] | None = None
+    """Actions to use; all by default. `Walking` selects every take, `Walking 1` one."""
+
+    cameras: Annotated[list[Camera], Field(min_length=1)] = ["60457274"]
+    """IDs of the cameras."""
+
+    without_shifted: bool = False
+    """`true` leaves out three recordings of S9 whose labels are shifted."""
 
     def locate_raw(self) -> dict[str, str]:
         """Find the folder or archive with the original 3D joint positions of each subject.
@@ -179,14 +189,14 @@ class Human36m(Model):
 class ThreeDpw(Model):
     """The config section `threedpw`: the folder of the 3DPW data set, and the videos to use."""
 
-    folder: FolderPath = key(
-        "data/3dpw",
-        "the folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw)",
-    )
-    split: Literal["train", "validation", "test"] = key("test", "`train`, `validation` or `test`")
-    videos: Annotated[list[Text], Field(min_length=1)] | None = key(
-        None, "videos to use, if not all, such as `[flat_guitar_01]`"
-    )
+    folder: FolderPath = "data/3dpw"
+    """The folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw)."""
+
+    split: Literal["train", "validation", "test"] = "test"
+    """`train`, `validation` or `test`."""
+
+    videos: Annotated[list[Text], Field(min_length=1)] | None = None
+    """Videos to use, if not all, such as `[flat_guitar_01]`."""
 
 
 class SequenceSettings(VideoSettings):
@@ -196,15 +206,14 @@ class SequenceSettings(VideoSettings):
     settings define the pose estimators, and say which estimator a moving crop follows.
     """
 
-    estimators: dict[PartName, EstimateSettings] = key(
-        {}, "named presets of [pose estimators](#estimators), for methods to select"
-    )
-    follow: PartName | None = key(
-        None,
-        "the estimator whose keypoints place the moving crop of `crop: person`, for all methods; "
-        "`mediapipe` by default. If this estimator is flowpose's own tracker, the sequence is also "
-        "trimmed to begin and end with the tracked person",
-    )
+    estimators: dict[PartName, EstimateSettings] = {}
+    """Named presets of [pose estimators](#estimators), for methods to select."""
+
+    follow: PartName | None = None
+    """The estimator whose keypoints place the moving crop of `crop: person`, for all methods;
+    `mediapipe` by default. If this estimator is flowpose's own tracker, the sequence is also
+    trimmed to begin and end with the tracked person.
+    """
 
 
 class SequenceEntry(SequenceSettings):
@@ -213,16 +222,20 @@ class SequenceEntry(SequenceSettings):
     Any setting that the entry has overrides the value at the top level of the config.
     """
 
-    video: FilePath = key(..., "a video, or a folder of numbered images")
-    truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = key(
-        None,
-        "ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)",
-    )
-    true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files")] | None = key(
-        None, "ground-truth optical flow, given like `truth`"
-    )
-    subject: Text | None = key(None, "the subject's name, for tables and for `{subject}` in paths")
-    action: Text | None = key(None, "the action's name, for tables and for `{action}` in paths")
+    video: FilePath
+    """A video, or a folder of numbered images."""
+
+    truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = None
+    """Ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)."""
+
+    true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files")] | None = None
+    """Ground-truth optical flow, given like `truth`."""
+
+    subject: Text | None = None
+    """The subject's name, for tables and for `{subject}` in paths."""
+
+    action: Text | None = None
+    """The action's name, for tables and for `{action}` in paths."""
 
     def list_replaced_keys(self) -> set[str]:
         """List the top-level config keys that this sequence overrides with its own values.
@@ -246,36 +259,40 @@ class MethodEntry(Model):
     values, the entry stands for a grid, with one method for each combination of the values.
     """
 
-    algorithm: Names = key(
-        ..., "`guided`, `paper`, the controls `filter` and `drawn`, or `initial` (no refinement)"
-    )
-    estimator: Names | None = key(None, "the preset that provides the initial pose and keypoints")
-    flow: Names | None = key(
-        None, "the preset that estimates the initial flow; `paper` finetunes it"
-    )
-    crop_flow: Names | None = key(
-        None,
-        "the flow preset that `guided` runs on zoomed crops of the person; by default the same as "
-        "`flow`. `none` leaves the initial flow unchanged, and is the default for a folder of "
-        "flows",
-    )
-    finetuning: Names | None = key(None, "the preset for `paper`'s training; `none` skips it")
-    refinement: Names | None = key(None, "the preset with the settings of the pose refinement")
-    cycles: Counts | None = key(
-        None,
-        "how often the pose and the flow improve each other in turn. The last of several cycles of "
-        "`paper` changes only the flow. A method that leaves the flow unchanged has one cycle",
-    )
-    name: Text | None = key(
-        None,
-        "the method's name in the table; by default, that of the algorithm. If several rows have "
-        "the same name, the presets in which they differ are appended",
-    )
-    compared_with: Text | None = key(
-        None,
-        "the name of the baseline row for the paired differences; by default, the method's initial "
-        "estimate. A name that several rows share selects the one row with this method's estimator",
-    )
+    algorithm: Names
+    """`guided`, `paper`, the controls `filter` and `drawn`, or `initial` (no refinement)."""
+
+    estimator: Names | None = None
+    """The preset that provides the initial pose and keypoints."""
+
+    flow: Names | None = None
+    """The preset that estimates the initial flow; `paper` finetunes it."""
+
+    crop_flow: Names | None = None
+    """The flow preset that `guided` runs on zoomed crops of the person; by default the same as
+    `flow`. `none` leaves the initial flow unchanged, and is the default for a folder of flows.
+    """
+
+    finetuning: Names | None = None
+    """The preset for `paper`'s training; `none` skips it."""
+
+    refinement: Names | None = None
+    """The preset with the settings of the pose refinement."""
+
+    cycles: Counts | None = None
+    """How often the pose and the flow improve each other in turn. The last of several cycles of
+    `paper` changes only the flow. A method that leaves the flow unchanged has one cycle.
+    """
+
+    name: Text | None = None
+    """The method's name in the table; by default, that of the algorithm. If several rows have the
+    same name, the presets in which they differ are appended.
+    """
+
+    compared_with: Text | None = None
+    """The name of the baseline row for the paired differences; by default, the method's initial
+    estimate. A name that several rows share selects the one row with this method's estimator.
+    """
 
 
 class Config(SequenceSettings):
@@ -286,67 +303,81 @@ class Config(SequenceSettings):
     config/README.md explains every key.
     """
 
-    dataset: DatasetName = key(..., "name of the dataset; results are in `results/<dataset>/`")
-    videos: FilePath | None = key(None, "a folder of videos, one video, or a folder of images")
+    dataset: DatasetName
+    """Name of the dataset; results are in `results/<dataset>/`."""
+
+    videos: FilePath | None = None
+    """A folder of videos, one video, or a folder of images."""
+
     # The path of a table is replaced by the table's sequences before the validation.
-    sequences: dict[SequenceName, SequenceEntry] = key(
-        {},
-        "the name and [keys](#keys-of-a-sequence) of each sequence (one person in one video), or "
-        "the path of a table of them. With `videos`, this adds keys to single videos of that "
-        "folder",
-    )
-    truth: Annotated[dict[str, Any], SourceOf("truth", "multiview", is_for_all=True)] | None = key(
-        None,
-        "the [ground-truth joints of many sequences](#ground-truth-of-many-sequences), with "
-        "`{sequence}` in the path",
-    )
+    sequences: dict[SequenceName, SequenceEntry] = {}
+    """The name and [keys](#keys-of-a-sequence) of each sequence (one person in one video), or the
+    path of a table of them. With `videos`, this adds keys to single videos of that folder.
+    """
+
+    truth: Annotated[dict[str, Any], SourceOf("truth", "multiview", is_for_all=True)] | None = None
+    """The [ground-truth joints of many sequences](#ground-truth-of-many-sequences), with
+    `{sequence}` in the path.
+    """
+
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files", is_for_all=True)] | None = (
-        key(None, "the ground-truth flow of many sequences, with `{sequence}` in the path")
+        None
     )
-    exclude: list[Text] = key(
-        [], "names of sequences to leave out; the tables list them as missing"
-    )
-    flows: dict[PartName, FlowSettings] = key({}, "named presets of [flow estimators](#flows)")
-    finetunings: dict[PartName, FinetuningSettings] = key(
-        {}, "named presets for [finetuning a flow network](#finetunings)"
-    )
+    """The ground-truth flow of many sequences, with `{sequence}` in the path."""
+
+    exclude: list[Text] = []
+    """Names of sequences to leave out; the tables list them as missing."""
+
+    flows: dict[PartName, FlowSettings] = {}
+    """Named presets of [flow estimators](#flows)."""
+
+    finetunings: dict[PartName, FinetuningSettings] = {}
+    """Named presets for [finetuning a flow network](#finetunings)."""
+
     # The keys of a refinement depend on the algorithm that uses it, so `Study` validates them.
-    refinements: dict[PartName, dict[str, Any]] = key(
-        {}, "named presets for [refining a pose](#refinements)"
-    )
-    methods: Annotated[list[MethodEntry], Field(min_length=1, validate_default=True)] = key(
-        [{"algorithm": "guided"}], "the [methods](#methods) to run, as rows of the results table"
-    )
-    show: Text | None = key(
-        None,
-        "the name of the method whose page and exports go directly into each sequence's folder. "
-        "The default is the last method without `compared_with`",
-    )
-    device: Literal["auto", "cpu", "cuda"] = key(
-        "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
-    )
+    refinements: dict[PartName, dict[str, Any]] = {}
+    """Named presets for [refining a pose](#refinements)."""
+
+    methods: Annotated[list[MethodEntry], Field(min_length=1, validate_default=True)] = [
+        {"algorithm": "guided"}
+    ]
+    """The [methods](#methods) to run, as rows of the results table."""
+
+    show: Text | None = None
+    """The name of the method whose page and exports go directly into each sequence's folder. The
+    default is the last method without `compared_with`.
+    """
+
+    device: Literal["auto", "cpu", "cuda"] = "auto"
+    """`cpu`, `cuda`, or `auto` for a GPU if there is one."""
+
     # Normalised, because Snakemake also removes the ./ from targets such as ./results/table.csv.
-    results: Annotated[FolderPath, AfterValidator(os.path.normpath)] = key(
-        "results", "folder for all results"
-    )
-    exports: list[ExportedFile] = key(
-        ["table.csv"], "the [files](../docs/exports.md) to make if Snakemake is given no target"
-    )
-    allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
-    metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
-        None,
-        "the [metrics](../docs/results.md#metrics) of the tables, such as `[mpjpe_mm, epe_px]`",
-    )
-    note: Text | None = key(None, "a sentence that the tables add to their captions")
-    downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
-    extract: dict[str, Any] | None = key(
-        None,
-        "settings of the rule `extract`, which processes [a whole data "
-        "set](../docs/data-set.md#on-a-cluster)",
-    )
-    custom: dict[str, Any] = key(
-        {}, "any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)"
-    )
+    results: Annotated[FolderPath, AfterValidator(os.path.normpath)] = "results"
+    """Folder for all results."""
+
+    exports: list[ExportedFile] = ["table.csv"]
+    """The [files](../docs/exports.md) to make if Snakemake is given no target."""
+
+    allow_missing: bool = False
+    """`true` skips sequences whose files are missing."""
+
+    metrics: Annotated[list[MetricName], Field(min_length=1)] | None = None
+    """The [metrics](../docs/results.md#metrics) of the tables, such as `[mpjpe_mm, epe_px]`."""
+
+    note: Text | None = None
+    """A sentence that the tables add to their captions."""
+
+    downloads: dict[DownloadName, Download] = {}
+    """[Files to download](#downloads)."""
+
+    extract: dict[str, Any] | None = None
+    """Settings of the rule `extract`, which processes [a whole data
+    set](../docs/data-set.md#on-a-cluster).
+    """
+
+    custom: dict[str, Any] = {}
+    """Any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)."""
+
     human36m: Human36m | None = None
     threedpw: ThreeDpw | None = None
 

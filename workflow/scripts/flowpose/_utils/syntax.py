@@ -23,9 +23,7 @@ def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
     imports = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
-            if ast.get_docstring(node, clean=False) is not None:
-                node.body = node.body[1:]
-            node.body = node.body or [ast.Pass()]
+            node.body = [item for item in node.body if not _is_docstring(item)] or [ast.Pass()]
         elif isinstance(node, ast.Import):
             imports += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom):
@@ -35,6 +33,11 @@ def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
             # A name for `pkgutil.resolve_name`, such as that of an export's writer.
             imports += re.findall(r"^(flowpose\.[\w.]+):\w+$", node.value)
     return hashlib.sha256(_serialize(tree).encode()).hexdigest(), imports
+
+
+def _is_docstring(statement: ast.stmt) -> bool:
+    """Tell whether a statement is only a constant, such as the docstring below a class's field."""
+    return isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)
 
 
 def _serialize(node: object) -> str:

@@ -34,11 +34,19 @@ class Model(BaseModel):
 
     Instances are immutable. Unknown keys and values of the wrong type are rejected with a message
     that says what was found and what is allowed.
+
+    The docstring below a field describes that setting for users, in Markdown. `make docs` copies
+    the description into config/README.md and into the JSON schema.
     """
 
     # Without `defer_build`, every job would wait for the validators of all sections.
     model_config = ConfigDict(
-        frozen=True, strict=True, extra="forbid", allow_inf_nan=False, defer_build=True
+        use_attribute_docstrings=True,
+        frozen=True,
+        strict=True,
+        extra="forbid",
+        allow_inf_nan=False,
+        defer_build=True,
     )
 
     @classmethod

@@ -30,7 +30,7 @@ from flowpose.settings.estimates import (
     SourceOf,
 )
 from flowpose.settings.extraction import Export, ExtractionSettings
-from flowpose.settings.fields import Count, FilePath, FolderPath, Positive, Text, key
+from flowpose.settings.fields import Count, FilePath, FolderPath, Positive, Text
 from flowpose.settings.flow import FinetuningSettings, FlowSettings, is_checkpoint_name
 from flowpose.settings.merging import fill_in_step, merge
 from flowpose.settings.pose import (

@@ -16,7 +16,7 @@ from pydantic_core import CoreSchema
 
 from flowpose._utils.validation import Model, expects, make_error
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS, FORMATS, PoseAxes, SkeletonName
-from flowpose.settings.fields import Count, FilePath, FolderPath, Index, Text, key
+from flowpose.settings.fields import Count, FilePath, FolderPath, Index, Text
 
 ESTIMATE_KINDS = ("pose", "keypoints")
 
@@ -68,28 +68,37 @@ class PoseModelSettings(Model):
     model: Annotated[
         Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$")] | SkipJsonSchema[Callable[..., Any]],
         expects("FILE.py:FUNCTION, such as my_model.py:build"),
-    ] = key(..., "the function that builds the model, such as `my_model.py:build`")
+    ]
+    """The function that builds the model, such as `my_model.py:build`."""
+
     skeleton: Annotated[
         SkeletonName | Annotated[list[Text], Field(min_length=1)],
         expects(f"one of {', '.join(get_args(SkeletonName))}, or a list of names of joints"),
-    ] = key(
-        ...,
-        "the model's joints: a skeleton's name, or [a list of joint "
-        "names](own-estimates.md#from-any-other-tool)",
-    )
-    axes: PoseAxes | None = key(None, "the [coordinate axes](own-estimates.md#axes) of the pose")
-    boxes: bool = key(False, "`true` also gives the model [the person's box](#boxes) in each frame")
-    only_used_frames: bool = key(
-        False, "`true` gives the model only the frames that the config key `frames` selects"
-    )
-    gpu: bool = key(True, "`false` runs the model on the CPU, and leaves the GPU to other jobs")
-    weights: FilePath | None = key(
-        None, "a file or a folder, whose path is passed as in `build(device, weights)`"
-    )
-    files: list[FilePath] = key([], "further files or folders that the model reads")
-    conda: FilePath | None = key(
-        None, "the file of a [conda environment](#an-environment-of-its-own) for the model"
-    )
+    ]
+    """The model's joints: a skeleton's name, or [a list of joint
+    names](own-estimates.md#from-any-other-tool).
+    """
+
+    axes: PoseAxes | None = None
+    """The [coordinate axes](own-estimates.md#axes) of the pose."""
+
+    boxes: bool = False
+    """`true` also gives the model [the person's box](#boxes) in each frame."""
+
+    only_used_frames: bool = False
+    """`true` gives the model only the frames that the config key `frames` selects."""
+
+    gpu: bool = True
+    """`false` runs the model on the CPU, and leaves the GPU to other jobs."""
+
+    weights: FilePath | None = None
+    """A file or a folder, whose path is passed as in `build(device, weights)`."""
+
+    files: list[FilePath] = []
+    """Further files or folders that the model reads."""
+
+    conda: FilePath | None = None
+    """The file of a [conda environment](#an-environment-of-its-own) for the model."""
 
     @property
     def call(self) -> tuple[object, ...]:
@@ -170,21 +179,20 @@ class EstimateSettings(Model):
     `{format: npz, file: walk.npz}`.
     """
 
-    pose: Annotated[dict[str, Any], SourceOf("pose")] | None = key(
-        None,
-        "the 3D pose: [a model](../docs/own-model.md), or a file in one of "
-        "[these formats](../docs/own-estimates.md#formats). Paths may have "
-        "[placeholders](#estimates-of-many-sequences), such as `{sequence}`",
-    )
-    keypoints: Annotated[dict[str, Any], SourceOf("keypoints")] | None = key(
-        None, "the 2D keypoints, given like `pose`. MediaPipe provides whichever is `null`"
-    )
-    error_mm: PoseError | None = key(
-        None,
-        "the [typical MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose in mm. "
-        "The smaller the error, the less the guided method changes another tool's pose. The "
-        "default is 60, or 110 for MediaPipe's pose and for a pose lifted from keypoints alone",
-    )
+    pose: Annotated[dict[str, Any], SourceOf("pose")] | None = None
+    """The 3D pose: [a model](../docs/own-model.md), or a file in one of [these
+    formats](../docs/own-estimates.md#formats). Paths may have
+    [placeholders](#estimates-of-many-sequences), such as `{sequence}`.
+    """
+
+    keypoints: Annotated[dict[str, Any], SourceOf("keypoints")] | None = None
+    """The 2D keypoints, given like `pose`. MediaPipe provides whichever is `null`."""
+
+    error_mm: PoseError | None = None
+    """The [typical MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose in mm. The
+    smaller the error, the less the guided method changes another tool's pose. The default is 60, or
+    110 for MediaPipe's pose and for a pose lifted from keypoints alone.
+    """
 
     @model_validator(mode="before")
     @classmethod

@@ -1,10 +1,10 @@
-"""Value types that several settings share, and the function `key`, which declares a setting.
+"""Value types that several settings share.
 
 Each type combines pydantic's constraints with a phrase for error messages, such as "a number above
 0".
 """
 
-from typing import Annotated, Any
+from typing import Annotated
 
 from pydantic import Field
 
@@ -34,17 +34,3 @@ Width = Annotated[
 def is_function(name: str) -> bool:
     """Tell whether a setting's value names a function in a user's file, such as `my.py:build`."""
     return ".py:" in name
-
-
-def key(default: Any, meaning: str) -> Any:
-    """Declare a config key as a pydantic field with a default and a description.
-
-    Args:
-        default: The value that is used if the key is not set. `...` makes the key required.
-        meaning: The description for users, in Markdown. `make docs` copies it into the tables of
-            the documentation and into the JSON schema.
-
-    Returns:
-        The field, to be assigned to an annotated attribute of a settings class.
-    """
-    return Field(default, description=meaning)

@@ -10,7 +10,7 @@ from pydantic import Field, model_validator
 from flowpose._utils.validation import Model, expects
 from flowpose.errors import check
 from flowpose.settings.downloads import DOWNLOADS
-from flowpose.settings.fields import Count, FilePath, Index, Positive, Width, key
+from flowpose.settings.fields import Count, FilePath, Index, Positive, Width
 from flowpose.settings.flow_kinds import CUSTOM, FLOW_KINDS, FOLDER, FlowKind, parse_model
 
 # The finetuning recipe of the paper's authors, which gives the defaults of `mode: exact`.
@@ -33,57 +33,56 @@ class FlowSettings(Model):
     models override some of them.
     """
 
-    model: FlowModel = key(
-        "raft_large",
-        "the flow estimator: `raft_large`, `raft_small`, or `dis` (dense inverse search, much "
-        "faster and nearly as good for the pose). For [other sources](../docs/own-network.md), "
-        "write `ptlflow:MODEL`, `FILE.py:FUNCTION` or `folder:PATH`",
-    )
-    weights: FilePath | None = key(
-        f"{DOWNLOADS}/raft-sintel/raft-sintel.pth",
-        "a checkpoint of the network, such as a finetuned one. Only `raft_large` has a default. "
-        "A ptlflow model also accepts a checkpoint name, such as `things`",
-    )
-    files: list[FilePath] = key(
-        [],
-        "further files or folders that your own network reads, such as its config. If one changes, "
-        "the network's flows and finetunings are computed again",
-    )
-    iterations: Count | None = key(
-        20,
-        "number of RAFT's update iterations for each pair of frames. Other networks use their own "
-        "default unless this key is set",
-    )
-    inference: Mode = key(
-        "fast",
-        "the [mode](../docs/paper.md#the-fast-finetuning) of inference. `exact` runs the network "
-        "as the paper's authors do, and saves the flow near the person without rounding. With "
-        "`fast`, RAFT stops iterating once the flow has converged",
-    )
-    precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = key(
-        "auto",
-        "the network's number format: `float32`, `tf32`, or for RAFT also `bfloat16` or `int8`. "
-        "`tf32` is [faster on a GPU](../docs/cluster.md#gpus), and means float32 on a CPU. `auto` "
-        "is bfloat16 in the fast mode if the hardware supports it, and otherwise float32. On a "
-        "CPU, [`int8`](../docs/method.md#raft-in-int8) applies to the pretrained network and to "
-        "the frozen encoders of a fast finetuning; everything else runs as with `auto`",
-    )
-    crop_area_px: Count | None = key(
-        None,
-        "only for the guided method's `crop_flow`: the number of pixels to which [the person's "
-        "crop](../docs/method.md#adapting-the-flow) is zoomed; more take longer. `null` is the "
-        "area of a cropped frame, or 36 % of a whole one, but at most 110,000",
-    )
-    use_pose_motion: bool = key(
-        True,
-        "only for the guided method's `crop_flow`: `false` is a control experiment, in which the "
-        "pose only locates the person, and the motion of its joints is not used",
-    )
-    fusion: Literal["full", "preview"] = key(
-        "full",
-        "only for the guided method's `crop_flow`: `preview` is faster than `full`, as it skips "
-        "the rounds of [merging candidate flows](../docs/fusion.md) whose gain is hardly visible",
-    )
+    model: FlowModel = "raft_large"
+    """The flow estimator: `raft_large`, `raft_small`, or `dis` (dense inverse search, much faster
+    and nearly as good for the pose). For [other sources](../docs/own-network.md), write
+    `ptlflow:MODEL`, `FILE.py:FUNCTION` or `folder:PATH`.
+    """
+
+    weights: FilePath | None = f"{DOWNLOADS}/raft-sintel/raft-sintel.pth"
+    """A checkpoint of the network, such as a finetuned one. Only `raft_large` has a default. A
+    ptlflow model also accepts a checkpoint name, such as `things`.
+    """
+
+    files: list[FilePath] = []
+    """Further files or folders that your own network reads, such as its config. If one changes, the
+    network's flows and finetunings are computed again.
+    """
+
+    iterations: Count | None = 20
+    """Number of RAFT's update iterations for each pair of frames. Other networks use their own
+    default unless this key is set.
+    """
+
+    inference: Mode = "fast"
+    """The [mode](../docs/paper.md#the-fast-finetuning) of inference. `exact` runs the network as
+    the paper's authors do, and saves the flow near the person without rounding. With `fast`, RAFT
+    stops iterating once the flow has converged.
+    """
+
+    precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = "auto"
+    """The network's number format: `float32`, `tf32`, or for RAFT also `bfloat16` or `int8`. `tf32`
+    is [faster on a GPU](../docs/cluster.md#gpus), and means float32 on a CPU. `auto` is bfloat16 in
+    the fast mode if the hardware supports it, and otherwise float32. On a CPU,
+    [`int8`](../docs/method.md#raft-in-int8) applies to the pretrained network and to the frozen
+    encoders of a fast finetuning; everything else runs as with `auto`.
+    """
+
+    crop_area_px: Count | None = None
+    """Only for the guided method's `crop_flow`: the number of pixels to which [the person's
+    crop](../docs/method.md#adapting-the-flow) is zoomed; more take longer. `null` is the area of a
+    cropped frame, or 36 % of a whole one, but at most 110,000.
+    """
+
+    use_pose_motion: bool = True
+    """Only for the guided method's `crop_flow`: `false` is a control experiment, in which the pose
+    only locates the person, and the motion of its joints is not used.
+    """
+
+    fusion: Literal["full", "preview"] = "full"
+    """Only for the guided method's `crop_flow`: `preview` is faster than `full`, as it skips the
+    rounds of [merging candidate flows](../docs/fusion.md) whose gain is hardly visible.
+    """
 
     @model_validator(mode="before")
     @classmethod
@@ -183,36 +182,37 @@ class FinetuningSettings(Model):
     BatchNorm in training mode.
     """
 
-    mode: Mode = key(
-        "fast",
-        "`exact` trains as the paper's authors do. [`fast`](../docs/paper.md#the-fast-finetuning) "
-        "freezes BatchNorm and RAFT's encoders, and takes fewer optimiser steps",
-    )
-    epochs: Count = key(3, "passes over all frame pairs, with a step per pair; 8 in exact mode")
-    max_steps: Index | None = key(
-        160,
-        "maximum number of optimiser steps, however long the video is. `null` means no limit, and "
-        "is the default in exact mode. 0 is a control experiment without training",
-    )
-    learning_rate: Positive | None = key(
-        None,
-        "Adam's peak learning rate. `null` means `2.5e-4` for RAFT, of which only some layers are "
-        "trained, and `6e-5` for other networks. In exact mode, the rate is a constant `1e-5`",
-    )
-    batch_norm: Literal["frozen", "train"] = key(
-        "frozen",
-        "`frozen` keeps BatchNorm's pretrained statistics. `train`, the default in exact mode, "
-        "uses those of each single image, which [can raise the "
-        "error](../docs/paper.md#against-the-exact-mode)",
-    )
-    loss: Literal["smooth_l1", "l1", "l2"] = key(
-        "smooth_l1", "loss on the flow: `smooth_l1`, `l1`, or `l2` (the squared distance)"
-    )
-    limb_width: Width = key(
-        "3 %",
-        "width of the limbs that are drawn into the target flow, in % of the frame's longer side "
-        "or in px of the original video. The paper's authors use `30 px` in videos of 1000 px",
-    )
+    mode: Mode = "fast"
+    """`exact` trains as the paper's authors do. [`fast`](../docs/paper.md#the-fast-finetuning)
+    freezes BatchNorm and RAFT's encoders, and takes fewer optimiser steps.
+    """
+
+    epochs: Count = 3
+    """Passes over all frame pairs, with a step per pair; 8 in exact mode."""
+
+    max_steps: Index | None = 160
+    """Maximum number of optimiser steps, however long the video is. `null` means no limit, and is
+    the default in exact mode. 0 is a control experiment without training.
+    """
+
+    learning_rate: Positive | None = None
+    """Adam's peak learning rate. `null` means `2.5e-4` for RAFT, of which only some layers are
+    trained, and `6e-5` for other networks. In exact mode, the rate is a constant `1e-5`.
+    """
+
+    batch_norm: Literal["frozen", "train"] = "frozen"
+    """`frozen` keeps BatchNorm's pretrained statistics. `train`, the default in exact mode, uses
+    those of each single image, which [can raise the
+    error](../docs/paper.md#against-the-exact-mode).
+    """
+
+    loss: Literal["smooth_l1", "l1", "l2"] = "smooth_l1"
+    """Loss on the flow: `smooth_l1`, `l1`, or `l2` (the squared distance)."""
+
+    limb_width: Width = "3 %"
+    """Width of the limbs that are drawn into the target flow, in % of the frame's longer side or in
+    px of the original video. The paper's authors use `30 px` in videos of 1000 px.
+    """
 
     @model_validator(mode="before")
     @classmethod

@@ -10,7 +10,7 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, model_validator
 
 from flowpose._utils.validation import Model, expects, make_error
-from flowpose.settings.fields import Count, FilePath, NonNegative, Positive, key
+from flowpose.settings.fields import Count, FilePath, NonNegative, Positive
 
 
 class EnergySettings(Model):
@@ -22,40 +22,49 @@ class EnergySettings(Model):
     written as 0.1. docs/method.md describes the terms.
     """
 
-    sigma_prior_m: Positive = key(
-        0.05,
-        "expected distance in m of a joint from the initial estimate, at the default `error_mm`. "
-        "Each sigma divides one term of [the energy](../docs/method.md#refining-the-pose), so a "
-        "smaller sigma makes that term stronger. Speeds are in m per 0.1 s",
-    )
-    sigma_keypoint_m: Positive = key(
-        0.03, "expected distance of a projected joint from its keypoint"
-    )
-    sigma_flow_m: Positive = key(0.03, "expected gap between a joint's 2D motion and the flow")
-    sigma_flow_per_speed: Positive = key(
-        0.2, "fraction of a joint's speed added to `sigma_flow_m`, as fast flow is less accurate"
-    )
-    sigma_bone_m: Positive = key(0.01, "expected rate of change of a bone's length")
-    sigma_trunk_m: Positive = key(
-        0.05, "expected rate of change of the hip-shoulder distance, as the back can bend"
-    )
-    sigma_contact_m: Positive = key(0.02, "expected speed of an ankle during ground contact")
-    sigma_stance_m: Positive = key(0.004, "expected ankle speed in a ground contact of 0.5 s")
-    sigma_acceleration_m: Positive = key(
-        0.05, "expected acceleration of a slow joint relative to the root, in m per (0.1 s)²"
-    )
-    sigma_acceleration_per_speed: Positive = key(
-        0.3, "fraction of a joint's speed that is added to `sigma_acceleration_m`"
-    )
-    sigma_root_xy_m: Positive = key(0.1, "expected root acceleration parallel to the image plane")
-    sigma_root_z_m: Positive = key(
-        0.004,
-        "expected root acceleration in depth. The default is small, because errors in the person's "
-        "scale look like motion in depth. In a jump, it rises up to `sigma_root_xy_m`",
-    )
-    sigma_rotation_deg: Positive = key(
-        24.0, "expected error of the initial pose's global orientation, at an `error_mm` of 60"
-    )
+    sigma_prior_m: Positive = 0.05
+    """Expected distance in m of a joint from the initial estimate, at the default `error_mm`. Each
+    sigma divides one term of [the energy](../docs/method.md#refining-the-pose), so a smaller sigma
+    makes that term stronger. Speeds are in m per 0.1 s.
+    """
+
+    sigma_keypoint_m: Positive = 0.03
+    """Expected distance of a projected joint from its keypoint."""
+
+    sigma_flow_m: Positive = 0.03
+    """Expected gap between a joint's 2D motion and the flow."""
+
+    sigma_flow_per_speed: Positive = 0.2
+    """Fraction of a joint's speed added to `sigma_flow_m`, as fast flow is less accurate."""
+
+    sigma_bone_m: Positive = 0.01
+    """Expected rate of change of a bone's length."""
+
+    sigma_trunk_m: Positive = 0.05
+    """Expected rate of change of the hip-shoulder distance, as the back can bend."""
+
+    sigma_contact_m: Positive = 0.02
+    """Expected speed of an ankle during ground contact."""
+
+    sigma_stance_m: Positive = 0.004
+    """Expected ankle speed in a ground contact of 0.5 s."""
+
+    sigma_acceleration_m: Positive = 0.05
+    """Expected acceleration of a slow joint relative to the root, in m per (0.1 s)²."""
+
+    sigma_acceleration_per_speed: Positive = 0.3
+    """Fraction of a joint's speed that is added to `sigma_acceleration_m`."""
+
+    sigma_root_xy_m: Positive = 0.1
+    """Expected root acceleration parallel to the image plane."""
+
+    sigma_root_z_m: Positive = 0.004
+    """Expected root acceleration in depth. The default is small, because errors in the person's
+    scale look like motion in depth. In a jump, it rises up to `sigma_root_xy_m`.
+    """
+
+    sigma_rotation_deg: Positive = 24.0
+    """Expected error of the initial pose's global orientation, at an `error_mm` of 60."""
 
 
 class PoseSettings(EnergySettings):
@@ -65,26 +74,28 @@ class PoseSettings(EnergySettings):
     and switch single processing steps on or off.
     """
 
-    flow: Literal["dense", "sparse"] = key(
-        "dense",
-        "the flow against which the first cycle refines the pose: `dense` is the method's initial "
-        "flow; `sparse` is computed only at the keypoints, so that the pose needs no dense flow",
-    )
-    network: Annotated[bool | FilePath, expects("true, false, or the path of weights")] = key(
-        True,
-        "whether flowpose's [2D-to-3D lifting network](../docs/lifter.md) corrects the depth of "
-        "the joints. The path of a file runs that network with other weights",
-    )
-    repair: bool = key(True, "whether left/right swaps, lost limbs and outliers are repaired")
-    follow_flow: bool = key(True, "`false` uses the flow only for `repair` and foot contacts")
+    flow: Literal["dense", "sparse"] = "dense"
+    """The flow against which the first cycle refines the pose: `dense` is the method's initial
+    flow; `sparse` is computed only at the keypoints, so that the pose needs no dense flow.
+    """
+
+    network: Annotated[bool | FilePath, expects("true, false, or the path of weights")] = True
+    """Whether flowpose's [2D-to-3D lifting network](../docs/lifter.md) corrects the depth of the
+    joints. The path of a file runs that network with other weights.
+    """
+
+    repair: bool = True
+    """Whether left/right swaps, lost limbs and outliers are repaired."""
+
+    follow_flow: bool = True
+    """`false` uses the flow only for `repair` and foot contacts."""
 
 
 class FilterSettings(Model):
     """Settings of the baseline algorithm `filter`, which only smooths the pose over time."""
 
-    filter: Literal["gaussian", "savitzky_golay"] = key(
-        "gaussian", "the temporal filter: `gaussian` or `savitzky_golay`. Both ignore camera motion"
-    )
+    filter: Literal["gaussian", "savitzky_golay"] = "gaussian"
+    """The temporal filter: `gaussian` or `savitzky_golay`. Both ignore camera motion."""
 
 
 class PaperWeights(Model):
@@ -93,16 +104,25 @@ class PaperWeights(Model):
     The defaults are the values of the paper's authors.
     """
 
-    prior: NonNegative = key(
-        400.0,
-        "weight of staying near the initial pose in [the paper's "
-        "energy](../docs/paper.md#5-pose-optimisation)",
-    )
-    temporal: NonNegative = key(300.0, "weight of the penalty on joint motion between frames")
-    bones: NonNegative = key(10000.0, "weight of the penalty on changes in bone length")
-    camera: NonNegative = key(0.1, "weight of the penalty on camera motion between frames")
-    keypoints: NonNegative = key(0.01, "weight of the reprojection error to the 2D keypoints")
-    flow: NonNegative = key(0.01, "weight of the gap between the joints' 2D motion and the flow")
+    prior: NonNegative = 400.0
+    """Weight of staying near the initial pose in [the paper's
+    energy](../docs/paper.md#5-pose-optimisation).
+    """
+
+    temporal: NonNegative = 300.0
+    """Weight of the penalty on joint motion between frames."""
+
+    bones: NonNegative = 10000.0
+    """Weight of the penalty on changes in bone length."""
+
+    camera: NonNegative = 0.1
+    """Weight of the penalty on camera motion between frames."""
+
+    keypoints: NonNegative = 0.01
+    """Weight of the reprojection error to the 2D keypoints."""
+
+    flow: NonNegative = 0.01
+    """Weight of the gap between the joints' 2D motion and the flow."""
 
 
 class TermSettings(Model):
@@ -111,13 +131,14 @@ class TermSettings(Model):
     The user writes a Python function that computes the term's residual; see docs/extend.md.
     """
 
-    function: Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$"), expects("FILE.py:FUNCTION")] = key(
-        ..., "the function that computes the residual, such as `my_terms.py:acceleration`"
-    )
-    weight: NonNegative = key(..., "weight of the term in the energy; 0 switches it off")
-    files: list[FilePath] = key(
-        [], "files or folders that the function reads; if one changes, the pose is refined again"
-    )
+    function: Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$"), expects("FILE.py:FUNCTION")]
+    """The function that computes the residual, such as `my_terms.py:acceleration`."""
+
+    weight: NonNegative
+    """Weight of the term in the energy; 0 switches it off."""
+
+    files: list[FilePath] = []
+    """Files or folders that the function reads; if one changes, the pose is refined again."""
 
 
 TermName = Annotated[
@@ -131,12 +152,15 @@ class PaperSettings(Model):
     The defaults are the values of the paper's authors.
     """
 
-    steps: Count = key(1500, "maximum number of optimiser (Adam) steps for the pose")
-    learning_rate: Positive = key(1e-3, "Adam's learning rate for the pose")
+    steps: Count = 1500
+    """Maximum number of optimiser (Adam) steps for the pose."""
+
+    learning_rate: Positive = 1e-3
+    """Adam's learning rate for the pose."""
+
     weights: PaperWeights = Field(default_factory=PaperWeights)
-    terms: dict[TermName, TermSettings] = key(
-        {}, "[additional energy terms](../docs/extend.md#a-new-term) of your own, by name"
-    )
+    terms: dict[TermName, TermSettings] = {}
+    """[Additional energy terms](../docs/extend.md#a-new-term) of your own, by name."""
 
     @model_validator(mode="after")
     def _check_names_of_terms(self) -> Self:

@@ -19,7 +19,6 @@ from flowpose.settings.fields import (
     NonNegative,
     Positive,
     Side,
-    key,
 )
 
 PersonField = Annotated[Count | Literal["largest"], expects("largest, or a number of at least 1")]
@@ -58,23 +57,34 @@ class FrameSettings(Model):
     `width` and `max_side`.
     """
 
-    first: Index = key(1, "index of the first frame to process, counted from 0 at `start`")
-    step: Count | None = key(None, "process every n-th frame; 5 unless `rate` is set")
-    rate: Positive | None = key(None, "frames to process per second, roughly; replaces `step`")
-    count: Annotated[int, Field(ge=3), expects("an integer of at least 3")] | None = key(
-        None,
-        "maximum number of frames to process. With this limit, `person: largest` selects the "
-        "largest person at the start of the video, if MediaPipe finds a person there",
-    )
-    start: NonNegative | None = key(None, "time in the video at which to start, in seconds")
-    end: NonNegative | None = key(None, "time in the video at which to stop, in seconds")
-    width: Side | None = key(None, "width in px to which the cropped frames are scaled")
-    max_side: Side | None = key(
-        None, "scale the cropped frames down to this longer side in px; replaces `width`"
-    )
-    jpeg: bool = key(
-        False, "`true` compresses a video file's scaled frames as JPEG, as the paper's authors do"
-    )
+    first: Index = 1
+    """Index of the first frame to process, counted from 0 at `start`."""
+
+    step: Count | None = None
+    """Process every n-th frame; 5 unless `rate` is set."""
+
+    rate: Positive | None = None
+    """Frames to process per second, roughly; replaces `step`."""
+
+    count: Annotated[int, Field(ge=3), expects("an integer of at least 3")] | None = None
+    """Maximum number of frames to process. With this limit, `person: largest` selects the largest
+    person at the start of the video, if MediaPipe finds a person there.
+    """
+
+    start: NonNegative | None = None
+    """Time in the video at which to start, in seconds."""
+
+    end: NonNegative | None = None
+    """Time in the video at which to stop, in seconds."""
+
+    width: Side | None = None
+    """Width in px to which the cropped frames are scaled."""
+
+    max_side: Side | None = None
+    """Scale the cropped frames down to this longer side in px; replaces `width`."""
+
+    jpeg: bool = False
+    """`true` compresses a video file's scaled frames as JPEG, as the paper's authors do."""
 
     @model_validator(mode="after")
     def _check_alternatives(self) -> Self:
@@ -94,53 +104,53 @@ class VideoSettings(Model):
     each single sequence.
     """
 
-    fps: Positive | None = key(
-        None,
-        "true frame rate of the recording in Hz, for a folder of images or a slow-motion video. "
-        "The times and the rate in `frames` then refer to real time",
-    )
-    rotate: Rotation = key(
-        0,
-        "[rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or 270 "
-        "degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video",
-    )
-    focal_length: FocalLength | None = key(
-        None,
-        "focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm "
-        "equivalent). By default, the file's metadata is used, or 0.85 times the longer side",
-    )
-    intrinsics: Intrinsics | None = key(
-        None,
-        "`[fx, fy, cx, cy]` of a calibrated camera in px of the original video, as in OpenCV. This "
-        "overrides `focal_length`. Human3.6M and 3DPW come with their own intrinsics",
-    )
-    height: Height | None = key(
-        None, "the person's height in m; the guided method scales the joints and trajectory to it"
-    )
-    crop: CropField | None = key(
-        None,
-        "the region to process: `[x, y, width, height]` in px of the original video, `person` for "
-        "a crop that follows the person, or `null` for the whole image",
-    )
-    person: PersonField = key(
-        "largest",
-        "the person to process: a number from `people.png`, or `largest` for the one who is "
-        "largest, most central and moves most. People in another tool's keypoints are numbered by "
-        "the same ranking",
-    )
-    detector: DetectorField = key(
-        "mediapipe",
-        "the [person detector](../docs/detectors.md) of flowpose's tracker: `mediapipe`, your own "
-        "function such as `my.py:build`, or the name of a model on Hugging Face",
-    )
-    landmarks: FilePath | None = key(
-        None,
-        "the file of [another landmark network](../docs/detectors.md#the-landmark-network) of "
-        "MediaPipe, such as `pose_landmark_heavy.tflite`",
-    )
-    cuts: Cuts = key(
-        "auto",
-        "the first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted "
-        "from 0. `auto` detects the cuts, and `[]` treats the video as one continuous shot",
-    )
+    fps: Positive | None = None
+    """True frame rate of the recording in Hz, for a folder of images or a slow-motion video. The
+    times and the rate in `frames` then refer to real time.
+    """
+
+    rotate: Rotation = 0
+    """[Rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or 270
+    degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.
+    """
+
+    focal_length: FocalLength | None = None
+    """Focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm equivalent).
+    By default, the file's metadata is used, or 0.85 times the longer side.
+    """
+
+    intrinsics: Intrinsics | None = None
+    """`[fx, fy, cx, cy]` of a calibrated camera in px of the original video, as in OpenCV. This
+    overrides `focal_length`. Human3.6M and 3DPW come with their own intrinsics.
+    """
+
+    height: Height | None = None
+    """The person's height in m; the guided method scales the joints and trajectory to it."""
+
+    crop: CropField | None = None
+    """The region to process: `[x, y, width, height]` in px of the original video, `person` for a
+    crop that follows the person, or `null` for the whole image.
+    """
+
+    person: PersonField = "largest"
+    """The person to process: a number from `people.png`, or `largest` for the one who is largest,
+    most central and moves most. People in another tool's keypoints are numbered by the same
+    ranking.
+    """
+
+    detector: DetectorField = "mediapipe"
+    """The [person detector](../docs/detectors.md) of flowpose's tracker: `mediapipe`, your own
+    function such as `my.py:build`, or the name of a model on Hugging Face.
+    """
+
+    landmarks: FilePath | None = None
+    """The file of [another landmark network](../docs/detectors.md#the-landmark-network) of
+    MediaPipe, such as `pose_landmark_heavy.tflite`.
+    """
+
+    cuts: Cuts = "auto"
+    """The first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted from
+    0. `auto` detects the cuts, and `[]` treats the video as one continuous shot.
+    """
+
     frames: FrameSettings = Field(default_factory=FrameSettings)
