@@ -23,7 +23,12 @@ def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
     imports = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
-            node.body = [item for item in node.body if not _is_docstring(item)] or [ast.Pass()]
+            if isinstance(node, ast.ClassDef):
+                # The fields of a class of settings have docstrings, too.
+                node.body = [statement for statement in node.body if not _is_string(statement)]
+            elif ast.get_docstring(node, clean=False) is not None:
+                node.body = node.body[1:]
+            node.body = node.body or [ast.Pass()]
         elif isinstance(node, ast.Import):
             imports += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom):
@@ -35,9 +40,10 @@ def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
     return hashlib.sha256(_serialize(tree).encode()).hexdigest(), imports
 
 
-def _is_docstring(statement: ast.stmt) -> bool:
-    """Tell whether a statement is only a constant, such as the docstring below a class's field."""
-    return isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)
+def _is_string(statement: ast.stmt) -> bool:
+    """Tell whether a statement consists only of a string literal."""
+    value = statement.value if isinstance(statement, ast.Expr) else None
+    return isinstance(value, ast.Constant) and isinstance(value.value, str)
 
 
 def _serialize(node: object) -> str:
