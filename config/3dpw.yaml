@@ -1,9 +1,10 @@
-# Both methods on the test set of 3DPW. Unzip the dataset in data/3dpw, then
+# Compares the paper's method and the guided method on the test set of 3DPW. Unzip the data set in data/3dpw, and run
 #     snakemake --cores 2 results/table.csv --configfile config/3dpw.yaml
-# The errors are those of SMPL's joints, which published tables do not use. No real file of 3DPW has been tried.
-# docs/benchmarks.md explains both, and config/README.md all keys.
+# No GPU is needed. This config has run only on synthetic files, and never on the real 3DPW. Its errors are measured at
+# the joints of the body model SMPL. Published tables use other joints, so the numbers cannot be compared.
+# docs/benchmarks.md says more about this experiment, and config/README.md explains all keys.
 dataset: 3dpw
-# As for your own videos: MediaPipe finds the people, and the frames follow the person.
+# As for your own videos, MediaPipe finds the people, and a small crop follows the person through the video.
 crop: person
 frames: {first: 0, rate: 30, max_side: 320}
 
@@ -11,12 +12,16 @@ threedpw:
   folder: data/3dpw
   split: test
 
-# Every image.
+# 3DPW's videos are folders of images, which state no frame rate. With this rate, `frames.rate` above selects every
+# image.
 fps: 30
-# The length of the finetuning is that of h36m_fast.yaml.
+# The finetuning may take as many steps as in h36m_fast.yaml, four times the default.
 finetunings:
   long: {max_steps: 640}
-# RAFT estimates the flow on the person. This needs no GPU. MediaPipe takes the place of the paper's METRO and DCPose.
+# Each method is a row of the table. MediaPipe provides the initial poses and keypoints, in place of the paper's METRO
+# and DCPose. The control runs the paper's cycles without a training step, and so shows what the training contributes.
+# The guided method uses the fast dense inverse search (DIS) for the initial flow, and RAFT only on zoomed crops of the
+# person.
 methods:
   - {algorithm: filter}
   - {name: "the paper's method, fast mode", algorithm: paper, flow: raft-int8, finetuning: long, cycles: [1, 2]}

@@ -1,7 +1,10 @@
-# Measures the effect of each part of the paper's method on Human3.6M. Add this file to h36m.yaml:
+# An ablation of the paper's method on Human3.6M: measures how much each term of the pose's energy and each setting of
+# the training matters. Give this file after h36m.yaml, whose methods it replaces:
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml config/ablation_paper.yaml
-# Each row costs up to as much as the experiment itself, so delete those that you do not need.
-# We chose these rows from the terms and settings of the authors' code. They need not be those of the paper's ablation.
+# A single row can take as long as the whole experiment of h36m.yaml, so delete the rows that you do not need. We chose
+# the rows from the terms and settings in the authors' code. They may differ from the ablation in the paper.
+
+# Each of these presets removes terms from the energy that the pose refinement minimises, by setting their weights to 0.
 refinements:
   no-keypoints: {weights: {keypoints: 0}}
   no-smoothness: {weights: {temporal: 0, camera: 0}}
@@ -16,15 +19,17 @@ finetunings:
 
 methods:
   - &paper {name: exact mode, algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact}
-  # The network is finetuned only once. This row costs nothing.
+  # The method after one cycle costs no extra time, because the row above computes that cycle anyway. The control runs
+  # the same cycle without a training step.
   - {<<: *paper, name: "exact mode, one cycle", cycles: 1, compared_with: exact mode}
   - {<<: *paper, name: "control: exact mode without training", finetuning: exact-no-steps, cycles: 1, compared_with: "exact mode, one cycle"}
-  # These share the first finetuning and its flow. Each refines its own pose, and repeats the second finetuning.
+  # One row for each changed energy. The first finetuning comes before the pose refinement, so these rows share it with
+  # the full method. Each row refines its own pose, and then needs its own second finetuning.
   - <<: *paper
     name: exact mode with another energy
     refinement: [paper-without-flow, no-keypoints, no-smoothness, no-bone-lengths, no-prior]
     compared_with: exact mode
-  # These repeat both finetunings.
+  # One row for each changed training. These rows are the most expensive, as each needs both finetunings of its own.
   - <<: *paper
     name: exact mode with another training
     finetuning: [higher-rate, l1-loss, narrow-limbs, frozen-batch-norm]

@@ -1,37 +1,46 @@
-# The paper's experiment: Human3.6M, S9 and S11, camera 60457274. docs/reproduce.md lists the licensed files that it needs.
+# The paper's experiment: its method on the subjects S9 and S11 of Human3.6M, seen by the camera 60457274.
+# It needs a GPU, and the licensed files that docs/reproduce.md lists. It has not yet run on those files, or on a GPU.
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
-# With the target `check`, it only scores the initial estimates and states the disk.
+# Before this long run, use the target `check` in place of results/table.csv. That only scores the initial estimates, to
+# test your files, and prints how much disk space the run will need.
+# Without a GPU, use h36m_fast.yaml. Without the licensed files, `make h36m-demo` runs this config on a miniature.
 # config/README.md explains all keys.
-# It needs a GPU. h36m_fast.yaml runs both methods without one, and `make h36m-demo` runs this config on a miniature.
 dataset: h36m
 
 methods:
   - {name: Gaussian filter, algorithm: filter, estimator: metro}
-  # All of RAFT is finetuned, for 8 epochs in each cycle. The pose is refined with the paper's energy.
+  # The authors' recipe: each cycle finetunes all of RAFT for 8 epochs, and the pose is refined with the paper's energy.
+  # `cycles: [1, 2]` gives one row of the table after each cycle.
   - {name: "the paper's method, exact mode", algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact, cycles: [1, 2]}
-  # The recipe also adapts BatchNorm's statistics to the video. This control does only that, and so ignores the pose.
+  # Besides training the weights, the recipe adapts the statistics of RAFT's BatchNorm layers to the video, which
+  # changes the flow without any help from the pose. This control does only that. Its difference from the first cycle
+  # therefore shows what the network has learnt from the pose.
   - {name: "control: exact mode without training", algorithm: paper, estimator: metro, flow: raft-exact, finetuning: exact-no-steps, cycles: 1, compared_with: "the paper's method, exact mode, 1 cycle"}
 
 flows:
   raft-exact:
     weights: resources/downloads/raft-things/raft-things.pth
-    # The authors' GPU computes in float16. TF32 rounds as finely, and its gradients do not underflow. A CPU uses float32.
+    # The authors compute in float16 on their GPU. TF32 rounds just as finely, but its gradients do not underflow. On a
+    # CPU, this setting means float32.
     precision: tf32
 finetunings:
   exact: {limb_width: 30 px}
-# The authors' code saves the frames as JPEG.
+# The authors' code saves the extracted frames as JPEG, so the frames get the same compression here.
 frames: {jpeg: true}
 
 human36m:
   folder: data/h36m
-  # The labels are data/h36m/data_3d_h36m.npz and data_2d_h36m_gt.npz. `labels_3d` and `labels_2d` name other files.
+  # The labels are expected in data/h36m/data_3d_h36m.npz and data/h36m/data_2d_h36m_gt.npz. If yours are elsewhere, set
+  # `labels_3d` and `labels_2d` here.
 
-# The estimator `metro` reads METRO's and DCPose's files in metro_estimates_h36m/ and dcpose_estimates_h36m/. If one of
-# these folders does not exist, the authors' files are downloaded instead. To start from your own poses, pick for example
+# The built-in estimator `metro` reads METRO's 3D poses from the folder metro_estimates_h36m, and DCPose's 2D keypoints
+# from dcpose_estimates_h36m. If a folder does not exist, the authors' files are downloaded instead. To start from your
+# own poses, define an estimator like this one, and write `estimator: mine` in the methods above:
 # estimators:
 #   mine: {pose: {format: npz, file: "my_poses/{subject}/{action}.{camera}.npz"}}
 
-# The main metrics of the tables. The last is the EPE of the authors' code.
+# The columns of the tables. `epe_px` is the flow's end-point error at the joints, and `epe_reference` is that error as
+# the authors' code computes it. docs/results.md defines both.
 metrics: [mpjpe_mm, pa_mpjpe_mm, epe_px, epe_reference]
 
 downloads:
@@ -39,6 +48,6 @@ downloads:
     file: raft-things.pth
     sha256: fcfa4125d6418f4de95d84aec20a3c5f4e205101715a79f193243c186ac9a7e1
     url: https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip
-  # The estimates of the paper's authors.
+  # METRO's poses and DCPose's keypoints, as the paper's authors have published them on Google Drive.
   metro: {gdrive: 1w4lOmWpRwNDm88B__YB3_w2pcatcFwu0}
   dcpose: {gdrive: 13Js77b5LjDC1YzEJh268jfZjGWeZkpM3}

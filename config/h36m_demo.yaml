@@ -1,19 +1,24 @@
-# All five stages of h36m.yaml on a miniature of Human3.6M, without a licence: `make h36m-demo`.
-# That command builds the miniature in the folder h36m-demo, and runs there with this file added to h36m.yaml.
+# Runs all five stages of the paper's experiment on a miniature of Human3.6M, which needs no licence and no GPU:
+#     make h36m-demo
+# That command builds the miniature from the demo's footage in the folder h36m-demo. It then runs Snakemake in that
+# folder with h36m.yaml, followed by this file, which has only the keys that differ.
 dataset: h36m-demo
 note: >-
   This is a miniature of Human3.6M, made from the demo's footage. Its estimates are stand-ins from MediaPipe,
   and not METRO's or DCPose's. The errors only show that all stages run.
 
-# Stage 2 makes VideoPose3D's label files from the original ones.
+# Stage 2 converts the labels from the original format of Human3.6M to VideoPose3D's npz files. `raw` names the folder
+# of each subject's original labels.
 human36m:
   raw: {S9: data/h36m/S9, S11: data/h36m/S11}
-# Stage 3 fetches the estimates from local folders, in place of the authors' folders on Google Drive.
+# Stage 3 fetches the initial estimates. Here it copies stand-ins from local folders, and `gdrive: null` removes the
+# authors' folders on Google Drive, which h36m.yaml names.
 downloads:
   metro: {gdrive: null, folder: stand-ins/metro_estimates_h36m}
   dcpose: {gdrive: null, folder: stand-ins/dcpose_estimates_h36m}
 
-# Small frames and one epoch let a CPU finish in minutes. RAFT has the weights that the demo has downloaded.
+# Small frames and a single epoch let a CPU finish in minutes. RAFT uses the same weights as in the demo, which saves a
+# further download.
 frames: {width: 160}
 finetunings:
   exact: {epochs: 1}

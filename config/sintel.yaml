@@ -1,11 +1,12 @@
-# Errors of the flow at every pixel: the four scenes of MPI-Sintel with people that the paper uses.
-# Unzip MPI-Sintel-complete.zip (http://sintel.is.tue.mpg.de) in data/sintel, then
+# Measures the guided method's flow at every pixel, in the four scenes of MPI-Sintel with people that the paper uses.
+# Unzip MPI-Sintel-complete.zip (http://sintel.is.tue.mpg.de) in data/sintel, and run
 #     snakemake --cores 2 --configfile config/sintel.yaml
-# config/README.md explains all keys, docs/results.md the errors. The paper refines 2D joints instead of a 3D pose:
-# see sintel_paper.yaml.
+# To run the paper's method on these scenes, see sintel_paper.yaml.
+# config/README.md explains all keys, and docs/results.md defines the errors.
 dataset: sintel
 
-# The pose comes from MediaPipe. A scene is used from the first to the last frame in which it finds the person.
+# MediaPipe provides the poses. Each scene is trimmed to run from the first to the last frame in which MediaPipe finds
+# the person.
 follow: mediapipe
 sequences:
   alley_2:
@@ -21,20 +22,22 @@ sequences:
     video: data/sintel/training/final/cave_4
     true_flow: {folder: data/sintel/training/flow/cave_4, occlusions: data/sintel/training/occlusions/cave_4}
 
-# The Multi-Human Optical Flow dataset (https://humanflow.is.tue.mpg.de) has the same formats. Each of its
-# folders has several scenes of ten frames. This is the third scene of a folder:
+# The Multi-Human Optical Flow data set (https://humanflow.is.tue.mpg.de) has the same file formats, so you can add its
+# scenes above. Each of its folders has several scenes of ten frames each, and `frames` selects one. This would be the
+# third scene of the folder 1:
 #   mhof_1_3:
 #     video: data/mhof/test/1/composition
 #     true_flow: {folder: data/mhof/test/1/flow}
 #     frames: {first: 20, count: 10}
 
-# Every frame at its original resolution, as in the benchmark.
+# Process every frame at its original resolution, as the benchmark does. A folder of images states no frame rate, so
+# `fps` gives it.
 fps: 24
 frames: {first: 0, step: 1}
 
 flows:
   raft-int8:
-    # Not raft-sintel.pth, which was trained on these scenes.
+    # The default weights, raft-sintel.pth, were trained on these very scenes, and would make the test unfair.
     weights: resources/downloads/raft-things/raft-things.pth
     iterations: 20
 

@@ -1,8 +1,10 @@
-# What the paper does on MPI-Sintel: it refines 2D joints alone. Add this file to sintel.yaml:
+# The paper's experiment on MPI-Sintel, in which its method refines only 2D joints, and no 3D pose.
+# Give this file after sintel.yaml, which names the scenes:
 #     snakemake --cores 2 --configfile config/sintel.yaml config/sintel_paper.yaml
-# This needs a GPU, because all of RAFT is finetuned in 50 epochs. The paper's numbers cannot be reproduced: the authors
-# did not publish their detections, which are from DCPose. Here, MediaPipe detects the joints. If you have files of
-# DCPose, add to the estimator:
+# This needs a GPU, because all of RAFT is finetuned for 50 epochs.
+# The paper's numbers cannot be reproduced, since the authors have not published the DCPose keypoints from which they
+# started. Here, MediaPipe detects the keypoints. If you have run DCPose yourself, add this to the estimator
+# `joints-2d`:
 #     keypoints: {format: dcpose, file: "dcpose_sintel/result_{sequence}.json"}
 dataset: sintel-paper
 follow: joints-2d
