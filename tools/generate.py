@@ -112,14 +112,14 @@ def format_value(value: Any) -> str:
 
 
 def describe_methods() -> str:
-    """Make the tables of each algorithm's default parts, and of the keys of a method."""
+    """Make the tables of each algorithm's default presets, and of the keys of a method."""
     defaults = {name: algorithm.parts for name, algorithm in load_algorithms().items()}
     parts = [
         key for key in MethodEntry.model_fields if any(key in own for own in defaults.values())
     ]
     rows = []
     for name, own in defaults.items():
-        cells = {part: format_value(value) or "its `flow`" for part, value in own.items()}
+        cells = {part: format_value(value) or "same as `flow`" for part, value in own.items()}
         rows.append([f"`{name}`", *(cells.get(part, "") for part in parts)])
     heading = [f"`{key}`" for key in ("algorithm", *parts)]
     keys = [[key, meaning] for key, _, meaning in list_keys(MethodEntry)]
@@ -127,10 +127,10 @@ def describe_methods() -> str:
 
 
 def describe_parts(model: type[BaseModel], built_in: Mapping[str, Any]) -> str:
-    """Make the tables of the built-in parts of one kind, and of their keys."""
-    rows = [[f"`{name}`", format_value(keys) or "the defaults"] for name, keys in built_in.items()]
-    parts = make_table(["built in", "keys"], rows)
-    return f"{parts}\n\n{make_table(_KEY_HEADING, list_keys(model))}"
+    """Make the tables of the built-in presets of one kind, and of their keys."""
+    rows = [[f"`{name}`", format_value(keys) or "none"] for name, keys in built_in.items()]
+    presets = make_table(["built-in preset", "differences from the defaults"], rows)
+    return f"{presets}\n\n{make_table(_KEY_HEADING, list_keys(model))}"
 
 
 def describe_sequence() -> str:
@@ -138,13 +138,15 @@ def describe_sequence() -> str:
     shared = SequenceSettings.model_fields
     own = [row for row in list_keys(SequenceEntry) if row[0].strip("`").split(".")[0] not in shared]
     names = ", ".join(f"`{name}`" for name in shared)
-    return f"{make_table(_KEY_HEADING, own)}\n\nA sequence may also set its own {names}."
+    overrides = f"A sequence can also override these [top-level keys](#keys): {names}."
+    return f"{make_table(_KEY_HEADING, own)}\n\n{overrides}"
 
 
 def describe_config() -> dict[str, str]:
     """Make the generated parts of config/README.md."""
     refinements = [
-        f"#### For `{name}`\n\n{describe_parts(load_algorithms()[name].refinement, built_in)}"
+        f"#### For the algorithm `{name}`\n\n"
+        + describe_parts(load_algorithms()[name].refinement, built_in)
         for name, built_in in REFINEMENTS.items()
     ]
     own_video = [[f"`{name}`", format_value(value)] for name, value in flatten(OWN_VIDEO_CONFIG)]
