@@ -1,4 +1,9 @@
-"""Write walk.npz with the pose of SAM 3D Body. Run it in that tool's folder, at commit 489328c."""
+"""Run SAM 3D Body on walk.mp4, and save its joints as walk.npz, a file of flowpose's format `npz`.
+
+Run this script in the folder of SAM 3D Body. It takes the largest person of each frame, and does no
+tracking. The script was written for the tool's commit 489328c, and has not been tested with the
+real model.
+"""
 
 import cv2
 import numpy as np
@@ -9,6 +14,7 @@ estimator = setup_sam_3d_body(hf_repo_id="facebook/sam-3d-body-dinov3")
 video, rows = cv2.VideoCapture("walk.mp4"), []
 while (frame := video.read()[1]) is not None:
     people = estimator.process_one_image(cv2.cvtColor(frame, cv2.COLOR_BGR2RGB))
+    # Each of the 70 joints has two coordinates in 2D and three in 3D, or NaN if nobody is found.
     rows.append(np.full((70, 5), np.nan))
     if people:
         person = max(people, key=lambda person: np.prod(person["bbox"][2:] - person["bbox"][:2]))

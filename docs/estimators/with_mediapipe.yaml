@@ -1,4 +1,5 @@
-# The environment of with_mediapipe.py, which needs an older NumPy than flowpose has.
+# The conda environment for with_mediapipe.py. MediaPipe's package needs an older NumPy than
+# flowpose installs, so it cannot share flowpose's environment.
 channels:
   - conda-forge
 dependencies:
@@ -9,7 +10,8 @@ dependencies:
   - pip
   - pip:
       - mediapipe==0.10.21
-      # The job of every model needs these, and any build of OpenCV.
+      # flowpose needs the following packages in the environment of any model, to decode the video
+      # and to save the results. It also needs OpenCV, which MediaPipe installs here.
       - av==18.1.1
       - filelock
       - h5py
