@@ -47,7 +47,7 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     target, *arguments = shlex.split(COMMANDS[0])
     run = demo.snakemake(*arguments, target=target)
     assert run.ok, run.text
-    assert demo.read_table()["method"].tolist() == ["initial estimate", "paper"]
+    assert demo.read_table()["method"].tolist() == ["initial estimate", "paper", "control"]
     results = demo.folder / "results/mine/right"
     flow = read_pairs(results / "flows/matcher/flow_0.h5", [0])[0]
     np.testing.assert_allclose(np.median(flow, (0, 1)), MOTION, atol=1)
@@ -62,7 +62,8 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     assert demo.planned(*arguments) == {}
     demo.edit("my_network.py", "200 *", "100 *")
     jobs = demo.planned(*arguments)
-    assert jobs["estimate_flow"] == jobs["finetune"] == jobs["finetune_again"] == 1
+    # The control has the same jobs as the method, but they take no training step.
+    assert jobs["estimate_flow"] == 1 and jobs["finetune"] == jobs["finetune_again"] == 2
     assert "extract_frames" not in jobs
 
 
@@ -97,11 +98,12 @@ def test_the_page_compares_two_networks_by_two_estimators(demo):
     config["estimators"]["tracker"] = ESTIMATES["Walking 1"]
     config["flows"]["raft"] = CONFIG["flows"]["small"]
     config["refinements"] = {"paper-without-flow": {"steps": 20}}
-    config["methods"][-1]["cycles"] = 1
+    for method in config["methods"]:
+        method["cycles"] = 1
     (demo.folder / "compare.yaml").write_text(yaml.safe_dump(config))
     target, *arguments = shlex.split(COMMANDS[1])
     run = demo.snakemake(*arguments, target=target)
-    assert run.ok and run.jobs()["finetune"] == 4, run.text
+    assert run.ok and run.jobs()["finetune"] == 8, run.text
     assert run.jobs()["estimate_flow"] == 2
     table = demo.read_table("results/compare/table.csv").sort_values(["estimator", "flow"])
     before, after = (table[table["method"].str.startswith(name)] for name in ("initial", "paper"))
