@@ -1,8 +1,35 @@
-"""Measurements of accuracy and speed. Run one with `python -m benchmarks.bench`."""
+"""Programs that measure the speed and the accuracy of flowpose, for maintainers and researchers.
+
+Run a program from the root of the repository, as in `python -m benchmarks.bench`. Most programs
+also have a target in maintainers.mk.
+
+Speed and cost:
+
+* `bench` times the paper's method against the authors' way of computing it. Its measurements are in
+  `bench_finetuning`, `bench_flow` and `bench_networks`. `reference_flow` and `reference_pose` stand
+  in for the authors' code.
+* `bench_baseline` compares the working tree with another commit.
+* `bench_busy` times a finetuning while other programs use the same cores.
+* `bench_page` times the command `flowpose` on a short video.
+* `bench_video_flow` times `flowpose.video_flow` against RAFT.
+* `h36m_cost` counts the floating-point operations of the paper's experiment.
+
+Accuracy:
+
+* `wild` scores flowpose on real videos with labels.
+* `scenes` renders videos with exact optical flow, and `dense` scores flowpose on them.
+* `h36m_sample` and `h36m_actions` use the parts of Human3.6M that other repositories contain.
+* `check_body`, `check_limbs` and `check_repair` test steps of the guided method on motion capture
+  with simulated errors. `check_toes` measures foot sliding in a real video.
+* `gpu_check` checks the results and the memory use on a GPU.
+
+`measure`, `mocap` and `detector_errors` hold code that these programs share.
+"""
 
 import sys
 from pathlib import Path
 
-# The library need not be installed. Some benchmarks use the inputs of the tests.
+# Make the library importable without installing it, and also the helpers of the tests, from which
+# some benchmarks take their inputs.
 _FOLDERS = ("workflow/scripts", "tests/helpers", "tests/golden")
 sys.path[:0] = [str(Path(__file__).parents[1] / folder) for folder in _FOLDERS]

@@ -1,9 +1,14 @@
-"""Compare the fast finetuning with the exact one, and flowpose with the authors' code.
+"""Measure the speed and the memory use of the paper's method: `make bench`.
 
-This writes results/bench.csv.
-The code that stands for the authors' is in reference_flow.py and reference_pose.py. Both run
-alternately in one process, so that changes in the speed of the machine affect both. The table has
-the medians.
+    python -m benchmarks.bench [--device cuda]
+
+The program compares the fast finetuning with the exact one, ptlflow's networks inside flowpose with
+direct calls, and flowpose's pose optimisation and RAFT with the authors' way of computing them.
+reference_pose.py and reference_flow.py stand in for the authors' code. All inputs are synthetic.
+
+Except for the slow finetunings, the two sides of a comparison run alternately in one process, so
+that changes in the speed of the machine affect both, and the median time is reported. The table is
+printed and written to results/bench.csv.
 """
 
 import argparse
@@ -31,16 +36,24 @@ from flowpose.types.pose import Keypoints, PaperVariables, Pose
 from jobs import keep_freed_memory
 
 SIDE_PX = 256
-# Steps of Adam in a measurement. Those of the authors' code take much longer.
+# The number of Adam steps in one measurement. The authors' way gets fewer, as it is much slower.
 FLOWPOSE_STEPS = 100
 AUTHORS_STEPS = 2
 
 
 def make_moving_person(n_frames: int) -> tuple[Pose, Keypoints, np.ndarray]:
-    """Synthetic inputs of the refinement: pose, 2D keypoints, and flow.
+    """Make synthetic inputs for timing the paper's pose optimisation.
 
-    The joints move along sinusoids. The pose has errors of 2 cm, the keypoints of 2 px. The flow is
-    the motion of the joints near them and 0 far away, with a smooth error of 1 px.
+    The 14 joints move along sinusoids in an image of 256 x 256 pixels. The pose gets Gaussian
+    errors of 2 cm, and the keypoints get errors of 2 pixels. The random seed is fixed.
+
+    Args:
+        n_frames: The length T of the sequence.
+
+    Returns:
+        The noisy 3D pose with its weak-perspective camera, the noisy 2D keypoints, and the optical
+        flow in pixels, shape (T-1, 256, 256, 2). The flow is the true motion near the joints and 0
+        far from them, plus a smooth error of about 1 pixel.
     """
     rng = np.random.default_rng(0)
     t = np.arange(n_frames)[:, None, None]
@@ -59,7 +72,19 @@ def make_moving_person(n_frames: int) -> tuple[Pose, Keypoints, np.ndarray]:
 
 
 def make_flow(points: np.ndarray, next_points: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Make a flow that follows the points near them, with a smooth error of 1 px."""
+    """Make a synthetic optical flow field that follows the motion of some points.
+
+    The flow is a Gaussian-weighted mean of the points' displacements, and fades to 0 far from all
+    points. A smooth random error of about 1 pixel is added.
+
+    Args:
+        points: The positions in the first frame, in pixels, shape (J, 2).
+        next_points: The positions in the second frame, in pixels, shape (J, 2).
+        rng: The random generator for the error.
+
+    Returns:
+        The flow in pixels, shape (256, 256, 2).
+    """
     rows, columns = np.indices((SIDE_PX, SIDE_PX))
     squared_distances = (columns[..., None] - points[:, 0]) ** 2 + (
         rows[..., None] - points[:, 1]
@@ -73,7 +98,15 @@ def make_flow(points: np.ndarray, next_points: np.ndarray, rng: np.random.Genera
 
 
 def time_pose_step(n_frames: int) -> dict[str, object]:
-    """Time of a step of Adam for the paper's pose, compared with the authors' code, on one core."""
+    """Time one Adam step of the paper's pose optimisation, in flowpose and in the authors' way.
+
+    Args:
+        n_frames: The length of the synthetic sequence that is optimised.
+
+    Returns:
+        A row of the benchmark table, in milliseconds per step. The baseline is the authors' way,
+        which loops over the frames.
+    """
     inputs = make_moving_person(n_frames)
     video = VideoInfo((SIDE_PX, SIDE_PX), 10.0, n_frames)
     header = FramesHeader.for_all_frames(video, np.arange(n_frames) / 10)
@@ -89,7 +122,15 @@ def time_pose_step(n_frames: int) -> dict[str, object]:
 
 
 def run_benchmarks(arguments: argparse.Namespace) -> Iterator[dict[str, object]]:
-    """Yield the rows of the table that the command line asks for."""
+    """Run the speed benchmarks, and yield each row of the table as soon as it is measured.
+
+    The last benchmarks, which time RAFT's inference and training step, use all available cores. The
+    others use one thread.
+
+    Args:
+        arguments: The command line, with the sequence lengths for the pose optimisation (`frames`),
+            and the image sizes (`sides`) and the `device` for RAFT.
+    """
     torch.set_num_threads(1)
     yield from finetuning_rows()
     yield from network_rows()
@@ -100,6 +141,7 @@ def run_benchmarks(arguments: argparse.Namespace) -> Iterator[dict[str, object]]
 
 
 def main() -> None:
+    """Run the speed benchmarks, print their table, and write it to results/bench.csv."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
     parser.add_argument("--frames", type=int, nargs="*", default=[50, 1000], help="of the pose")

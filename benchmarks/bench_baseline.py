@@ -1,16 +1,19 @@
-"""Compare the working tree with another commit: `make bench BASELINE=<commit>`.
+"""Compare the speed of the working tree with another commit: `make bench BASELINE=<commit>`.
 
-Both run in turns on two cores, with the same downloads; results/bench.csv has the medians. The
-working tree includes uncommitted changes, but not untracked files. They compute one of these:
+Both versions are unpacked into temporary folders that share the downloads, and run alternately. The
+medians of the run time, CPU time, disk space, peak memory and lines of terminal output are printed
+and written to results/bench.csv. The working tree includes uncommitted changes, but not untracked
+files. The two versions compute one of the following:
 
-* By default, the demo's table, as `make table` does.
-* With VIDEO=my.mp4, what `make video` does. If VIDEO is a folder of videos, they write the
-  poses and the .flo files, without pages.
-* With STUDY=benchmarks/configs/long_scenes.yaml, the table of this config. Each version reads its
-  own copy. STUDY may have several files. BASELINE_STUDY gives the baseline other ones.
+* By default, the table of the demo, as `make table` does, on two cores.
+* With VIDEO=my.mp4, the results of `make video`. If VIDEO is a folder of videos, they write the
+  poses and the .flo files, but no web pages.
+* With STUDY=benchmarks/configs/long_scenes.yaml, the table of that config, on two cores. Each
+  version reads its own copy of the file. STUDY may name several config files, and BASELINE_STUDY
+  names different ones for the baseline.
 
-PRECISION=float32 keeps the flow `raft` in float32 in both, as on a laptop without bfloat16.
-The demo has a flow of its own, which this does not change.
+PRECISION=float32 makes both versions run the flow preset `raft` in float32, as on a laptop without
+bfloat16. The demo uses another flow preset, which this does not change.
 """
 
 import argparse
@@ -47,32 +50,54 @@ Row = dict[str, object]
 
 
 def compare_on_video(folders: list[Path], video: Path, options: str = "") -> Iterator[Row]:
-    """Yield the rows for a video, or for a folder of them, with these options of the command."""
+    """Measure `make video` in two versions of flowpose, and compare their time and resources.
+
+    Args:
+        folders: The unpacked baseline and the unpacked working tree, in this order.
+        video: The absolute path of a video, or of a folder of videos.
+        options: Options of the command `flowpose` for a single video, such as "--end 5".
+
+    Yields:
+        A row of the benchmark table for each measured quantity, such as the CPU time.
+    """
     command = ["make", "video", f"VIDEO={video}", f"BIN={Path(sys.executable).parent}"]
     command += [f"OPTIONS={options}"] if options else []
 
     def measure(folder: Path) -> Measurement:
         exports = "OPTIONS=--export flo --no-page"
-        # Earlier commits use Snakemake for this.
+        # Older commits process a video with Snakemake, and take the exports as config keys.
         if (folder / "workflow/rules/video.smk").exists():
             exports = "KEYS=exports=[pose.npz,pose.csv,whole_flow/flo]"
         return measure_run(folder, [*command, "--old-file=.venv/pose", *[exports] * video.is_dir()])
 
-    # This downloads the networks.
+    # A first run downloads the networks, so that the downloads are not measured.
     for folder in folders:
         measure(folder)
     yield from compare_in_turns(folders, measure)
 
 
 def compare_on_study(folders: list[Path], precision: str, studies: list[str]) -> Iterator[Row]:
-    """Yield the rows for the table of each version's study, or of the demo. Print their errors."""
+    """Measure a Snakemake study in two versions of flowpose, and compare their time and resources.
+
+    After the last row, the table of errors of each version is printed, so that a change of the
+    results can be noticed, too.
+
+    Args:
+        folders: The unpacked baseline and the unpacked working tree, in this order.
+        precision: The number format of the flow preset `raft`, such as "auto" or "float32".
+        studies: For each version, its config files, separated by spaces. An empty string selects
+            the demo.
+
+    Yields:
+        A row of the benchmark table for each measured quantity, such as the CPU time.
+    """
     configs = {
         folder: ["--configfile", *study.split()] if study else []
         for folder, study in zip(folders, studies, strict=True)
     }
 
     def measure(folder: Path) -> Measurement:
-        # Earlier commits have a single flow.
+        # Older commits have one config key `flow` instead of named flow presets.
         has_parts = (folder / "workflow/rules/methods.smk").exists()
         targets = ["results/table.csv"]
         if not any(studies):
@@ -92,7 +117,15 @@ def compare_on_study(folders: list[Path], precision: str, studies: list[str]) ->
 
 
 def compare_in_turns(folders: list[Path], measure: Callable[[Path], Measurement]) -> Iterator[Row]:
-    """Measure the baseline and the working tree in turns, and yield a row for each quantity."""
+    """Measure two versions of flowpose alternately, `REPEATS` times each, and compare the medians.
+
+    Args:
+        folders: The unpacked baseline and the unpacked working tree, in this order.
+        measure: A function that runs the version in a folder once, and returns its measurements.
+
+    Yields:
+        A row of the benchmark table for each quantity of `UNITS` that was measured.
+    """
     turns = [[measure(folder) for folder in folders] for _ in range(REPEATS)]
     for name in filter(turns[0][0].__contains__, UNITS):
         baseline, value = (median(run[name] for run in runs) for runs in zip(*turns, strict=True))
@@ -100,7 +133,19 @@ def compare_in_turns(folders: list[Path], measure: Callable[[Path], Measurement]
 
 
 def measure_run(folder: Path, command: list[str]) -> Measurement:
-    """Run a version without earlier results."""
+    """Run a command in an unpacked version of flowpose, and measure its time and resources.
+
+    The folder's results/ is deleted first, so that nothing is reused. If the command fails, the
+    program exits with the command's output.
+
+    Args:
+        folder: The root of the unpacked version, which becomes the working directory.
+        command: The program and its arguments.
+
+    Returns:
+        The measured quantities, with the names and units of `UNITS`. "until pose.csv" is missing if
+        no such file was written. The time of the flow jobs is NaN if Snakemake has recorded none.
+    """
     results = folder / "results"
     shutil.rmtree(results, ignore_errors=True)
     environment = os.environ | {"PYTHONPATH": str(folder / "workflow/scripts")}
@@ -136,7 +181,15 @@ def measure_run(folder: Path, command: list[str]) -> Measurement:
 
 @contextmanager
 def unpack_both(baseline: str) -> Iterator[list[Path]]:
-    """Yield temporary folders with a commit, and with the working tree."""
+    """Unpack a baseline commit and the working tree into temporary folders, for a `with` block.
+
+    Args:
+        baseline: A commit, by any name that git accepts.
+
+    Yields:
+        The folder of the baseline, and the folder of the working tree. The latter has the
+        uncommitted changes, but no untracked files. Both are deleted at the end of the block.
+    """
     with tempfile.TemporaryDirectory() as name:
         folders = [Path(name, "baseline"), Path(name, "current")]
         unpack(baseline, folders[0])
@@ -145,7 +198,15 @@ def unpack_both(baseline: str) -> Iterator[list[Path]]:
 
 
 def unpack(commit: str, folder: Path) -> None:
-    """Unpack and compile a commit, with a link to the downloads of this folder."""
+    """Unpack a commit of this repository into a folder, ready to be timed.
+
+    The Python files of the workflow are compiled in advance, and resources/downloads becomes a link
+    to this repository's downloads.
+
+    Args:
+        commit: A commit, by any name that git accepts.
+        folder: The destination, which is created.
+    """
     with tarfile.open(fileobj=io.BytesIO(git("archive", commit))) as archive:
         archive.extractall(folder, filter="data")
     compileall.compile_dir(folder / "workflow" / "scripts", quiet=1)
@@ -159,7 +220,7 @@ def git(*arguments: str) -> bytes:
 
 
 def main() -> None:
-    """Run the comparison, and print and write its table."""
+    """Compare the two versions that the command line names, and write results/bench.csv."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("baseline", help="the commit to compare with")
     parser.add_argument("--video", default="", help="an own video, or a folder of videos")

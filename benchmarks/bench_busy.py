@@ -1,9 +1,12 @@
-"""Time a finetuning while other programs use its cores: `make bench` or `make bench-busy`.
+"""Time a finetuning while other programs use its cores: `make bench-busy` or `make bench`.
 
-Snakemake runs the job `finetune` on one view of the demo, for 200 fast steps on two cores. The job
-runs with the variables of flowpose/threads.py, and in turns with PyTorch's own defaults. Both are
-timed beside two busy processes and on idle cores, and must give the same weights. This needs Linux,
-and writes results/bench_busy.csv.
+The benchmark shows what the environment variables of flowpose/threads.py gain, which keep PyTorch's
+waiting threads from blocking a core. Snakemake runs the job `finetune` on one camera view of the
+demo, for 200 optimiser steps of the fast mode on two cores. The job runs alternately with
+flowpose's variables and with OpenMP's defaults, first beside two busy processes and then on idle
+cores. All runs must give the same weights.
+
+The median times are printed and written to results/bench_busy.csv. The program needs Linux.
 """
 
 import csv
@@ -23,7 +26,7 @@ from benchmarks.measure import REPEATS, make_row, write_rows
 from tools import ROOT
 
 N_STEPS, N_CORES = 200, 2
-# A user's own variable wins, so this brings back what OpenMP does without flowpose.
+# flowpose does not override a variable that is already set, so this restores OpenMP's default.
 OPENMP_DEFAULTS = {"GOMP_SPINCOUNT": "300000"}
 # This loop also ends if the benchmark is killed.
 BUSY_LOOP = "import os\nparent = os.getppid()\nwhile os.getppid() == parent: sum(range(10**5))"
@@ -33,7 +36,7 @@ BENCHMARK_FILE = "demo/cam01/logs/finetune.mediapipe.quick-raft.fast.tsv"
 
 @contextmanager
 def busy_processes(count: int) -> Iterator[None]:
-    """Run processes that each use a whole core, until the end of the `with`."""
+    """Run `count` processes that each keep one core busy, for the duration of a `with` block."""
     processes = [subprocess.Popen([sys.executable, "-c", BUSY_LOOP]) for _ in range(count)]
     try:
         yield
@@ -44,7 +47,11 @@ def busy_processes(count: int) -> Iterator[None]:
 
 
 def write_config(results: Path) -> None:
-    """Write the demo's config with a single view and a longer finetuning."""
+    """Write the config for the timed finetuning: the demo with one camera and 200 optimiser steps.
+
+    Args:
+        results: The folder that gets config.yaml. The config also makes it the results folder.
+    """
     config = yaml.safe_load((ROOT / "config/config.yaml").read_text())
     config["results"], config["device"] = str(results), "cpu"
     config["sequences"] = {"cam01": config["sequences"]["cam01"]}
@@ -54,7 +61,18 @@ def write_config(results: Path) -> None:
 
 
 def time_finetuning(results: Path, variables: Mapping[str, str]) -> float:
-    """Train from the start, and return the job's time on the clock, s."""
+    """Run the finetuning job from the start with Snakemake, and measure its wall time.
+
+    The weights and checkpoints of an earlier run are deleted first. The program exits if the job
+    fails, or if its weights differ from those of the earlier run.
+
+    Args:
+        results: The results folder, which contains the config.yaml of `write_config`.
+        variables: Additional environment variables for the run.
+
+    Returns:
+        The time in seconds that Snakemake has recorded for the finetuning job alone.
+    """
     weights = results / WEIGHTS
     earlier = weights.read_bytes() if weights.exists() else None
     if earlier:
@@ -74,7 +92,16 @@ def time_finetuning(results: Path, variables: Mapping[str, str]) -> float:
 
 
 def compare(results: Path, n_busy: int) -> dict[str, object]:
-    """Time the job with OpenMP's defaults and with flowpose's variables, in turns."""
+    """Time the finetuning alternately with OpenMP's defaults and with flowpose's thread settings.
+
+    Args:
+        results: The results folder, which contains the config.yaml of `write_config`.
+        n_busy: The number of busy processes that compete for the cores meanwhile.
+
+    Returns:
+        A row of the benchmark table with the median times in seconds. The baseline is the time with
+        OpenMP's defaults.
+    """
     with busy_processes(n_busy):
         turns = [
             [time_finetuning(results, variables) for variables in (OPENMP_DEFAULTS, {})]
@@ -86,9 +113,10 @@ def compare(results: Path, n_busy: int) -> dict[str, object]:
 
 
 def main() -> None:
+    """Time the finetuning on two busy and two idle cores, and write results/bench_busy.csv."""
     # All child processes inherit these cores, so they compete on a larger machine, too.
     os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:N_CORES])
-    # The variables of this shell would win over those of flowpose.
+    # Variables inherited from the shell would override those that flowpose sets.
     for name in ("GOMP_SPINCOUNT", "OMP_WAIT_POLICY", "KMP_LIBRARY"):
         os.environ.pop(name, None)
     with tempfile.TemporaryDirectory() as folder:

@@ -1,4 +1,10 @@
-"""The fast finetuning against the exact one: processor time, memory, and waits for a GPU."""
+"""Compare the cost of the fast and the exact mode of the paper's finetuning of RAFT.
+
+The exact mode is the authors' recipe. The fast mode freezes parts of RAFT and takes fewer optimiser
+steps. This module measures their CPU time, their memory, and how often they would wait for a GPU.
+It needs no GPU, and is a part of `python -m benchmarks.bench`, which writes its rows to
+results/bench.csv.
+"""
 
 import multiprocessing
 import re
@@ -24,22 +30,31 @@ from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 
-# The shape of the demo's frames, and that of Human3.6M, px.
+# The height and width in pixels of the demo's frames, and of Human3.6M's.
 SHAPE, PAPER_SHAPE = (320, 320), (1002, 1000)
 N_PAIRS, ITERATIONS = 2, 20
-# The pairs of a long and of a short video.
+# The numbers of frame pairs in a long and a short video, whose peak memory is compared.
 LENGTHS = 200, 10
 
 
 def finetuning_rows() -> Iterator[dict[str, object]]:
-    """Yield the rows. Their baseline is the exact finetuning, which takes minutes and runs once."""
+    """Measure the cost of the fast finetuning, and compare it with the exact finetuning.
+
+    The exact finetuning takes minutes, so each quantity is measured only once.
+
+    Yields:
+        Rows of the benchmark table: the CPU time of a cycle in float32 and in this CPU's default
+        precision, and the peak memory of the tensors at 1000 pixels, all with the exact mode as
+        their baseline. Then follow the ratio of the peak memory for a long and a short video, and
+        how often an optimiser step of each mode would wait for a GPU.
+    """
     exact_s = time_cycle("exact", "float32")
     for precision in dict.fromkeys(["float32", resolve_precision(torch.device("cpu"), "auto")]):
         name = f"a cycle of the fast finetuning, {SHAPE[1]}x{SHAPE[0]}, {precision}"
         yield make_row(name, time_cycle("fast", precision), "processor s", exact_s)
     fast, exact = (audit_finetuning(mode, PAPER_SHAPE, ITERATIONS) for mode in ("fast", "exact"))
     yield make_row("its tensors at 1000 px", fast[0].peak_mb / 1e3, "GB", exact[0].peak_mb / 1e3)
-    # A new process for each, as the peak never falls.
+    # Each length gets a new process, because the peak memory of a process never falls.
     with multiprocessing.get_context("spawn").Pool(1, maxtasksperchild=1) as pool:
         long_mb, short_mb = pool.map(measure_peak_mb, LENGTHS, chunksize=1)
     yield make_row("its memory, {} pairs against {}".format(*LENGTHS), long_mb / short_mb, "times")
@@ -48,7 +63,18 @@ def finetuning_rows() -> Iterator[dict[str, object]]:
 
 
 def time_cycle(mode: str, precision: str) -> float:
-    """Measure the processor time of the targets, the training and the new flow, s."""
+    """Measure the CPU time of one finetuning of RAFT, on two pairs of synthetic frames.
+
+    The time includes drawing the targets, the training, and estimating the flow with the new
+    weights.
+
+    Args:
+        mode: "exact" for the authors' recipe, or "fast".
+        precision: The number format of RAFT, such as "float32" or "bfloat16".
+
+    Returns:
+        The CPU time in seconds.
+    """
     scene = make_scene(N_PAIRS + 1, SHAPE)
     # The speed does not depend on the weights.
     flow = FlowSettings(iterations=ITERATIONS, precision=precision, inference=mode)
@@ -64,7 +90,14 @@ def time_cycle(mode: str, precision: str) -> float:
 
 
 def measure_peak_mb(n_pairs: int) -> float:
-    """Measure the peak memory of this process in an epoch of the fast finetuning, MB."""
+    """Run one epoch of the fast finetuning, and return the peak memory of this process in MB.
+
+    Call this function in a new process, because the peak of a process never falls. It needs Linux.
+
+    Args:
+        n_pairs: The number of frame pairs in the synthetic video, whose frames have 256 x 256
+            pixels.
+    """
     scene = make_scene(2, (256, 256))
     frames = LazyStream(lambda t: scene.frames[t % 2].copy(), range(n_pairs + 1))
     flows = LazyStream(lambda _: scene.true_flows[0].copy(), range(n_pairs))

@@ -1,4 +1,9 @@
-"""Time of RAFT's inference and finetuning, in each precision and in the authors' way."""
+"""Time RAFT's inference and training step in flowpose, against the authors' way of running them.
+
+reference_flow.py stands in for the authors' code. The frames are synthetic, and the weights are
+random. This module is a part of `python -m benchmarks.bench`, which writes its rows to
+results/bench.csv, and of `make gpu-check`.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -24,7 +29,20 @@ N_PAIRS = 4
 
 
 def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
-    """Times for a pair of square frames. flowpose's flow includes the backward flow."""
+    """Time RAFT's inference and its training step on square frames, against the authors' way.
+
+    flowpose's inference also computes the backward flow, which the authors' does not.
+
+    Args:
+        side: The width and height of the frames in pixels, a multiple of 8.
+        device: The CPU or GPU on which RAFT runs.
+
+    Yields:
+        Rows of the benchmark table, in seconds per frame pair. Inference is timed in float32, in
+        the device's default precision, and in int8 if the CPU allows it. Then follows a step of the
+        exact finetuning. The last row compares recomputing the activations in that step with
+        storing them.
+    """
     frames = moving_frames((side, side), N_PAIRS + 1)
     authors_model = make_model("float32", device)
     for precision in dict.fromkeys(["float32", resolve_precision(device, "auto")]):
@@ -62,7 +80,18 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 
 
 def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
-    """Estimate the flows as the guided method does, px."""
+    """Estimate the optical flow of consecutive frames with flowpose's PyTorch estimator for RAFT.
+
+    The backward flow is computed, too, as in the guided method, but it is not returned.
+
+    Args:
+        model: RAFT, already on its device.
+        frames: The RGB frames as uint8, shape (T, H, W, 3).
+        precision: The number format, such as "float32" or "bfloat16".
+
+    Returns:
+        The forward flow in pixels, shape (T-1, H, W, 2).
+    """
     with configure_torch(torch.get_num_threads(), tf32=precision != "float32"):
         estimator = TorchEstimator(
             RaftNetwork(model, ITERATIONS, precision), torch.get_num_threads()
@@ -72,7 +101,17 @@ def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray
 
 
 def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
-    """Take one step of the exact finetuning, toward a flow of zeros. Returns the loss."""
+    """Take one optimiser step of the exact finetuning, with zero flow as the target.
+
+    Args:
+        model: RAFT, which is trained in place.
+        frames: RGB frames as uint8, shape (T, H, W, 3). Only the first two are used.
+        recompute: Whether the activations are recomputed in the backward pass, which saves memory,
+            instead of being stored.
+
+    Returns:
+        The loss before the step.
+    """
     with (
         configure_torch(torch.get_num_threads()),
         patch("flowpose.flow.networks.raft.training.should_recompute", return_value=recompute),
@@ -82,17 +121,34 @@ def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
 
 
 def make_model(precision: str, device: torch.device) -> RAFT:
-    """RAFT with random weights, on which its speed does not depend."""
+    """Build the large RAFT with seeded random weights, which is as fast as with trained ones.
+
+    Args:
+        precision: The number format for which the model is prepared, such as "float32".
+        device: The CPU or GPU to which the model is moved.
+
+    Returns:
+        The model in evaluation mode.
+    """
     torch.manual_seed(0)
     return move_model(raft_large().eval(), device, precision=precision)
 
 
 def zero_flows(frames: np.ndarray) -> np.ndarray:
+    """Make a flow of zeros, shape (T-1, H, W, 2), for frames of shape (T, H, W, 3)."""
     return np.zeros_like(frames[1:, ..., :2], np.float32)
 
 
 def moving_frames(size: tuple[int, int], n: int) -> np.ndarray:
-    """n frames of a smooth texture that moves to the left by 3 px per frame."""
+    """Make frames of a smooth random texture that moves to the left by 3 pixels per frame.
+
+    Args:
+        size: The height and the width in pixels.
+        n: The number of frames.
+
+    Returns:
+        The RGB frames as uint8, shape (n, H, W, 3).
+    """
     noise = np.random.default_rng(0).uniform(0, 255, (size[0], size[1] + 3 * n, 3))
     texture = cv2.normalize(cv2.GaussianBlur(noise, (0, 0), 3), None, 0, 255, cv2.NORM_MINMAX)
     frames = [texture[:, 3 * t : 3 * t + size[1]] for t in range(n)]

@@ -1,4 +1,8 @@
-"""A network of ptlflow in flowpose, against a direct call of it."""
+"""Measure how much slower ptlflow's flow networks are inside flowpose than when called directly.
+
+This module is a part of `python -m benchmarks.bench`, which writes its rows to results/bench.csv.
+It measures nothing unless `make ptlflow` has installed the networks.
+"""
 
 import tempfile
 from collections.abc import Iterator
@@ -18,13 +22,23 @@ SHAPE, N_PAIRS = (512, 288), 3
 
 
 def network_rows() -> Iterator[dict[str, object]]:
-    """Yield a row for each model, if `make ptlflow` has installed them."""
+    """Yield a row of timings for each ptlflow network in `MODELS`, or none without ptlflow."""
     if find_spec("ptlflow"):
         yield from map(time_network, MODELS)
 
 
 def time_network(name: str) -> dict[str, object]:
-    """Time the initial flow of the guided method, with its forward-backward check, on one core."""
+    """Time a ptlflow network inside flowpose against a direct call of it, on one core.
+
+    flowpose estimates the flow as for the guided method, which includes the forward-backward check.
+    The direct call gives only the forward flow.
+
+    Args:
+        name: The name of the model in ptlflow, such as "sea_raft_s".
+
+    Returns:
+        A row of the benchmark table, in seconds per frame pair. The baseline is the direct call.
+    """
     import ptlflow
 
     frames, model = make_scene(N_PAIRS + 1, SHAPE).frames, ptlflow.get_model(name).eval()

@@ -1,7 +1,9 @@
-"""Time `flowpose my.mp4` on five seconds of a phone's video: `make bench` or `make results-page`.
+"""Time `flowpose my.mp4` on five seconds of a phone video: `make bench` or `make results-page`.
 
-It runs in turns with the last commit whose page had a fused flow for every frame.
-This writes results/bench_page.csv.
+The video is downloaded. The working tree runs alternately with a fixed baseline: the last commit
+that computed the full guided flow of every frame for the video's web page. The median times are
+printed and written to results/bench_page.csv. With `--write`, which `make results-page` passes,
+they also go into a sentence of docs/own-video.md.
 """
 
 import argparse
@@ -22,6 +24,7 @@ SHA256 = "84f2de8ccfc8ddaad7be42ad6c46c68226d3f6b0a13a986d57528e451afc0ce2"
 
 
 def main() -> None:
+    """Download the video, time the command in both versions, and write the results."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--write", action="store_true", help="put the time into the docs")
     arguments = parser.parse_args()

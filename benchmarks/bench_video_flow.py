@@ -1,7 +1,11 @@
-"""Time `video_flow` beside torchvision's RAFT: `make bench VIDEO=my.mp4`.
+"""Time `flowpose.video_flow` against torchvision's RAFT on a video: `make bench VIDEO=my.mp4`.
 
-Each is called as a user would, in turns and in one thread, on the first frames of the video. Then
-the flow is timed on two cores against one. This writes results/bench_video_flow.csv.
+The program makes three measurements. It records the peak memory of `video_flow` on the whole video.
+It compares the CPU time per frame pair of `video_flow` and RAFT, which are called as a user would
+call them, alternately and in one thread, on the first frames. Finally, it compares the wall time of
+the flow on two cores with that on one core.
+
+The results are printed and written to results/bench_video_flow.csv. The program needs Linux.
 """
 
 import argparse
@@ -24,13 +28,22 @@ from flowpose.io.video.source import VideoFrames
 N_FRAMES = 24
 # Larger frames are scaled down to this for the timing, as RAFT would need too much memory.
 MAX_SIDE_PX = 854
-# That of DAVIS.
+# The frame rate that is assumed for a folder of images. DAVIS has this rate.
 FOLDER_HZ = 24
 
 
 def time_flows(frames: np.ndarray, fps: float) -> list[float]:
-    """Measure the CPU time per pair of `video_flow` and RAFT, s."""
-    # These are imported late, so that they do not count for the memory.
+    """Measure the CPU time per frame pair of `flowpose.video_flow` and of torchvision's RAFT.
+
+    Args:
+        frames: The RGB frames as uint8, shape (T, H, W, 3). `video_flow` processes all of them,
+            which includes finding the poses. RAFT runs only on the first pair.
+        fps: The frame rate in Hz.
+
+    Returns:
+        The median times of `video_flow` and of RAFT, in seconds per pair.
+    """
+    # These imports come late, so that they do not add to the measured peak memory.
     import torch
     from torchvision.models.optical_flow import raft_large
 
@@ -49,7 +62,19 @@ def time_flows(frames: np.ndarray, fps: float) -> list[float]:
 
 
 def time_on_cores(video: Path, fps: float | None, n_cores: int) -> float:
-    """Measure the wall time per pair of the flow alone, s. Call it in a new process."""
+    """Measure the wall time per frame pair of `flowpose.video_flow` on a given number of cores.
+
+    Only the flow of the first 48 pairs is timed, and not the search for the poses. Call this
+    function in a new process, because it restricts the whole process to these cores.
+
+    Args:
+        video: A video file, or a folder of images.
+        fps: The frame rate of a folder in Hz, or None for a video file.
+        n_cores: The number of cores that the process may use.
+
+    Returns:
+        The time in seconds per pair.
+    """
     os.environ.pop("OMP_NUM_THREADS", None)
     os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:n_cores])
     flows, start = flowpose.video_flow(video, fps=fps)[: 2 * N_FRAMES], time.perf_counter()
@@ -58,6 +83,7 @@ def time_on_cores(video: Path, fps: float | None, n_cores: int) -> float:
 
 
 def main() -> None:
+    """Measure the memory and the speed on the given video, and write the table."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("video", type=Path, help="a video, or a folder of images")
     video = parser.parse_args().video

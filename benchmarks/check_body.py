@@ -1,9 +1,15 @@
-"""The error of the vertical, and the frames that are lost as flips, in filmed motion capture.
+"""Test the estimate of the vertical and the detection of pose flips on simulated camera views.
 
     python -m benchmarks.check_body FOLDER
 
-FOLDER has motion capture like resources/mocap/feet. It has nobody on a machine, so these motions
-are a doll's. All get the errors of detector_errors.py.
+FOLDER contains motion capture, laid out like resources/mocap/feet. No recording shows a person on
+an exercise machine, so these motions come from a *doll*: a stick figure that moves between two
+hand-written postures. Each motion is seen by random cameras, and gets the simulated pose errors of
+detector_errors.py.
+
+The program prints two tables. The first has the error of the estimated direction of gravity in
+degrees, for each kind of motion and camera. The second counts the correct frames that are mistaken
+for flips (sudden reversals of the depth or of left and right), and the added flips that are missed.
 """
 
 import argparse
@@ -24,7 +30,7 @@ from flowpose.guided.refinement.flips import find_flipped_frames, undo_depth_fli
 from flowpose.guided.world.ground import estimate_camera_to_world
 
 FPS = 30
-# The drift is white noise that is smoothed by this much.
+# The drift of the joints is white noise, smoothed over time by a Gaussian with this sigma.
 DRIFT_SIGMA_S = 0.18
 # The camera is this far from the hips, unless it would then be lower than a phone on the floor.
 DISTANCE_M = 4
@@ -46,8 +52,9 @@ GROUPS = {
     "walking and running": ["walking", "running"],
     "other": [""],
 }
-# The joint that rests, its height in m, and two postures between which the doll moves. These are
-# the directions of trunk, thighs, shanks, feet and arms in degrees: 0 is down, and 90 is forward.
+# For each exercise: the joint that stays in place, its height in metres, and the two postures
+# between which the doll moves. A posture lists the directions of the trunk, thighs, shanks, feet
+# and arms in degrees, where 0 is down and 90 is forward.
 MACHINES = {
     "rowing": ("ankle", 0.25, (160, 130, 10, 135, 85), (210, 78, 70, 140, 40)),
     "cycling": ("hip", 0.95, (135, 70, -40, 75, 45), (135, 30, -5, 70, 45)),
@@ -59,13 +66,23 @@ MACHINES = {
     "push-ups": ("ankle", 0.18, (105, -75, -75, 10, 0), (95, -85, -85, 5, -60)),
     "hanging leg raises": ("hip", 1.2, (180, 0, 0, 60, 180), (195, 90, 80, 150, 175)),
 }
-# Each direction of a doll differs from these by so much, as a standard deviation.
+# The standard deviation of a doll's random deviation from each of these directions.
 POSTURE_SIGMA_DEG = 5
 SLOPE_DEG = 12
 
 
 def move_doll(rng: np.random.Generator, machine: str) -> Points3D:
-    """Return two cycles on one of the `MACHINES`, as WITH_FEET in m with y up."""
+    """Animate a stick figure that does two repetitions of an exercise, such as rowing.
+
+    The figure's two postures are those of `MACHINES`, with random deviations of a few degrees.
+
+    Args:
+        rng: The random generator for these deviations.
+        machine: The name of the exercise, a key of `MACHINES`.
+
+    Returns:
+        The `WITH_FEET` joints of 4 s at 30 Hz, in metres with y up, shape (120, 18, 3).
+    """
     anchor, height, *postures = MACHINES[machine]
     first, second = np.radians(postures + rng.normal(0, POSTURE_SIGMA_DEG, 5))
     phase = np.linspace(0, 4 * np.pi, 4 * FPS)[:, None]
@@ -87,14 +104,34 @@ def move_doll(rng: np.random.Generator, machine: str) -> Points3D:
 
 
 def walk_uphill(joints: Points3D) -> Points3D:
-    """Put a walk on a slope that rises from its start to its end. The body stays upright."""
+    """Turn a walk on level ground into a walk up a slope of 12 degrees, with the body upright.
+
+    Args:
+        joints: The joints in metres with y up, shape (T, J, 3).
+
+    Returns:
+        The joints, raised in each frame according to how far the hips have come on the line from
+        the start of the walk to its end.
+    """
     way = (joints[-1, HIPS] - joints[0, HIPS]).mean(0) * [1, 0, 1]
     rise = joints[:, HIPS].mean(1) @ way / np.linalg.norm(way) * np.tan(np.radians(SLOPE_DEG))
     return joints + rise[:, None, None] * [0, 1, 0]
 
 
 def list_motions(recordings: list[Recording], n: int) -> Iterator[tuple[str, Points3D]]:
-    """Yield up to n motions of each group, with its name."""
+    """Select the motions on which the estimate of the vertical is tested, grouped by activity.
+
+    The groups are those of `GROUPS`, walks that are put on a slope, and a stick figure on each
+    exercise machine. Recordings are cut to 15 s.
+
+    Args:
+        recordings: The motion capture to choose from.
+        n: The number of motions per group. A group with fewer recordings repeats them. Each machine
+            gets n // 2 motions.
+
+    Yields:
+        The name of the group, and the `WITH_FEET` joints in metres with y up, shape (T, 18, 3).
+    """
     rng = np.random.default_rng(0)
     groups = defaultdict(list)
     for _, activity, joints in recordings:
@@ -111,7 +148,20 @@ def list_motions(recordings: list[Recording], n: int) -> Iterator[tuple[str, Poi
 
 
 def film(rng: np.random.Generator, joints: Points3D, camera: str) -> tuple[Points3D, np.ndarray]:
-    """Return the joints with errors and the true vertical, in the axes of one of the `CAMERAS`."""
+    """Simulate the 3D pose that would be estimated from a random camera's view of a motion.
+
+    All joints get a bias, a slow drift and jitter. The legs also get the typical faults of a
+    detector, such as left/right swaps. No image is rendered.
+
+    Args:
+        rng: The random generator for the camera and the errors.
+        joints: The true `WITH_FEET` joints at 30 Hz, in metres with y up, shape (T, 18, 3).
+        camera: A key of `CAMERAS`, which gives the ranges of the camera's pitch and roll.
+
+    Returns:
+        The joints with errors in metres, shape (T, 18, 3), and the true upward unit vector, shape
+        (3,). Both are in camera coordinates: x right, y down and z forward.
+    """
     pitch, roll = (rng.uniform(*limits) for limits in CAMERAS[camera])
     angles = rng.uniform(0, 360), pitch, roll * rng.choice([-1, 1])
     turn = Rotation.from_euler("yxz", angles, degrees=True).as_matrix()
@@ -130,7 +180,16 @@ def film(rng: np.random.Generator, joints: Points3D, camera: str) -> tuple[Point
 
 
 def check_vertical(recordings: list[Recording], n: int) -> pd.DataFrame:
-    """Return the mean error of the vertical in degrees, for each group and camera."""
+    """Measure the error of the direction of gravity that flowpose estimates from a person's poses.
+
+    Args:
+        recordings: The motion capture, which is seen by simulated cameras.
+        n: The number of motions in each group of activities.
+
+    Returns:
+        The mean angle between the estimated and the true vertical in degrees, with a row for each
+        group of activities and a column for each kind of camera.
+    """
     rng = np.random.default_rng(0)
     rows = []
     for group, joints in list_motions(recordings, n):
@@ -143,7 +202,20 @@ def check_vertical(recordings: list[Recording], n: int) -> pd.DataFrame:
 
 
 def check_flips(recordings: list[Recording]) -> pd.Series:
-    """Count the true frames that pass as flips, and the frames of added flips that are missed."""
+    """Count the false alarms and the misses of the detection of sudden flips in a 3D pose.
+
+    Each recording is first tested without a flip, so that every detection is a false alarm.
+    Recordings of at least 3 s are then tested with a mirrored depth, and with left and right
+    exchanged, for about a second in their middle.
+
+    Args:
+        recordings: The motion capture, which gets simulated pose errors.
+
+    Returns:
+        Counts by name. The false alarms are the frames that were discarded ("hidden") or wrongly
+        mirrored ("mirrored"), and the recordings with any such frame ("with a loss"). An added flip
+        is "missed" if one of its fully flipped frames is neither repaired nor discarded.
+    """
     rng = np.random.default_rng(0)
     counts: Counter[str] = Counter()
     for recording in recordings:
@@ -156,7 +228,7 @@ def check_flips(recordings: list[Recording]) -> pd.Series:
         counts.update({"frames": len(time), "hidden": is_lost.sum(), "mirrored": is_changed.sum()})
         if time[-1] < 3:
             continue
-        # The flip takes 0.2 s, and is undone after 0.8 s.
+        # The flip builds up over 0.2 s, lasts for 0.6 s, and fades over 0.2 s.
         share = np.interp(time - time.mean(), [-0.5, -0.3, 0.3, 0.5], [0, 1, 1, 0])
         for kind, flipped in {"depth": joints * [1, 1, -1], "sides": joints[:, MIRRORED]}.items():
             seen = joints + share[:, None, None] * (flipped - joints)
@@ -168,6 +240,7 @@ def check_flips(recordings: list[Recording]) -> pd.Series:
 
 
 def main() -> None:
+    """Read the motion capture, and print the errors of the vertical and the counts of flips."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
     parser.add_argument("--people", default="test", choices=["training", "validation", "test"])

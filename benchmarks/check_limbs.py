@@ -1,10 +1,14 @@
-"""How exact the flexions of knees and elbows are, and how well the wrong ones are marked.
+"""Measure the error of knee and elbow flexion, and how well wrong angles are marked as uncertain.
 
     python -m benchmarks.check_limbs FOLDER [--view any] [--write]
 
-FOLDER has motion capture like resources/mocap/feet. It has few wide stances and held poses, so
-these are a doll's. Each motion is filmed, lifted and refined. `--write` puts the table into
-docs/exports.md.
+FOLDER contains motion capture, laid out like resources/mocap/feet. The recordings have few wide
+stances and held poses, so these come from a *doll*: a stick figure with hand-written postures. Each
+motion is projected into a random camera and gets simulated detector errors. The guided method then
+lifts it to 3D and refines it.
+
+The program prints a table with the errors of the angles that flowpose marks as certain and as
+uncertain. `--write`, which `make results-limbs` passes, also puts the table into docs/exports.md.
 """
 
 import argparse
@@ -35,16 +39,17 @@ from tools.pages import make_table, write_results
 
 FPS = 30
 IMAGE_SIZE = 1920, 1080
-# Every second frame of so many seconds is filmed, to save time.
+# To save time, only every second frame of at most 4 s is used.
 FRAME_STEP = 2
 DURATION_S = 4
-# The camera is in front of the person or anywhere, up to this angle to either side.
+# The camera's largest angle to either side of the person's front, for each value of --view.
 VIEWS_DEG = {"front": 20, "any": 180}
-# It looks down by an angle in this range, from this far beyond the nearest place of the person.
+# The ranges of the camera's downward pitch, and of its distance beyond the farthest point that the
+# hips reach from their mean position.
 PITCH_DEG = -5, 15
 DISTANCE_M = 2.5, 5
 FOCAL_LENGTH_PX = 1000
-# The errors of the detector drift like white noise that is smoothed by this much.
+# The detector's drift is white noise, smoothed over time by a Gaussian with this sigma.
 DRIFT_SIGMA_S = 0.3
 # What the refinement gets: whether the keypoints have errors, and whether there is a 3D estimate.
 SOURCES = {
@@ -78,20 +83,32 @@ POSTURES = {
     "hands at the shoulders": (_DOWN, _DOWN, (8, 8, 60, 205)),
     "half curl": (_DOWN, _DOWN, (8, 8, 0, 75)),
 }
-# The direction of each limb differs from its posture by so much, as a standard deviation.
+# The standard deviation of each limb's random deviation from its posture.
 POSTURE_SIGMA_DEG = 5
-# CMU's wrists are too near the elbows. Shorter forearms than this fraction are made so long.
+# In the CMU data, the wrists are too near the elbows. So forearms are lengthened to at least this
+# fraction of the upper arm.
 MIN_FOREARM_PER_UPPER_ARM = 0.85
 
 
 def move_doll(rng: np.random.Generator, posture: str, *, holds: bool) -> Joints3D:
-    """Return a doll in one of the `POSTURES`, in m at 30 Hz. It faces +z, and y is up."""
+    """Animate a stick figure with random proportions in a posture such as a squat.
+
+    Args:
+        rng: The random generator for the bone lengths and for small deviations from the posture.
+        posture: A key of `POSTURES`.
+        holds: If true, the figure holds the posture. Otherwise, it moves twice from standing into
+            the posture and back.
+
+    Returns:
+        The `METRO_14` joints of 4 s at 30 Hz in metres, shape (120, 14, 3). The figure faces +z,
+        and y is up.
+    """
     phase = np.linspace(0, 4 * np.pi, DURATION_S * FPS)[:, None, None]
     progress = np.ones_like(phase) if holds else (1 - np.cos(phase)) / 2
     right_leg, left_leg, arms = POSTURES[posture]
     angles = _DOWN + progress * (np.array([right_leg, left_leg, arms, arms]) - _DOWN)
     angles += rng.normal(0, POSTURE_SIGMA_DEG, (4, 2)).repeat(2, axis=1)
-    # Both have the axes frame, bone, leg or arm, and side.
+    # Both arrays have four axes: the frame, the bone, leg or arm, and the side.
     abduction, flexion = np.radians(angles).reshape(-1, 2, 2, 2, 2).transpose(3, 0, 4, 1, 2)
     outward = np.array([-1, 1])
     x, y = outward * np.sin(abduction), -np.cos(abduction)
@@ -111,7 +128,18 @@ def move_doll(rng: np.random.Generator, posture: str, *, holds: bool) -> Joints3
 
 
 def cut_recording(rng: np.random.Generator, recording: Recording) -> Joints3D:
-    """Return a random piece of a recording, turned so that the person mostly faces +z."""
+    """Cut a random piece of at most 4 s from motion capture, and turn the person to face +z.
+
+    The piece is rotated about the vertical as a whole, by the mean direction of the hips. Forearms
+    that are too short, as in the CMU data, are lengthened.
+
+    Args:
+        rng: The random generator for the start of the piece.
+        recording: The motion capture at 30 Hz.
+
+    Returns:
+        The `METRO_14` joints in metres with y up, shape (T, 14, 3).
+    """
     start = rng.integers(max(len(recording.joints) - DURATION_S * FPS, 0) + 1)
     joints = recording.joints[start : start + DURATION_S * FPS, :14].copy()
     upper_arm, forearm = np.diff(joints[:, LIMBS[1]], axis=1).swapaxes(0, 1)
@@ -122,7 +150,17 @@ def cut_recording(rng: np.random.Generator, recording: Recording) -> Joints3D:
 
 
 def list_motions(recordings: list[Recording], n: int, seed: int) -> Iterator[tuple[str, Joints3D]]:
-    """Yield up to n pieces of motion capture and n dolls, each with the name of its group."""
+    """Select the motions for the test of the joint angles: motion capture and stick figures.
+
+    Args:
+        recordings: The motion capture to choose from. Only recordings longer than 2 s are used.
+        n: The number of stick figures, and the maximum number of pieces of motion capture.
+        seed: The seed of all random choices.
+
+    Yields:
+        The name of the group, "motion capture" or "doll", and the `METRO_14` joints at 30 Hz in
+        metres with y up, shape (T, 14, 3).
+    """
     rng = np.random.default_rng(seed)
     recordings = [recording for recording in recordings if len(recording.joints) > 2 * FPS]
     for i in rng.permutation(len(recordings))[:n]:
@@ -135,7 +173,24 @@ def list_motions(recordings: list[Recording], n: int, seed: int) -> Iterator[tup
 def film(
     rng: np.random.Generator, joints: Joints3D, view: str, source: str, step: int = FRAME_STEP
 ) -> tuple[InitialEstimate, Joints3D]:
-    """Return the initial estimate of one of the `SOURCES`, and the true joints in the camera."""
+    """Simulate the keypoints, 3D pose and joint flow that a random camera would give for a motion.
+
+    No image is rendered. The errors are like MediaPipe's: a bias, a slow drift and jitter. The flow
+    at the joints is exact.
+
+    Args:
+        rng: The random generator for the camera and the errors.
+        joints: The true `METRO_14` joints at 30 Hz in metres, shape (T, 14, 3). The person faces
+            +z, and y is up.
+        view: "front" for a camera within 20 degrees of the person's front, or "any".
+        source: A key of `SOURCES`, which says whether the keypoints have errors, and whether there
+            is a 3D estimate.
+        step: Only every `step`-th frame is used.
+
+    Returns:
+        The input for the pose refinement, and the true joints of the same frames in camera
+        coordinates, in metres.
+    """
     joints = joints[::step] - joints[:, HIPS].mean((0, 1))
     angles = rng.uniform(-1, 1) * VIEWS_DEG[view], rng.uniform(*PITCH_DEG)
     joints = joints @ Rotation.from_euler("yx", angles, degrees=True).as_matrix().T * [1, -1, -1]
@@ -172,7 +227,17 @@ def film(
 
 
 def measure(initial: InitialEstimate, truth: Joints3D, *, has_height: bool) -> pd.DataFrame:
-    """Refine a pose, and return the true and the reported flexion of each knee and elbow."""
+    """Refine a pose with the guided method, and list its knee and elbow angles with the true ones.
+
+    Args:
+        initial: The simulated keypoints, 3D pose and joint flow.
+        truth: The true joints in camera coordinates, in metres, shape (T, 14, 3).
+        has_height: Whether the refinement is told the person's true height.
+
+    Returns:
+        A row for each knee and elbow in each frame, with the `true` and the estimated (`found`)
+        flexion in degrees, and whether flowpose marks the angle as `uncertain`.
+    """
     height = 1 / compute_height_scale(truth, 1) if has_height else None
     person = Person(initial, refine_pose(initial, PoseSettings(), height=height))
     true, found = (
@@ -184,7 +249,16 @@ def measure(initial: InitialEstimate, truth: Joints3D, *, has_height: bool) -> p
 
 
 def summarize(angles: pd.DataFrame) -> pd.Series:
-    """Compute the share of uncertain angles, and the errors of the certain and uncertain ones."""
+    """Summarise the errors of joint angles, separately for those marked as certain and uncertain.
+
+    Args:
+        angles: A row for each angle, with the columns `true` and `found` in degrees, and
+            `uncertain`. Rows with NaN are ignored.
+
+    Returns:
+        The percentage of uncertain angles and, for both kinds, the mean absolute error in degrees
+        and the percentage of angles that are wrong by more than 20 degrees.
+    """
     angles = angles.dropna()
     error, uncertain = (angles["found"] - angles["true"]).abs(), angles["uncertain"]
     return pd.Series(
@@ -199,6 +273,7 @@ def summarize(angles: pd.DataFrame) -> pd.Series:
 
 
 def main() -> None:
+    """Score all motions with each kind of input, print the table, and optionally write it."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
     parser.add_argument("--people", default="test", choices=["training", "validation", "test"])
@@ -207,7 +282,7 @@ def main() -> None:
     parser.add_argument("--write", action="store_true", help="put the table into the docs")
     args = parser.parse_args()
     recordings = list(read_recordings(args.folder, args.people))
-    # The dolls differ, too, from those on which the limits were chosen.
+    # The test also gets other dolls than those on which the thresholds were chosen.
     seed = int(args.people == "test")
     rng, tables = np.random.default_rng(seed), []
     for group, joints in list_motions(recordings, args.clips, seed):

@@ -1,9 +1,13 @@
-"""How fast the planted toes of an exported BVH slide, compared with optical motion capture.
+"""Measure how fast planted toes slide in an exported BVH file, against optical motion capture.
 
     python -m benchmarks.check_toes VIDEO MOCAP [--write]
 
 VIDEO and MOCAP are the two files of the clip "walk" in benchmarks/configs/evidence.yaml. The poses
-are estimated with the defaults of the command `flowpose`, and another library reads the BVH.
+are estimated with the defaults of the command `flowpose` and exported as BVH, which the independent
+library bvhio reads. A toe counts as planted while it hardly moves in the motion capture.
+
+The program prints percentiles of the speed of planted toes. `--write`, which `make results-toes`
+passes, also puts the table into docs/exports.md.
 """
 
 import argparse
@@ -29,7 +33,15 @@ MAX_PLANTED_M_PER_S = 0.1
 
 
 def read_bvh_toes(path: Path, n_frames: int) -> Points3D:
-    """Read the positions of both toes in a BVH file: m, y up, shape (T, 2, 3)."""
+    """Read the world positions of the right and the left toe from a BVH file.
+
+    Args:
+        path: A BVH file that flowpose has written.
+        n_frames: The number T of frames to read, from the start.
+
+    Returns:
+        The positions in metres with y up, shape (T, 2, 3).
+    """
     root = bvhio.readAsHierarchy(str(path))
     nodes = {node.Name: node for node, *_ in root.layout()}
     toes = np.empty((n_frames, len(TOES), 3))
@@ -40,18 +52,35 @@ def read_bvh_toes(path: Path, n_frames: int) -> Points3D:
 
 
 def read_mocap_toes(path: Path, time: Times) -> Points3D:
-    """Read both toes from the JSON of OpenCap's visualizer, whose clock starts with the video."""
+    """Read the positions of the right and the left toe from motion capture, at given times.
+
+    Args:
+        path: A JSON file of OpenCap's visualizer, whose clock starts with the video.
+        time: The times in seconds at which the positions are interpolated, shape (T,).
+
+    Returns:
+        The positions in metres with y up, shape (T, 2, 3).
+    """
     content = json.loads(path.read_bytes())
     toes = np.stack([content["bodies"][name]["translation"] for name in TOES.values()], axis=1)
     return resample_linear(toes, np.array(content["time"]), time)
 
 
 def measure_speeds(toes: Points3D, time: Times) -> Float[np.ndarray, "pairs 2"]:
-    """Measure the horizontal speed of each toe from one frame to the next, m/s."""
+    """Measure the horizontal speed of each toe from one frame to the next.
+
+    Args:
+        toes: The positions in metres with y up, shape (T, 2, 3).
+        time: The time of each frame in seconds, shape (T,).
+
+    Returns:
+        The speeds in m/s, shape (T-1, 2).
+    """
     return norm(np.diff(toes[..., [0, 2]], axis=0)) / np.diff(time)[:, None]
 
 
 def main() -> None:
+    """Estimate the video's poses, and print and optionally write the speeds of planted toes."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("video", type=Path)
     parser.add_argument("mocap", type=Path)

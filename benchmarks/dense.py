@@ -1,6 +1,9 @@
-"""Score `video_flow` against true flows and occlusions: `make results-dense`.
+"""Score `flowpose.video_flow` against dense true flow and occlusions: `make results-dense`.
 
-It needs the rendered scenes, and two scenes of MPI-Sintel in data/sintel.
+The program needs the rendered scenes of `make scenes`, and two scenes of MPI-Sintel in data/sintel.
+It compares the guided method with OpenCV's dense inverse search (DIS), with RAFT, and with two
+controls that lack the pose's motion or the whole pose. The table of endpoint errors (EPE) and of
+the F1 score of the occlusions is printed and written into docs/benchmarks.md.
 """
 
 import sys
@@ -24,7 +27,7 @@ from tools.pages import make_table, write_results
 SINTEL, SINTEL_SCENES = ROOT / "data/sintel/training", ["alley_2", "cave_4"]
 # RAFT is slow, so only this pair of each rendered scene is scored.
 _PAIR = 2
-# The keywords of `video_flow` in each row.
+# The keyword arguments of `video_flow` for each of flowpose's rows in the table.
 OWN_ROWS = {
     GUIDED: {},
     "control: the guided without the pose's motion": {
@@ -35,7 +38,17 @@ OWN_ROWS = {
 
 
 def score_sintel(name: str) -> dict[str, float]:
-    """Compute each method's EPE of all pixels, px. The large RAFT was trained on these scenes."""
+    """Compute the endpoint error of DIS and of the guided method's variants on one Sintel scene.
+
+    Every sixth frame pair of the final pass is scored. RAFT is left out, because it was trained on
+    these scenes.
+
+    Args:
+        name: The name of the scene, such as "alley_2".
+
+    Returns:
+        The mean endpoint error over all pixels, in pixels, by the name of the method.
+    """
     files = sorted((SINTEL / "final" / name).iterdir())
     video = np.array([cv2.imread(file, cv2.IMREAD_COLOR_RGB) for file in files])
     pairs = choose_pairs(video)
@@ -48,6 +61,14 @@ def score_sintel(name: str) -> dict[str, float]:
 
 
 def estimate_pairs(scene: LabelledClip) -> Iterator[tuple[str, FlowPair]]:
+    """Estimate the forward and backward flow of one frame pair of a scene with each method.
+
+    Args:
+        scene: A rendered scene, of which only the pair `_PAIR` is returned.
+
+    Yields:
+        The name of the method, and its two flows in pixels.
+    """
     video = scene.read_frames()
     there_and_back = video[[_PAIR, _PAIR + 1, _PAIR]]
     yield "DIS", FlowPair(*map(search_flow, there_and_back, there_and_back[1:]))
@@ -58,6 +79,12 @@ def estimate_pairs(scene: LabelledClip) -> Iterator[tuple[str, FlowPair]]:
 
 
 def score_scene(scene: LabelledClip) -> pd.DataFrame:
+    """Score the flow and the occlusions of each method on one frame pair of a rendered scene.
+
+    Returns:
+        A row for each method, with the mean endpoint error in pixels over the whole image and over
+        the person, and the F1 score of the occlusion mask.
+    """
     truth = cv2.readOpticalFlow(str(scene.folder / f"flow/{_PAIR:04}.flo"))
     occluded = cv2.imread(scene.folder / f"occlusions/{_PAIR:04}.png", cv2.IMREAD_GRAYSCALE) > 0
     person, rows = scene.read_masks()[_PAIR], {}
@@ -72,6 +99,7 @@ def score_scene(scene: LabelledClip) -> pd.DataFrame:
 
 
 def main() -> None:
+    """Score all methods on all scenes, print the table, and write it into docs/benchmarks.md."""
     if not all((SINTEL / "flow" / name).is_dir() for name in SINTEL_SCENES):
         sys.exit("MPI-Sintel is missing: unzip it in data/sintel (docs/benchmarks.md).")
     scenes = [LabelledClip("scenes", ROOT / "data/scenes" / item.name, item.fps) for item in SCENES]

@@ -1,6 +1,11 @@
-"""Check flowpose on a GPU; writes results/gpu-check.md, row by row.
+"""Check that flowpose gives correct results on a GPU, and fits its memory: `make gpu-check`.
 
-The exit status is 1 if a check fails. `--device cpu` tests this script itself, with small inputs.
+The sections run the unit tests, compare with the results of the authors' code, repeat runs, compare
+the workflow on the GPU and on the CPU, test the precision of the paper's experiment, and measure
+memory and speed. `--only` selects some of them.
+
+Each result is printed and added to results/gpu-check.md as soon as it is known. The exit status is
+1 if a check fails. `--device cpu` tests this program itself, with small inputs.
 """
 
 import argparse
@@ -39,12 +44,24 @@ Check = tuple[str, bool | None]
 
 
 def at_most(description: str, value: float, limit: float) -> Check:
-    """Check that a value does not exceed a limit."""
+    """Check that a value does not exceed a limit, and describe the result for the report.
+
+    Args:
+        description: What the value is, with its unit.
+        value: The measurement. NaN fails the check.
+        limit: The largest acceptable value.
+
+    Returns:
+        A text with the description and both numbers, and whether the check has passed.
+    """
     return f"{description}: {value:.3g} (at most {limit:g})", bool(value <= limit)
 
 
 def tests(device: torch.device) -> Iterator[Check]:
-    """The unit tests that can use the device; tests/unit/conftest.py selects them."""
+    """Run the unit tests that can use the GPU, and yield whether they have passed.
+
+    tests/unit/conftest.py selects these tests. On a CPU, only the tests of the finetuning run.
+    """
     files = (
         "tests/unit" if device.type == "cuda" else "tests/unit/paper/training/test_finetuning.py"
     )
@@ -54,7 +71,13 @@ def tests(device: torch.device) -> Iterator[Check]:
 
 
 def golden(device: torch.device) -> Iterator[Check]:
-    """The paper's method gives the results of the authors' code."""
+    """Check that the paper's method on this device gives the stored results of the authors' code.
+
+    On a CPU, only the first three quantities of tests/golden are compared.
+
+    Yields:
+        One check of all quantities together, and then up to 20 of those that are out of tolerance.
+    """
     with configure_torch(torch.get_num_threads()), tempfile.TemporaryDirectory() as folder:
         weights = Path(folder, "raft-random.pth")
         write_random_raft(weights)
@@ -67,7 +90,16 @@ def golden(device: torch.device) -> Iterator[Check]:
 
 
 def run_finetuning(precision: str, side: int, device: torch.device) -> np.ndarray:
-    """RAFT's flow after the fast finetuning."""
+    """Run the fast finetuning on three synthetic frames, and estimate their flow afterwards.
+
+    Args:
+        precision: The number format of RAFT, which starts from seeded random weights.
+        side: The width and height of the frames in pixels.
+        device: The CPU or GPU on which RAFT runs.
+
+    Returns:
+        The flow of the finetuned RAFT in pixels, shape (2, side, side, 2).
+    """
     model, scene = make_model(precision, device), make_scene(3, (side, side))
     raft, settings = RaftNetwork(model, 6, precision), FinetuningSettings()
     with configure_torch(torch.get_num_threads(), tf32=precision != "float32"):
@@ -76,7 +108,12 @@ def run_finetuning(precision: str, side: int, device: torch.device) -> np.ndarra
 
 
 def repeats(device: torch.device) -> Iterator[Check]:
-    """Two runs give the same flow: to the last digit, unless RAFT is trained."""
+    """Check that RAFT's results on this device are reproducible, in float32 and in bfloat16.
+
+    Two runs of the inference must be identical. After two finetunings, the flows may differ by 0.05
+    pixels on average. Recomputing the activations may change the loss of the second training step
+    by 1 %.
+    """
     frames = moving_frames((128, 128), 3)
     for precision in ("float32", "bfloat16"):
         first, second = (
@@ -99,7 +136,10 @@ def repeats(device: torch.device) -> Iterator[Check]:
 
 
 def experiment(device: torch.device) -> Iterator[Check]:
-    """The finetuning of config/h36m.yaml has nearly the losses that it has in float32."""
+    """Check that the precision of config/h36m.yaml changes the finetuning's loss by at most 10 %.
+
+    The mean loss of two epochs on synthetic frames is compared with the mean loss in float32.
+    """
     flow, settings = read_experiment()
     settings = settings.model_copy(update={"epochs": 2})
     losses = train_as_a_job(flow, settings, device)
@@ -111,7 +151,16 @@ def experiment(device: torch.device) -> Iterator[Check]:
 def train_as_a_job(
     flow: FlowSettings, settings: FinetuningSettings, device: torch.device
 ) -> np.ndarray:
-    """Open the network as the rule does, train it on two pairs, and return the losses."""
+    """Finetune the pretrained RAFT on two synthetic frame pairs, set up as in the rule `finetune`.
+
+    Args:
+        flow: The settings of the network, such as its precision.
+        settings: The settings of the training.
+        device: The CPU or GPU. The frames have a side of 1000 pixels on a GPU, and 128 on a CPU.
+
+    Returns:
+        The loss before each optimiser step, shape (epochs, 2).
+    """
     side, threads = SIDE_PX[device.type], torch.get_num_threads()
     scene, flow = make_scene(3, (side, side)), configure_for_training(flow, settings)
     # Random weights would amplify the rounding.
@@ -120,7 +169,11 @@ def train_as_a_job(
 
 
 def workflow(device: torch.device) -> Iterator[Check]:
-    """The toy project of the tests has the same errors as on a CPU."""
+    """Check that the tests' toy project has nearly the same errors on this device as on the CPU.
+
+    Yields:
+        For each method, one check of the flow's endpoint error and one of the pose's MPJPE.
+    """
     percent = 100 * (toy_errors(device.type) / toy_errors("cpu") - 1).abs()
     for method, difference in percent.dropna().iterrows():
         # Finetuning amplifies rounding.
@@ -130,7 +183,17 @@ def workflow(device: torch.device) -> Iterator[Check]:
 
 
 def toy_errors(device: str) -> pd.DataFrame:
-    """Run the toy project on a device, and return the mean EPE and MPJPE of each method."""
+    """Run the Snakemake workflow on the tests' toy project, and return the errors of its methods.
+
+    Args:
+        device: "cpu" or "cuda".
+
+    Returns:
+        A row for each method, with its mean `epe_px` and `mpjpe_mm`.
+
+    Raises:
+        RuntimeError: The workflow has failed.
+    """
     config = CONFIG | {"device": device}
     with tempfile.TemporaryDirectory() as folder:
         project = new_project(Path(folder), config)
@@ -144,7 +207,11 @@ def toy_errors(device: str) -> pd.DataFrame:
 
 
 def memory(device: torch.device) -> Iterator[Check]:
-    """The peak memory with frames as large as in the paper. It must fit a card of 8 GB."""
+    """Check that RAFT's inference and training fit a GPU of 8 GB, at the paper's frame size.
+
+    PyTorch may allocate at most 7 GB for frames of 1000 pixels. On a CPU, the same code runs on
+    small frames, and nothing is measured.
+    """
     side = SIDE_PX[device.type]
     frames = moving_frames((side, side), 3)
     runs = {
@@ -165,7 +232,11 @@ def memory(device: torch.device) -> Iterator[Check]:
 
 
 def speed(device: torch.device) -> Iterator[Check]:
-    """Times with frames of 512 px. The authors' way needs more than 16 GB for the paper's."""
+    """Report the times of RAFT's inference and training step, which neither pass nor fail.
+
+    The frames have a side of at most 512 pixels, because the baseline, which is the authors' way of
+    training, would need more than 16 GB at the paper's size.
+    """
     side = min(SIDE_PX[device.type], 512)
     for row in flow_rows(side, device):
         yield "{name}: {value:.3g} {unit}, baseline {baseline:.3g}".format(**row), None
@@ -178,7 +249,15 @@ SECTIONS = {
 
 
 def run_section(section: str, device: torch.device) -> Iterator[Check]:
-    """An error is a failed check, and does not stop other sections."""
+    """Run one section of the GPU check, and report an exception in it as a failed check.
+
+    Args:
+        section: A key of `SECTIONS`, such as "memory".
+        device: The CPU or GPU to check.
+
+    Yields:
+        The description of each check, and whether it has passed; None for a mere measurement.
+    """
     try:
         yield from SECTIONS[section](device)
     except Exception as error:
@@ -187,7 +266,7 @@ def run_section(section: str, device: torch.device) -> Iterator[Check]:
 
 
 def main() -> int:
-    """Run the checks and write the report. Return the exit status."""
+    """Run the checks, write the report, and return the exit status: 1 for a failure or no GPU."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", choices=SIDE_PX, default="cuda")
     parser.add_argument("--only", choices=SECTIONS, nargs="+", default=list(SECTIONS))

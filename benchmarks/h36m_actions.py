@@ -1,13 +1,16 @@
-"""Refine the poses of a simple estimator in all actions of Human3.6M: `make results-actions`.
+"""Score the guided pose refinement on all actions of Human3.6M: `make results-actions`.
 
     python -m benchmarks.h36m_actions SA_GCN CAMERAS TABLE
 
-SA_GCN is a clone of github.com/PingYu-iris/SA-GCN, which has the labels and the keypoints of a
-Stacked Hourglass network. CAMERAS is a clone of github.com/karfly/human36m-camera-parameters. The
-licence of Human3.6M applies to both. They have no videos, so there is no flow.
+SA_GCN is a clone of github.com/PingYu-iris/SA-GCN, which has the 3D labels and the 2D keypoints of
+a Stacked Hourglass network. CAMERAS is a clone of github.com/karfly/human36m-camera-parameters. The
+licence of Human3.6M applies to both. Neither has videos, so the refinement runs without optical
+flow.
 
-The estimator is a perceptron like that of Martinez et al. (ICCV 2017). It is trained here, on the
-five training subjects, and is not kept. TABLE gets a row for each recording of S9 and S11.
+The initial 3D poses come from a multilayer perceptron like that of Martinez et al. (ICCV 2017). The
+program trains it on the five training subjects, and does not save it. TABLE is the CSV file to
+write. It gets the MPJPE and PA-MPJPE of each method in each recording of the test subjects S9 and
+S11.
 """
 
 import io
@@ -34,22 +37,31 @@ from flowpose.geometry.vectors import root_relative
 
 SA_GCN_COMMIT, CAMERAS_COMMIT = "c71fdca6ccaa", "ca763788470c"
 TEST_SUBJECTS, TEST_CAMERA = ("S9", "S11"), "60457274"
-# Where the joints of METRO_14 are among the 32 labels, and among the keypoints of MPII.
+# The indices of the METRO_14 joints among Human3.6M's 32 labels, and among MPII's keypoints.
 OF_LABELS = [3, 2, 1, 6, 7, 8, 27, 26, 25, 17, 18, 19, 13, 15]
 OF_MPII = [0, 1, 2, 3, 4, 5, 10, 11, 12, 13, 14, 15, 8, 9]
 STEP, FPS = 5, 10
 N_STEPS, BATCH_SIZE, WIDTH = 8000, 192, 384
 # The perceptron's output has this unit, so that it is about 1.
 UNIT_M = 0.25
-# Grey frames, this much smaller than the videos of 1000 px, take their place.
+# Grey frames stand in for the missing videos of 1000 px, and are smaller by this factor.
 SHRINK = 10
-# The perceptron's usual error, and that error wrong by a factor of 1.5.
+# The values of the setting `error_mm` that are tried: the perceptron's typical error, and that
+# error divided and multiplied by 1.5.
 ERRORS_MM = (80, 53, 120)
 
 
 @dataclass
 class Recording:
-    """One camera's view of an action: the true joints (m), the keypoints and the camera (px)."""
+    """One camera's view of one action of Human3.6M, at 10 Hz.
+
+    Attributes:
+        subject: The name of the subject, such as "S9".
+        action: The name of the action, such as "Walking 1".
+        truth: The true `METRO_14` joints in camera coordinates, in metres, shape (T, 14, 3).
+        keypoints: The detected 2D joints in pixels, shape (T, 14, 2).
+        intrinsics: The camera's fx, fy, cx and cy in pixels.
+    """
 
     subject: str
     action: str
@@ -59,19 +71,39 @@ class Recording:
 
     @property
     def features(self) -> torch.Tensor:
-        """The rays around their centre, and that centre, both scaled to about 1."""
+        """The input of the perceptron that lifts the keypoints to 3D, shape (T, 30).
+
+        A row has the 14 keypoints in normalised image coordinates relative to their centroid, and
+        then that centroid. Both parts are scaled to a magnitude of about 1.
+        """
         rays = (self.keypoints - self.intrinsics[2:]) / self.intrinsics[:2]
         centre = rays.mean(1, keepdims=True)
         return torch.tensor(np.hstack([15 * (rays - centre), 5 * centre])).flatten(1).float()
 
 
 def git(clone: str, *arguments: str) -> bytes:
-    """Run git, so that the files are those of a fixed commit. A missing file gives no output."""
+    """Run git in a clone and return its output, which is empty if git fails.
+
+    Args:
+        clone: The folder of the clone.
+        *arguments: The git command, such as one that reads a file at a fixed commit.
+    """
     return subprocess.run(["git", "-C", clone, *arguments], capture_output=True).stdout
 
 
 def read_recordings(data: str, cameras: str) -> Iterator[Recording]:
-    """Read all views of the training subjects, and one of the test subjects."""
+    """Read the labels and keypoints of Human3.6M from two git clones, at fixed commits.
+
+    The program exits if a clone lacks its commit.
+
+    Args:
+        data: The folder of the clone of SA-GCN, with the labels and the keypoints.
+        cameras: The folder of the clone with the camera parameters.
+
+    Yields:
+        Every camera's view of each action of the training subjects, and camera 60457274's view of
+        each action of the test subjects. Views whose files are missing are skipped.
+    """
 
     def read(path: str, name: str) -> np.ndarray | None:
         content = git(data, "cat-file", "blob", f"{SA_GCN_COMMIT}:data/h36m/{path}")
@@ -98,7 +130,15 @@ def read_recordings(data: str, cameras: str) -> Iterator[Recording]:
 
 
 def train_perceptron(recordings: list[Recording]) -> nn.Module:
-    """Learn the joints around the hips from the keypoints of single frames."""
+    """Train a multilayer perceptron that lifts the 2D keypoints of a single frame to a 3D pose.
+
+    Args:
+        recordings: The training data, with keypoints and true joints.
+
+    Returns:
+        The network in evaluation mode. It maps `Recording.features` to the root-relative joints,
+        shape (T, 14, 3), in units of `UNIT_M`.
+    """
     torch.manual_seed(0)
     features = torch.cat([item.features for item in recordings])
     targets = torch.cat([torch.tensor(root_relative(item.truth)).float() for item in recordings])
@@ -118,7 +158,16 @@ def train_perceptron(recordings: list[Recording]) -> nn.Module:
 
 
 def score(recording: Recording, network: nn.Module) -> Iterator[dict[str, object]]:
-    """Yield the errors of the 12 joints of the limbs, mm, for each method."""
+    """Lift a recording's keypoints to 3D, refine the pose with each method, and score the results.
+
+    Args:
+        recording: A view of one action, with keypoints and true joints.
+        network: The trained perceptron that gives the initial 3D pose.
+
+    Yields:
+        A row for each method, with the subject, the action, and the MPJPE and PA-MPJPE of the 12
+        limb joints in mm.
+    """
     side = 1000 // SHRINK
     clip = flowpose.Clip.from_arrays(
         np.full((len(recording.truth), side, side, 3), 128, np.uint8),
@@ -147,7 +196,13 @@ def score(recording: Recording, network: nn.Module) -> Iterator[dict[str, object
 
 
 def main(data: str, cameras: str, table: str) -> None:
-    """Train the perceptron, and write the errors of all methods."""
+    """Train the perceptron, and write the errors of all methods on the test subjects.
+
+    Args:
+        data: The folder of the clone of SA-GCN, with the labels and the keypoints.
+        cameras: The folder of the clone with the camera parameters.
+        table: The path of the CSV file to write.
+    """
     # Many recordings have a few bad frames. They are scored like all others.
     logging.getLogger("flowpose").setLevel(logging.ERROR)
     recordings = list(read_recordings(data, cameras))

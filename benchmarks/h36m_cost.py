@@ -1,4 +1,9 @@
-"""Count the floating-point operations of config/h36m.yaml; writes a table of docs/reproduce.md."""
+"""Estimate the computing cost of the paper's experiment on Human3.6M: `make results-cost`.
+
+The program counts RAFT's floating-point operations with the settings of config/h36m.yaml, and
+converts them to GPU hours at an assumed speed. It needs neither a GPU nor the data set. The table
+is written into docs/reproduce.md.
+"""
 
 import numpy as np
 import torch
@@ -15,12 +20,12 @@ from tools.pages import make_table, write_results
 # The test set has about this many pairs of frames, with this height and width.
 N_PAIRS, SHAPE_PX = 27_100, (1002, 1000)
 N_CYCLES = 2
-# An assumption, and no measurement.
+# The speed of the GPU. This is an assumption, and was not measured.
 TFLOP_PER_S = 10
 
 
 def read_experiment() -> tuple[FlowSettings, FinetuningSettings]:
-    """Read the network and the finetuning of config/h36m.yaml."""
+    """Read the flow and finetuning settings of the paper's experiment from config/h36m.yaml."""
     config = yaml.safe_load((ROOT / "config/h36m.yaml").read_text())
     flow = FLOWS["raft-exact"] | config["flows"]["raft-exact"]
     finetuning = FINETUNINGS["exact"] | config["finetunings"]["exact"]
@@ -28,7 +33,19 @@ def read_experiment() -> tuple[FlowSettings, FinetuningSettings]:
 
 
 def count_tflop(iterations: int, *, trains: bool, memory_mb: float | None = None) -> float:
-    """Count the operations for one pair of frames, TFLOP. The meta device computes nothing."""
+    """Count RAFT's floating-point operations for one pair of Human3.6M's frames.
+
+    RAFT runs on PyTorch's meta device, which tracks only shapes and computes nothing.
+
+    Args:
+        iterations: The number of RAFT's update iterations.
+        trains: Whether the backward pass is included.
+        memory_mb: The memory limit of a training step. With 0, the activations are recomputed in
+            the backward pass. With None, they are stored.
+
+    Returns:
+        The number of operations in TFLOP (10^12).
+    """
     raft = RaftNetwork(raft_large().to("meta"), iterations)
     forward = raft.make_exact_pass(np.zeros((2, *SHAPE_PX, 3), np.uint8), memory_mb)
     with FlopCounterMode(display=False) as counter, torch.set_grad_enabled(trains):
@@ -39,9 +56,9 @@ def count_tflop(iterations: int, *, trains: bool, memory_mb: float | None = None
 
 
 def main() -> None:
-    """Write the table."""
+    """Count the operations of the whole experiment, and write the table into docs/reproduce.md."""
     flow, finetuning = read_experiment()
-    # After the initial flow, each cycle estimates one for its targets, and one as its result.
+    # After the initial flow, each cycle estimates one flow for its targets, and one as its result.
     n_flows = (1 + 2 * N_CYCLES) * N_PAIRS
     n_steps = N_CYCLES * finetuning.epochs * N_PAIRS
     flow_tflop = count_tflop(flow.iterations, trains=False)

@@ -1,17 +1,20 @@
-"""Convert one real recording of Human3.6M for configs/h36m_sample.yaml and good_poses.yaml.
+"""Convert one real recording of Human3.6M, with estimated poses, to inputs for the workflow.
 
     python -m benchmarks.h36m_sample CHECKOUT FOLDER
 
-CHECKOUT is github.com/rep-ai/c2f3d_pose at commit 91b4b3d6. It has the images and the labels of S9,
-Posing 1, at 10 Hz, and the output of the coarse-to-fine network ("C2F") of Pavlakos et al. (CVPR
-2017). The licence of Human3.6M applies to these files.
+`make results-h36m` and the related targets run this program. The configs that read its output are
+in benchmarks/configs, such as h36m_sample.yaml and good_poses.yaml.
 
-FOLDER gets the images of camera 55011271, and these files in the format `npz`:
+CHECKOUT is github.com/rep-ai/c2f3d_pose at commit 91b4b3d6. It has the images and the labels of
+subject S9 in the action "Posing 1" at 10 Hz, and the output of the coarse-to-fine network ("C2F")
+of Pavlakos et al. (CVPR 2017). The licence of Human3.6M applies to these files.
 
-    labels.npz   the truth
-    limbs.npz    the same without neck and head
+FOLDER gets the images of camera 55011271, and these files in flowpose's format `npz`:
+
+    labels.npz   the true joints
+    limbs.npz    the true joints without neck and head
     c2f.npz      C2F's poses
-    c2f-50.npz   a simulated estimator that has 50 % of C2F's error in each joint, and so on
+    c2f-50.npz   a simulated estimator with 50 % of C2F's error in each joint; also 75 and 25 %
 """
 
 import shutil
@@ -29,9 +32,9 @@ from flowpose.arrays import Joints2D, Joints3D
 from flowpose.geometry.skeletons import HEAD, METRO_14, NECK
 from flowpose.io.datasets.h36m_cameras import H36mCamera
 
-# Where the joints of METRO_14 are among C2F's 17. Its left leg comes first.
+# The indices of the METRO_14 joints among C2F's 17 joints, which list the left leg first.
 ORDER = [6, 5, 4, 1, 2, 3, 16, 15, 14, 11, 12, 13, 8, 10]
-# The network names one cell of a cube with this side for each joint.
+# For each joint, C2F predicts one voxel in a cube with this many voxels along each side.
 N_CELLS = 64
 # The side of the person's box is this multiple of the labels' `scale`.
 BOX_PX_PER_SCALE = 200
@@ -42,7 +45,19 @@ ERROR_PERCENTAGES = (75, 50, 25)
 
 
 class Decoder:
-    """Converts C2F's cells to joints. It does not use the 3D labels."""
+    """Converts the voxel indices that the C2F pose network predicts to 2D and 3D joints.
+
+    The person's distance from the camera is chosen so that the bones have the mean lengths of the
+    training subjects. The 3D labels of the recording are not used.
+
+    Args:
+        checkout: The folder of the checkout of rep-ai/c2f3d_pose.
+
+    Attributes:
+        depths_mm: The depth of each layer of voxels, relative to the person's distance.
+        bone_lengths_mm: The mean length of each bone in the training subjects.
+        bones: The indices of the parent and the child joint of each bone.
+    """
 
     def __init__(self, checkout: Path) -> None:
         data = checkout / "matlab/utils/data"
@@ -62,7 +77,17 @@ class Decoder:
     def decode(
         self, cells: np.ndarray, centre: np.ndarray, scale: float, intrinsics: np.ndarray
     ) -> tuple[Float[np.ndarray, "17 2"], Float[np.ndarray, "17 3"]]:
-        """Convert a frame's cells (17, 3), counted from 1, to px and to camera coordinates in m."""
+        """Convert the voxel indices of one frame's 17 joints to pixels and camera coordinates.
+
+        Args:
+            cells: The x, y and depth index of each joint, from 1 to 64, shape (17, 3).
+            centre: The centre of the person's bounding box in pixels, shape (2,).
+            scale: The side of that box, in units of 200 pixels.
+            intrinsics: The camera matrix, shape (3, 3).
+
+        Returns:
+            The 2D joints in pixels, and the 3D joints in camera coordinates in metres.
+        """
         half_side = scale * BOX_PX_PER_SCALE / 2
         first, last = np.round(centre - half_side) + 1, np.round(centre + half_side) + 1
         pixels = first + (cells[:, :2] - 0.5) * (last - first + 1) / N_CELLS
@@ -79,17 +104,28 @@ class Decoder:
 
 
 def read_mat(path: Path, name: str) -> Any:
-    """Read a variable of a MATLAB file."""
+    """Read the variable `name` from a MATLAB file, with its structs converted to dictionaries."""
     return loadmat(path, simplify_cells=True)[name]
 
 
 def write_joints(path: Path, joints_2d: Joints2D, joints_3d: Joints3D) -> None:
-    """Write joints in px and in m in the format `npz`."""
+    """Write the `METRO_14` joints of a sequence to a file in flowpose's format `npz`.
+
+    Args:
+        path: The file to write.
+        joints_2d: The joints in pixels, shape (T, 14, 2).
+        joints_3d: The joints in camera coordinates, in metres, shape (T, 14, 3).
+    """
     np.savez(path, joints=METRO_14.joints, joints_2d=joints_2d, joints_3d=joints_3d)
 
 
 def main(checkout: Path, folder: Path) -> None:
-    """Write the images, the labels and C2F's poses."""
+    """Write the images, the labels, C2F's poses and the simulated better poses of the recording.
+
+    Args:
+        checkout: The folder of the checkout of rep-ai/c2f3d_pose.
+        folder: The output folder, which is created if needed.
+    """
     sample = checkout / "data/h36m-sample"
     if not sample.is_dir():
         sys.exit(f"{sample}: no such folder (is {checkout} a checkout of rep-ai/c2f3d_pose?)")

@@ -1,4 +1,7 @@
-"""Functions that measure time, and write the table of benchmarks."""
+"""Time functions, and write the tables of the speed benchmarks to results/.
+
+This module is shared by the `bench*` programs, and is not a program itself.
+"""
 
 import os
 import statistics
@@ -12,7 +15,7 @@ REPEATS = int(os.environ.get("REPEATS", "3"))
 
 
 def _time_call(run: Callable[[], object], clock: Callable[[], float]) -> float:
-    """Measure the time of a call, s."""
+    """Call a function once, and return the seconds that have passed on the given clock."""
     start = clock()
     run()
     return clock() - start
@@ -21,10 +24,17 @@ def _time_call(run: Callable[[], object], clock: Callable[[], float]) -> float:
 def time_alternately(
     *runs: Callable[[], object], clock: Callable[[], float] = time.perf_counter
 ) -> tuple[float, ...]:
-    """Time functions alternately, so that changes in the speed of the machine affect all of them.
+    """Time several functions in alternation, so that a change of the machine's speed affects all.
 
-    Each is called once more at first, as a warm-up. Returns the median time of each, s.
-    By default, that is the wall time.
+    Each function is called once as a warm-up, and then `REPEATS` times for the measurement.
+
+    Args:
+        *runs: The functions to time, which take no arguments.
+        clock: The clock in seconds. The default measures wall time, and `time.process_time`
+            measures CPU time.
+
+    Returns:
+        The median time of each function in seconds, in the order of `runs`.
     """
     for run in runs:
         run()
@@ -35,7 +45,18 @@ def time_alternately(
 def make_row(
     name: str, value: float, unit: str, baseline: float | None = None
 ) -> dict[str, object]:
-    """Make a row of the table of benchmarks. Its `ratio` is the baseline divided by the value."""
+    """Make one row of a benchmark table, which compares a measured value with its baseline.
+
+    Args:
+        name: A description of what was measured.
+        value: The measurement.
+        unit: The unit of the value and of the baseline, such as "s".
+        baseline: The measurement to compare with, or None if there is none.
+
+    Returns:
+        The four arguments by their names, and the `ratio` of the baseline to the value. For times,
+        a ratio above 1 is a speed-up.
+    """
     return {
         "name": name,
         "value": value,
@@ -46,9 +67,15 @@ def make_row(
 
 
 def write_rows(rows: Iterable[dict[str, object]], name: str = "bench.csv") -> None:
-    """Print the rows of `make_row` as a table, and write it to a file in results/."""
+    """Print the rows of a benchmark as a table, and write them to a CSV file in results/.
+
+    Args:
+        rows: The measurements, as `make_row` returns them.
+        name: The name of the file, which is replaced if it exists.
+    """
     measured = list(rows)
-    # Only after the measurements: the peak memory of a child process counts that of its parent.
+    # pandas is imported only after the measurements, because the peak memory of a child process
+    # includes that of its parent.
     import pandas as pd
 
     table = pd.DataFrame(measured)

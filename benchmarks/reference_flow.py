@@ -1,8 +1,8 @@
-"""Inference and finetuning of RAFT as in the authors' code, for comparison.
+"""Run and finetune RAFT in the way of the authors' code, as the baseline of the speed benchmarks.
 
-It lacks the optimisations of flowpose: the flow of every iteration is upsampled, everything is in
-float32, the gradient of every lookup is as large as the correlation volume, Adam is not fused, and
-features of a frame are computed again for each pair.
+This code deliberately lacks flowpose's optimisations. It upsamples the flow of every iteration,
+computes everything in float32, and encodes a frame again for each pair. The gradient of every
+correlation lookup is as large as the whole correlation volume, and Adam is not fused.
 """
 
 import numpy as np
@@ -15,7 +15,16 @@ ITERATIONS = 20
 
 
 def finetune_step_by_step(model: RAFT, frames: np.ndarray, targets: np.ndarray) -> list[float]:
-    """Finetune with one step for each pair of frames. Returns the loss before each step."""
+    """Finetune RAFT for one epoch in the authors' way, with one Adam step for each frame pair.
+
+    Args:
+        model: RAFT, which is trained in place.
+        frames: The RGB frames as uint8, shape (T, H, W, 3). H and W must be multiples of 8.
+        targets: The target flow of each pair in pixels, shape (T-1, H, W, 2).
+
+    Returns:
+        The smooth L1 loss before each step.
+    """
     adam = torch.optim.Adam(model.parameters(), lr=1e-5, foreach=False)
     losses = []
     for t in range(len(frames) - 1):
@@ -30,13 +39,24 @@ def finetune_step_by_step(model: RAFT, frames: np.ndarray, targets: np.ndarray) 
 
 
 def estimate_pair_by_pair(model: RAFT, frames: np.ndarray) -> list[np.ndarray]:
-    """Estimate the flow of each pair of frames, px, without gradients."""
+    """Estimate the forward flow in the authors' way, with a separate call of RAFT for each pair.
+
+    Args:
+        model: torchvision's RAFT, already on its device.
+        frames: The RGB frames as uint8, shape (T, H, W, 3). H and W must be multiples of 8.
+
+    Returns:
+        The T-1 flow fields in pixels, each of shape (1, 2, H, W).
+    """
     with torch.no_grad():
         return [_estimate_pair(model, frames, t).cpu().numpy() for t in range(len(frames) - 1)]
 
 
 def _estimate_pair(model: RAFT, frames: np.ndarray, t: int) -> Tensor:
-    """The flow after the last iteration. The sides of the frames must be multiples of 8."""
+    """Run RAFT on frames t and t+1, and return its final flow in pixels, shape (1, 2, H, W).
+
+    The height and the width of the frames must be multiples of 8.
+    """
     device = next(model.parameters()).device
     pair = torch.tensor(frames[t : t + 2], device=device).permute(0, 3, 1, 2).float()
     images = 2 * (pair / 255) - 1

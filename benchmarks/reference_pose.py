@@ -1,4 +1,7 @@
-"""The pose refinement as in the authors' code, frame by frame, for comparison."""
+"""Optimise a pose in the way of the authors' code, as the baseline of the speed benchmark.
+
+Like that code, this module deliberately loops over the frames and the joints in Python.
+"""
 
 import numpy as np
 import torch
@@ -14,7 +17,19 @@ CROP_SIZE_PX = 224
 def refine_frame_by_frame(
     initial: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int
 ) -> list[float]:
-    """Refine a pose with Adam. Returns the loss before each step."""
+    """Minimise the paper's pose energy with Adam, frame by frame as the authors' code does.
+
+    The function exists only to be timed, so it does not return the optimised joints.
+
+    Args:
+        initial: The initial 3D pose of T frames, with its weak-perspective camera.
+        keypoints: The detected 2D joints in pixels, with their confidences.
+        flow: The optical flow in pixels, shape (T-1, H, W, 2).
+        steps: The number of optimiser steps.
+
+    Returns:
+        The loss before each step.
+    """
     joints = torch.tensor(initial.joints_3d, requires_grad=True)
     camera = torch.tensor(initial.paper.weak_camera.parameters, requires_grad=True)
     adam = torch.optim.Adam([joints, camera], lr=1e-3)
@@ -29,7 +44,12 @@ def refine_frame_by_frame(
 
 
 def _compute_energy(joints, camera, initial: Pose, keypoints: Keypoints, flow) -> Tensor:
-    """The sum of all terms, as the mean over frames."""
+    """Compute the paper's pose energy in a loop over the frames, and return its mean per frame.
+
+    The terms keep the joints near the 2D keypoints and the initial pose, make them move with the
+    optical flow, and penalise changes of the camera, the joints and the bone lengths between
+    frames.
+    """
     smooth_l1 = nn.SmoothL1Loss(reduction="sum")
     distance = nn.PairwiseDistance()
     weights = PaperWeights()
@@ -59,14 +79,14 @@ def _compute_energy(joints, camera, initial: Pose, keypoints: Keypoints, flow) -
 
 
 def _project(joints: Tensor, camera: Tensor, crop, t: int) -> Tensor:
-    """Project the joints of frame t with its weak-perspective camera, px."""
+    """Project the 3D joints of frame t to pixels, with its weak-perspective camera and crop."""
     normalized = camera[0] * (joints[:, :2] + camera[1:])
     start = torch.tensor(crop.start[t], dtype=torch.float32)
     return ((normalized + 1) * 0.5 * CROP_SIZE_PX + start - crop.size // 2) * (1 / crop.scale[t])
 
 
 def _sample_flow(flow: np.ndarray, pixels: Tensor) -> np.ndarray:
-    """The flow at each joint, interpolated bilinearly; 0 for joints outside the image."""
+    """Interpolate the flow bilinearly at each joint. Joints outside the image get a flow of 0."""
     height, width = flow.shape[:2]
     joint_flow = np.zeros((len(pixels), 2))
     for joint in range(len(pixels)):

@@ -1,11 +1,15 @@
-"""The scenes: who moves how, in which clothes, before which camera."""
+"""The definitions of the scenes that `make scenes` renders: body, clothes, motion and camera.
+
+`SCENES` are short videos, `LARGE_SCENES` have a higher resolution, and `LONG_SCENES` have enough
+frames for a finetuning.
+"""
 
 from dataclasses import dataclass
 from functools import partial
 
 from benchmarks.scenes.clothing import Outfit
 
-# anny's parameters. Its gender is 0 for men and 1 for women.
+# The shape parameters of the body model anny. Its gender is 0 for men and 1 for women.
 MAN = {"gender": 0.0, "age": 0.75, "height": 0.42, "muscle": 0.6}
 HEAVY_MAN = {"gender": 0.0, "age": 0.85, "height": 0.35, "weight": 1.0, "muscle": 0.3}
 THIN_MAN = {"gender": 0.1, "age": 0.7, "height": 0.5, "weight": 0.2}
@@ -15,23 +19,39 @@ HEAVY_WOMAN = {"gender": 1.0, "age": 0.8, "height": 0.38, "weight": 1.0, "muscle
 
 @dataclass(frozen=True)
 class Scene:
-    """One video."""
+    """The description of one rendered video of a moving person.
+
+    Attributes:
+        name: The name of the output folder, which also selects the motion and the random seed.
+        phenotype: The shape parameters of the body model anny, each from 0 to 1.
+        outfit: The person's clothes.
+        azimuth_deg: The side from which the person is seen in the middle of the video: 0 shows the
+            front, and 90 the right side.
+        distance_m: The horizontal distance from the camera to the person in the middle of the
+            video.
+        camera_height_m: The height of the camera above the floor.
+        camera_speed_m_s: The speed at which the camera moves to the right.
+        pan_deg_s: The speed at which the camera turns to the right.
+        fps: The frame rate in Hz.
+        n_frames: The length of the video.
+        width_px: The width of the frames. Their height is three quarters of it.
+    """
 
     name: str
     phenotype: dict[str, float]
     outfit: Outfit
-    azimuth_deg: float  # in the middle of the video: 0 shows the front, 90 the right side
+    azimuth_deg: float
     distance_m: float
     camera_height_m: float = 1.3
-    camera_speed_m_s: float = 0.0  # to the right
-    pan_deg_s: float = 0.0  # to the right
+    camera_speed_m_s: float = 0.0
+    pan_deg_s: float = 0.0
     fps: int = 30
     n_frames: int = 12
     width_px: int = 512
 
     @property
     def motion(self) -> str:
-        """The name of its motion in resources/mocap/scenes.npz."""
+        """The name of the scene's motion capture clip in resources/mocap/scenes.npz."""
         return self.name.removesuffix("-large")
 
 
@@ -48,7 +68,8 @@ SCENES = (
     Scene("turn", HEAVY_MAN, Outfit("plain", "checks"), 140, 6.0, 2.0, 0.0, 4, fps=10),
 )
 
-# For finetunings, which need many pairs. The frames are smaller, so that a CPU can train on them.
+# Long scenes for finetunings, which need many frame pairs. The frames are small, so that a CPU can
+# train on them.
 _long = partial(Scene, n_frames=81, width_px=256)
 LONG_SCENES = (
     _long("sparring", THIN_MAN, Outfit("print", "plain", shorts=True), -30, 4.0, 1.4, 0.1, fps=15),

@@ -1,6 +1,8 @@
-"""Clothes, skin, hair and a face. Colours depend on the position at rest, so they move along.
+"""Give a body mesh procedural clothes, skin, hair and a face, for the rendered scenes.
 
-The numbers in this module are a drawing: sizes in m, and RGB from 0 to 1.
+The colour of a surface point depends only on its position in the rest pose, so the texture moves
+with the body. The unnamed numbers in this module are choices of the drawing: sizes in metres, and
+RGB values from 0 to 1.
 """
 
 from dataclasses import dataclass, replace
@@ -23,6 +25,15 @@ NOISE_CELLS = 32
 
 @dataclass(frozen=True)
 class Outfit:
+    """The clothes of a rendered person, without their colours.
+
+    Attributes:
+        top: The pattern of the shirt.
+        trousers: The pattern of the trousers.
+        long_sleeves: Whether the sleeves end at the wrists, and not on the upper arms.
+        shorts: Whether the trousers end above the knees.
+    """
+
     top: Pattern
     trousers: Pattern
     long_sleeves: bool = False
@@ -30,7 +41,22 @@ class Outfit:
 
 
 class Appearance:
-    """The look of one body in one outfit, with random colours."""
+    """The procedural texture of one body in one outfit, with random colours.
+
+    Args:
+        body: The undressed mesh in its rest pose.
+        outfit: The patterns and the cut of the clothes.
+        rng: The random generator for the colours and the noise.
+
+    Attributes:
+        body: The undressed mesh, as given.
+        outfit: The clothes, as given.
+        noise: A periodic 3D grid of Gaussian noise, for prints, folds and grain.
+        colours: The RGB base colours of the skin, top, trousers, shoes and hair, shape (5, 3).
+        attributes: For each vertex, its rest position in metres and its skinning weights for the
+            arms and for the head, shape (V, 5). Interpolate them at surface points for `paint`.
+        bridge: The rest position of the point between the eyes, in metres.
+    """
 
     def __init__(self, body: Body, outfit: Outfit, rng: np.random.Generator) -> None:
         self.body, self.outfit = body, outfit
@@ -54,13 +80,20 @@ class Appearance:
         self.bridge = np.array([0, nose[1] + 0.035, nose[2] - 0.025])
 
     def dress(self) -> Body:
-        """Return the body with the thickness of its clothes and hair."""
+        """Return a copy of the body mesh that is thickened where it has clothes, shoes or hair."""
         normals = compute_normals(self.body.vertices, self.body.faces)
         thickness = THICKNESS_M[self._segment(self.attributes)]
         return replace(self.body, vertices=self.body.vertices + thickness[:, None] * normals)
 
     def paint(self, attributes: Float[np.ndarray, "N 5"]) -> Float[np.ndarray, "N 3"]:
-        """Compute the albedo, RGB from 0 to about 1, from `self.attributes` at surface points."""
+        """Compute the colour of points on the body's surface, before lighting.
+
+        Args:
+            attributes: The values of `self.attributes`, interpolated at N surface points.
+
+        Returns:
+            The albedo as RGB from 0 to about 1.
+        """
         points, region = attributes[:, :3], self._segment(attributes)
         colour = self.colours[region]
         for garment, pattern in ((TOP, self.outfit.top), (TROUSERS, self.outfit.trousers)):
@@ -84,6 +117,7 @@ class Appearance:
         return colour * (1 + np.where(region == SKIN, 0.02, 0.08) * folds)[:, None]
 
     def _segment(self, attributes: np.ndarray) -> np.ndarray:
+        """Label surface points as skin, top, trousers, shoes or hair, from attributes (N, 5)."""
         x, y, z, arm, head = attributes.T
         shoulder, elbow, wrist, hip, knee, ankle = (
             self.body.locate(f"l_{name}")
@@ -104,7 +138,7 @@ class Appearance:
         return region
 
     def _draw_pattern(self, pattern: Pattern, points: np.ndarray) -> np.ndarray:
-        """The fraction of the second colour at each point."""
+        """Evaluate a cloth pattern at rest positions (N, 3): 0 is the base colour, 1 the other."""
         x, y, z = points.T
         if pattern == "stripes":
             return 1.0 * (y / 0.07 % 1 < 0.4)
@@ -115,4 +149,5 @@ class Appearance:
         return np.zeros(len(points))
 
     def _sample_noise(self, cells: np.ndarray) -> np.ndarray:
+        """Interpolate the periodic 3D noise at positions (N, 3), given in units of grid cells."""
         return map_coordinates(self.noise, cells.T, order=1, mode="grid-wrap")

@@ -1,4 +1,4 @@
-"""The exact forward flow, occlusions and person mask of a mesh in the room."""
+"""Compute the exact forward flow, the occlusions and the person's mask of a rendered scene."""
 
 from dataclasses import dataclass
 
@@ -8,16 +8,22 @@ from jaxtyping import Bool, Float, Int
 from benchmarks.scenes.rasterizer import Camera, rasterize
 from benchmarks.scenes.room import intersect_room
 
-# Only for rounding: depths are compared at the exact end of each flow vector.
+# This tolerance covers only rounding, as depths are compared at the exact end of each flow vector.
 DEPTH_TOLERANCE_M = 1e-6
 
 
 @dataclass(frozen=True)
 class GroundTruth:
-    """The ground truth at the centres of the pixels of the first of two frames."""
+    """The ground truth of a rendered frame pair, at the pixel centres of the first frame.
 
-    flow: Float[np.ndarray, "H W 2"]  # x and y, px
-    occluded: Bool[np.ndarray, "H W"]  # hidden in the second frame, or outside of it
+    Attributes:
+        flow: The forward optical flow in pixels, as x and y. Occluded pixels have a flow, too.
+        occluded: The mask of the pixels that are hidden in the second frame, or leave the image.
+        person: The mask of the pixels that show the person.
+    """
+
+    flow: Float[np.ndarray, "H W 2"]
+    occluded: Bool[np.ndarray, "H W"]
     person: Bool[np.ndarray, "H W"]
 
 
@@ -26,9 +32,18 @@ def compute_ground_truth(
     faces: Int[np.ndarray, "F 3"],
     cameras: tuple[Camera, Camera],
 ) -> GroundTruth:
-    """Follow the surface point of each pixel from one frame to the next, even if it is occluded.
+    """Compute the exact optical flow and the occlusions of a mesh that moves in the room.
 
-    The vertices (world, m) and the cameras are those of both frames.
+    The surface point that each pixel shows is followed into the second frame, even if it is hidden
+    there.
+
+    Args:
+        vertices: The vertices of the mesh in both frames, in world coordinates in metres.
+        faces: The vertex indices of the triangles.
+        cameras: The camera of the first and of the second frame.
+
+    Returns:
+        The flow, the occlusion mask and the person's mask of the first frame.
     """
     camera, next_camera = cameras
     pixels = camera.list_pixels()

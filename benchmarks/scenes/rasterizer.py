@@ -1,6 +1,8 @@
-"""A z-buffer rasteriser for any image points, not only for the centres of pixels.
+"""A pinhole camera and a z-buffer rasteriser in NumPy, for the rendered scenes.
 
-The centre of the upper left pixel is (0, 0). Camera axes: x right, y down, z forward.
+The rasteriser samples a mesh at arbitrary image points, and not only at pixel centres, which
+anti-aliasing and exact occlusion tests need. The centre of the upper left pixel is (0, 0). The
+camera's x axis points right, y down and z forward.
 """
 
 from dataclasses import dataclass
@@ -8,54 +10,69 @@ from dataclasses import dataclass
 import numpy as np
 from jaxtyping import Float, Int
 
-# Without it, rounding could let a point fall between two triangles that share an edge.
+# Without this tolerance, rounding could let a point fall between two triangles that share an edge.
 EDGE_TOLERANCE = 1e-9
 MIN_AREA_PX2 = 1e-12
 
 
 @dataclass(frozen=True)
 class Camera:
-    """A pinhole camera whose principal point is the centre of the image."""
+    """A pinhole camera whose principal point is the centre of the image.
 
-    rotation: Float[np.ndarray, "3 3"]  # from the world's axes to the camera's
-    position: Float[np.ndarray, "3"]  # in the world, m
+    Attributes:
+        rotation: The rotation from the world's axes to the camera's: x right, y down and z forward.
+        position: The camera's centre in world coordinates, in metres.
+        focal_px: The focal length in pixels.
+        size: The width and the height of the image in pixels.
+    """
+
+    rotation: Float[np.ndarray, "3 3"]
+    position: Float[np.ndarray, "3"]
     focal_px: float
-    size: tuple[int, int]  # width and height, px
+    size: tuple[int, int]
 
     @property
     def principal_point(self) -> Float[np.ndarray, "2"]:
+        """The centre of the image in pixels, where (0, 0) is the centre of the upper left pixel."""
         return (np.array(self.size) - 1) / 2
 
     def transform(self, points: Float[np.ndarray, "N 3"]) -> Float[np.ndarray, "N 3"]:
-        """Convert world coordinates to camera coordinates, both in m."""
+        """Convert points from world coordinates to camera coordinates, both in metres."""
         return (points - self.position) @ self.rotation.T
 
     def project(self, points: Float[np.ndarray, "N 3"]) -> Float[np.ndarray, "N 2"]:
-        """Project world points in m to image points in px."""
+        """Project points in world coordinates, in metres, to image points in pixels."""
         local = self.transform(points)
         return self.focal_px * local[:, :2] / local[:, 2:] + self.principal_point
 
     def unproject(self, pixels: Float[np.ndarray, "N 2"]) -> Float[np.ndarray, "N 3"]:
-        """Return the world directions of the rays through image points, scaled to a depth of 1."""
+        """Compute the world direction of each image point's ray, scaled to a depth of 1."""
         slopes = (pixels - self.principal_point) / self.focal_px
         return slopes @ self.rotation[:2] + self.rotation[2]
 
     def list_pixels(self) -> Float[np.ndarray, "N 2"]:
-        """Return x and y of the centres of all pixels, row by row."""
+        """List the x and y coordinates of all pixel centres of the image, row by row."""
         return np.indices(self.size[::-1], float)[::-1].reshape(2, -1).T
 
 
 @dataclass(frozen=True)
 class Fragments:
-    """The nearest surface point at each image point that a mesh covers."""
+    """The result of rasterising a mesh: the visible surface point at each covered image point.
 
-    index: Int[np.ndarray, "M"]  # of the image points
-    corners: Int[np.ndarray, "M 3"]  # the vertices of the triangle
-    barycentric: Float[np.ndarray, "M 3"]  # perspective-correct
-    depth: Float[np.ndarray, "M"]  # m
+    Attributes:
+        index: The indices of the M image points that the mesh covers.
+        corners: The vertex indices of the visible triangle at each of these points.
+        barycentric: The perspective-correct weights of these three vertices.
+        depth: The depth of the surface point in metres.
+    """
+
+    index: Int[np.ndarray, "M"]
+    corners: Int[np.ndarray, "M 3"]
+    barycentric: Float[np.ndarray, "M 3"]
+    depth: Float[np.ndarray, "M"]
 
     def interpolate(self, values: Float[np.ndarray, "V C"]) -> Float[np.ndarray, "M C"]:
-        """Interpolate values of the vertices at the surface points."""
+        """Interpolate per-vertex values, such as normals, at the visible surface points."""
         return np.einsum("mk,mkc->mc", self.barycentric, values[self.corners])
 
 
@@ -65,13 +82,21 @@ def rasterize(
     camera: Camera,
     points: Float[np.ndarray, "N 2"],
 ) -> Fragments:
-    """Find the nearest triangle at each image point that a mesh covers.
+    """Find the visible triangle of a mesh at each of some image points, with a depth test.
 
-    The vertices are in the world, m. Both sides of a triangle are visible. The points are in px,
-    and may lie outside of the image.
+    Both sides of a triangle are visible.
+
+    Args:
+        vertices: The vertices in world coordinates, in metres.
+        faces: The vertex indices of the triangles.
+        camera: The camera that sees the mesh.
+        points: The image points in pixels. They may lie between pixel centres or outside the image.
+
+    Returns:
+        The nearest surface point for each image point that the mesh covers.
 
     Raises:
-        ValueError: If a vertex is not in front of the camera.
+        ValueError: A vertex is not in front of the camera.
     """
     vertex_depth = camera.transform(vertices)[:, 2]
     if vertex_depth.min() <= 0:
@@ -97,7 +122,17 @@ def rasterize(
 
 
 def _list_candidates(triangles: np.ndarray, points: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """List the pairs of a triangle and a point in its bounding box, by a grid of 1 px."""
+    """Find all pairs of a triangle and an image point inside the triangle's bounding box.
+
+    The points are sorted into a grid with cells of one pixel, so that not all pairs must be tested.
+
+    Args:
+        triangles: The projected corners in pixels, shape (F, 3, 2).
+        points: The image points in pixels, shape (N, 2).
+
+    Returns:
+        The index of the triangle, and the index of the point, of each pair.
+    """
     a, b, c = triangles.swapaxes(0, 1)
     low, high = np.minimum(np.minimum(a, b), c), np.maximum(np.maximum(a, b), c)
     origin, end = low.min(0), high.max(0)
@@ -120,7 +155,12 @@ def _list_candidates(triangles: np.ndarray, points: np.ndarray) -> tuple[np.ndar
 
 
 def _expand_ranges(start: np.ndarray, stop: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Concatenate ranges. Return each element's range, and its value."""
+    """Concatenate the integer ranges from each `start` up to, but excluding, its `stop`.
+
+    Returns:
+        For each element, the index of its range and its value. For example, the starts [2, 7] and
+        the stops [4, 8] give [0, 0, 1] and [2, 3, 7].
+    """
     counts = stop - start
     owner = np.repeat(np.arange(len(counts)), counts)
     return owner, np.arange(len(owner)) + (stop - counts.cumsum())[owner]

@@ -1,4 +1,11 @@
-"""Render the scenes with their ground truth. See README.md in this folder."""
+"""Render synthetic videos of a moving person, with their ground truth: `make scenes`.
+
+    python -m benchmarks.scenes.render [OUTPUT] [--only walk kick]
+
+Each scene of catalog.py gets a folder in OUTPUT, by default data/scenes. The folder has the frames,
+the exact optical flow, masks of the occlusions and of the person, and the 3D joints.
+benchmarks/scenes/README.md describes these files.
+"""
 
 import argparse
 import zlib
@@ -38,7 +45,18 @@ SUBFRAME_COUNT = 13
 
 
 class Person:
-    """A dressed body, and its motion capture in m, scaled to the length of its legs."""
+    """The dressed body of a scene, with the motion capture that moves it.
+
+    Args:
+        scene: The scene, which gives the body's shape, its clothes and its motion.
+        rng: The random generator for the colours.
+
+    Attributes:
+        appearance: The texture of the skin and the clothes.
+        body: The mesh in its rest pose, thickened by the clothes.
+        mocap: The captured joints at 30 Hz in metres, shape (T, 18, 3), scaled to the length of the
+            body's legs.
+    """
 
     def __init__(self, scene: Scene, rng: np.random.Generator) -> None:
         self.appearance = Appearance(load_body(scene.phenotype), scene.outfit, rng)
@@ -53,9 +71,17 @@ class Person:
         pixels: Float[np.ndarray, "N 2"],
         light: Float[np.ndarray, "3"],
     ) -> tuple[Int[np.ndarray, "M"], Float[np.ndarray, "M 3"]]:
-        """Return the indices of the pixels that the posed body covers, and their RGB from 0 to 1.
+        """Render the posed body at some image points, with ambient and diffuse light.
 
-        The vertices are in the world, m. `light` points toward the lamp.
+        Args:
+            vertices: The vertices of the posed body in world coordinates, in metres.
+            camera: The camera that sees the body.
+            pixels: The image points to sample, in pixels.
+            light: The unit vector toward the light, in world coordinates.
+
+        Returns:
+            The indices of the image points that the body covers, and their RGB colours from 0 to
+            about 1.
         """
         fragments = rasterize(vertices, self.body.faces, camera, pixels)
         normals = fragments.interpolate(compute_normals(vertices, self.body.faces))
@@ -65,7 +91,23 @@ class Person:
 
 
 class Shot:
-    """A scene as a function of time, in s from the middle of the video."""
+    """A scene that can be rendered at any time: the person, the room, the light and the camera.
+
+    All times are in seconds from the middle of the video.
+
+    Args:
+        scene: The description of the video.
+
+    Attributes:
+        scene: The description, as given.
+        rng: The random generator for colours, light and sensor noise, seeded by the scene's name.
+        times: The time of each frame.
+        size_px: The width and the height of the frames.
+        person: The dressed body.
+        room_texture: The texture of the wall and the floor.
+        light: The unit vector toward the light, in world coordinates.
+        motion: A spline from the time to the 18 captured joints, in world coordinates in metres.
+    """
 
     def __init__(self, scene: Scene) -> None:
         self.scene = scene
@@ -88,7 +130,7 @@ class Shot:
         self.motion = CubicSpline(mocap_times, mocap)
 
     def move_camera(self, time: float) -> Camera:
-        """Return the camera at a time in s."""
+        """Compute the moving camera at a time, given in seconds from the middle of the video."""
         scene = self.scene
         tilt = np.arctan2(LOOK_AT_HEIGHT_M - scene.camera_height_m, scene.distance_m)
         pan = -np.radians(scene.pan_deg_s * time)
@@ -99,7 +141,11 @@ class Shot:
         return Camera(rotation, np.array(position), focal_px, self.size_px)
 
     def expose(self, time: float) -> UInt8[np.ndarray, "H W 3"]:
-        """Render the RGB frame whose exposure is centred on a time in s."""
+        """Render one RGB frame, with motion blur, anti-aliasing and sensor noise.
+
+        Args:
+            time: The middle of the exposure, in seconds from the middle of the video.
+        """
         # A rank-1 lattice spreads the samples evenly over the exposure and over the pixel.
         steps = np.arange(SUBFRAME_COUNT)[:, None] * [1, 3, 9]
         samples = (steps % SUBFRAME_COUNT + 0.5) / SUBFRAME_COUNT - 0.5
@@ -108,6 +154,11 @@ class Shot:
         return image.clip(0, 255).round().astype(np.uint8).reshape(*self.size_px[::-1], 3)
 
     def _draw(self, time: float, offset_px: np.ndarray) -> np.ndarray:
+        """Render the scene at one instant, with the sample of each pixel shifted by `offset_px`.
+
+        Returns:
+            The RGB colours from 0 to about 1, row by row, shape (H * W, 3).
+        """
         camera = self.move_camera(time)
         pixels = camera.list_pixels() + offset_px
         vertices, _ = pose_body(self.person.body, self.motion(time))
@@ -118,10 +169,15 @@ class Shot:
 
 
 def write_joints(path: Path, joints: Float[np.ndarray, "T 14 3"], cameras: list[Camera]) -> None:
-    """Write true joints to an npz file in the format `multiview` (resources/demo/README.md).
+    """Write a scene's true joints to an npz file in the label format `multiview`.
 
-    The joints are in the world, m, and each frame has its own camera. The format has fixed
-    cameras, so the joints are stored in camera coordinates.
+    That format (resources/demo/README.md) has only fixed cameras. So the joints are stored in
+    camera coordinates, together with a camera at the origin.
+
+    Args:
+        path: The file to write.
+        joints: The `METRO_14` joints in world coordinates, in metres.
+        cameras: The camera of each frame. All must have the same intrinsics.
     """
     local = [camera.transform(pose) for camera, pose in zip(cameras, joints, strict=True)]
     (x, y), focal = cameras[0].principal_point, cameras[0].focal_px
@@ -139,7 +195,13 @@ def write_joints(path: Path, joints: Float[np.ndarray, "T 14 3"], cameras: list[
 
 
 def write_scene(scene: Scene, folder: Path) -> None:
-    """Write the frames and the ground truth of a scene. The folder is created if needed."""
+    """Render a scene, and write its frames and its ground truth.
+
+    Args:
+        scene: The description of the video.
+        folder: The output folder, which is created if needed. It gets frames/, flow/, occlusions/,
+            persons/ and joints.npz.
+    """
 
     def name_file(kind: str, frame: int, suffix: str = ".png") -> str:
         (folder / kind).mkdir(parents=True, exist_ok=True)
@@ -164,7 +226,7 @@ def write_scene(scene: Scene, folder: Path) -> None:
 
 
 def main() -> None:
-    """Render the scenes that the command line names, one per core."""
+    """Render the scenes that the command line names, or all of them, with one process per core."""
     names = [scene.name for scene in ALL_SCENES]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("output", nargs="?", type=Path, default=Path("data/scenes"))

@@ -1,4 +1,8 @@
-"""The background: a floor at y = 0 and a wall at z = -WALL_DISTANCE_M. The world's y is up."""
+"""The background of the rendered scenes: a textured floor and a wall.
+
+The world's y axis points up. The floor is the plane y = 0, and the wall is the plane z =
+-WALL_DISTANCE_M.
+"""
 
 import cv2
 import numpy as np
@@ -13,9 +17,14 @@ PATCH_COUNT = 500
 
 
 def intersect_room(camera: Camera, pixels: Float[np.ndarray, "N 2"]) -> Float[np.ndarray, "N 3"]:
-    """Find the points of the floor or the wall (world, m) that a camera sees at image points (px).
+    """Find the points where a camera's rays hit the floor or the wall of the rendered room.
 
-    The camera must be above the floor, and each of its rays must meet the floor or the wall.
+    Args:
+        camera: The camera, which must be above the floor and in front of the wall.
+        pixels: The image points in pixels. The ray of each must hit the floor or the wall.
+
+    Returns:
+        The points in world coordinates, in metres.
     """
     rays = camera.unproject(pixels)
     _, height, z = camera.position
@@ -24,9 +33,13 @@ def intersect_room(camera: Camera, pixels: Float[np.ndarray, "N 2"]) -> Float[np
 
 
 def make_room_texture(rng: np.random.Generator) -> Float[np.ndarray, "S S 3"]:
-    """Make a texture of overlapping patches of all sizes (the dead leaves model), with grain.
+    """Make a random texture for the wall and the floor, from overlapping patches of all sizes.
 
-    It is RGB from 0 to 1. The upper half is for the wall, the lower half for the floor.
+    This is the "dead leaves" model of natural images, with added grain.
+
+    Returns:
+        A square RGB image with values from 0 to 1. The upper half is for the wall, and the darker
+        lower half is for the floor.
     """
     size = TEXTURE_SIZE_PX
     base = rng.uniform(0.4, 0.6) + rng.uniform(-0.08, 0.08, 3)
@@ -48,9 +61,15 @@ def make_room_texture(rng: np.random.Generator) -> Float[np.ndarray, "S S 3"]:
 def draw_room(
     texture: Float[np.ndarray, "S S 3"], camera: Camera, pixels: Float[np.ndarray, "N 2"]
 ) -> Float[np.ndarray, "N 3"]:
-    """Look up the room's RGB from 0 to 1. The texture is mirrored at its borders.
+    """Render the wall and the floor of the room, as a camera sees them.
 
-    `pixels` has one image point in px for each pixel of the camera, row by row.
+    Args:
+        texture: The RGB texture of `make_room_texture`. It is mirrored at its borders.
+        camera: The camera that sees the room.
+        pixels: One image point for each pixel of the camera, row by row, in pixels.
+
+    Returns:
+        The RGB colour at each image point, from 0 to 1.
     """
     x, y, z = intersect_room(camera, pixels).T
     # Fold the texture along the foot of the wall: y is 0 on the floor, z constant on the wall.

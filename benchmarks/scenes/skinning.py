@@ -1,6 +1,8 @@
-"""A skinned body, and its poses from the joint positions of motion capture.
+"""Load the body model anny, and pose it from motion capture by linear blend skinning.
 
-At rest the body faces +z, its left is +x, and y is up. All lengths are in m.
+The motion capture has only the positions of joints, so the rotations of the bones are derived from
+them. In the rest pose, the body faces +z, its left is +x, and y is up. All lengths are in metres.
+The *head* of a bone is the point where it starts.
 """
 
 from dataclasses import dataclass
@@ -25,14 +27,25 @@ BONES = {
 }
 # From the pelvis to the chest.
 SPINE = ("spine05", "spine04", "spine03", "spine02", "spine01")
-# A straight limb does not show its hinge axis. The axis at rest counts like this sine of flexion.
+# The bones of a straight limb do not determine its hinge axis. So the axis of the rest pose is
+# mixed in, with the weight that the measured axis has when the sine of the flexion is this value.
 HINGE_PRIOR = 0.4
 LEFT, UP, FORWARD = np.eye(3)
 
 
 @dataclass(frozen=True)
 class Body:
-    """A mesh at rest, and its rig. Parents come before their children."""
+    """A body mesh in its rest pose, with the skeleton that deforms it.
+
+    Attributes:
+        vertices: The rest positions in metres. The body faces +z, its left is +x, and y is up.
+        faces: The vertex indices of the triangles.
+        weights: The skinning weight of each bone at each vertex.
+        bone_heads: The rest position of the start of each bone, in metres.
+        bone_names: The names of the bones in the body model anny.
+        bone_parents: The index of each bone's parent, negative for the root. Parents come before
+            their children.
+    """
 
     vertices: Float[np.ndarray, "V 3"]
     faces: Int[np.ndarray, "F 3"]
@@ -47,11 +60,14 @@ class Body:
         return self.bone_names.index(f"{BONES[name]}.{side.upper()}")
 
     def locate(self, joint: str) -> Float[np.ndarray, "3"]:
-        """Return the position of a joint at rest."""
+        """Return the rest position of a joint such as `l_knee`, in metres."""
         return self.bone_heads[self.find_bone(joint)]
 
     def sum_weights(self, bone: int) -> Float[np.ndarray, "V"]:
-        """Return each vertex's weight of a bone and all its descendants."""
+        """Sum each vertex's skinning weights for a bone and all its descendants.
+
+        For the bone of an upper arm, the result is a soft mask of that whole arm.
+        """
         bones = [bone]
         for child, parent in enumerate(self.bone_parents):
             if parent in bones:
@@ -60,7 +76,14 @@ class Body:
 
 
 def load_body(phenotype: dict[str, float]) -> Body:
-    """Shape anny's body by its parameters from 0 to 1, such as `gender`, `age` and `weight`."""
+    """Build a body mesh of a given shape with the body model anny, which `make scenes` installs.
+
+    Args:
+        phenotype: anny's shape parameters from 0 to 1, such as `gender`, `age` and `weight`.
+
+    Returns:
+        The mesh and its skeleton in the rest pose, in metres with y up.
+    """
     # Imported here, so that the rest can be tested without it.
     import anny
 
@@ -81,12 +104,17 @@ def load_body(phenotype: dict[str, float]) -> Body:
 def pose_body(
     body: Body, mocap: Float[np.ndarray, "18 3"]
 ) -> tuple[Float[np.ndarray, "V 3"], Float[np.ndarray, "B 3"]]:
-    """Give the bones the directions of `MOCAP_JOINTS` in m, and apply linear blend skinning.
+    """Pose a body mesh like one frame of motion capture, by linear blend skinning.
 
-    The bones keep their lengths.
+    The bones take their directions from the motion capture, but retain their own lengths. The
+    midpoint of the hips is moved to that of the motion capture.
+
+    Args:
+        body: The mesh and its skeleton in the rest pose.
+        mocap: The positions of the `MOCAP_JOINTS` in metres.
 
     Returns:
-        The vertices and the heads of the bones in m. The hips are centred on those of `mocap`.
+        The posed vertices, and the start of each bone, in metres.
     """
     driven = _retarget(body, dict(zip(MOCAP_JOINTS, mocap, strict=True)))
     rotations, heads = np.empty((len(body.bone_heads), 3, 3)), np.zeros_like(body.bone_heads)
@@ -103,7 +131,16 @@ def pose_body(
 
 
 def compute_joints(body: Body, mocap: Float[np.ndarray, "T 18 3"]) -> Float[np.ndarray, "T 14 3"]:
-    """Pose a body like motion capture, and return its METRO_14 joints, m."""
+    """Pose a body like each frame of motion capture, and return the body's own joints.
+
+    Args:
+        body: The mesh and its skeleton in the rest pose.
+        mocap: The positions of the `MOCAP_JOINTS` in metres.
+
+    Returns:
+        The `METRO_14` joints in metres. They differ from the captured joints, because the body has
+        its own bone lengths.
+    """
     heads = np.array([pose_body(body, pose)[1] for pose in mocap])
     limbs = heads[:, [body.find_bone(joint) for joint in MOCAP_JOINTS[:12]]]
     neck = limbs[:, 8:10].mean(1, keepdims=True)
@@ -112,7 +149,15 @@ def compute_joints(body: Body, mocap: Float[np.ndarray, "T 18 3"]) -> Float[np.n
 
 
 def measure_leg_ratio(body: Body, mocap: Float[np.ndarray, "18 3"]) -> float:
-    """Return the length of the body's leg divided by that of the motion capture."""
+    """Compute the factor that scales motion capture to the leg length of a body mesh.
+
+    Args:
+        body: The mesh and its skeleton in the rest pose.
+        mocap: The positions of the `MOCAP_JOINTS` in one frame, in metres.
+
+    Returns:
+        The length of the body's right thigh and shank, divided by that in the motion capture.
+    """
     legs = np.array([[body.locate(joint) for joint in MOCAP_JOINTS[:3]], mocap[:3]])
     own, captured = np.linalg.norm(np.diff(legs, axis=1), axis=-1).sum(1)
     return own / captured
@@ -121,7 +166,12 @@ def measure_leg_ratio(body: Body, mocap: Float[np.ndarray, "18 3"]) -> float:
 def compute_normals(
     vertices: Float[np.ndarray, "V 3"], faces: Int[np.ndarray, "F 3"]
 ) -> Float[np.ndarray, "V 3"]:
-    """Return the unit normals of the vertices: the area-weighted means of their faces' normals."""
+    """Compute the unit normal at each vertex, as the area-weighted mean of its triangles' normals.
+
+    Args:
+        vertices: The positions of the mesh's vertices.
+        faces: The vertex indices of the triangles.
+    """
     a, b, c = vertices[faces.T]
     normals = np.cross(b - a, c - a).repeat(3, axis=0)
     sums = [np.bincount(faces.ravel(), axis, len(vertices)) for axis in normals.T]
@@ -129,7 +179,16 @@ def compute_normals(
 
 
 def _retarget(body: Body, joints: dict[str, np.ndarray]) -> dict[int, np.ndarray]:
-    """Rotations from rest to the world, by bone. Other bones rotate with their parents."""
+    """Derive the rotations of a body's bones from the joint positions of one motion capture frame.
+
+    Args:
+        body: The mesh and its skeleton in the rest pose.
+        joints: The position of each of the `MOCAP_JOINTS`, by name.
+
+    Returns:
+        The rotation matrix from the rest pose to the world, by the index of the bone. Bones that
+        are missing here rotate with their parents.
+    """
 
     def measure_trunk(locate):
         hips = locate("l_hip"), locate("r_hip")
@@ -166,14 +225,20 @@ def _retarget(body: Body, joints: dict[str, np.ndarray]) -> dict[int, np.ndarray
 
 
 def _make_frame(first: np.ndarray, second: np.ndarray) -> np.ndarray:
-    """Orthonormal columns: along `first`, toward `second`, and normal to both."""
+    """Build a rotation matrix from two directions, by orthonormalising them.
+
+    The first column is along `first`, the second is the perpendicular part of `second`, and the
+    third is their cross product.
+    """
     first, third = _normalize(first), _normalize(np.cross(first, second))
     return np.stack([first, np.cross(third, first), third], 1)
 
 
 def _slerp(start: np.ndarray, end: np.ndarray, fraction: float) -> np.ndarray:
+    """Interpolate spherically between two rotation matrices: 0 gives `start`, and 1 gives `end`."""
     return (Rotation.from_matrix(end @ start.T) ** fraction).as_matrix() @ start
 
 
 def _normalize(vectors: np.ndarray) -> np.ndarray:
+    """Scale vectors to unit length along the last axis. Zero vectors stay zero."""
     return vectors / np.maximum(np.linalg.norm(vectors, axis=-1, keepdims=True), 1e-12)

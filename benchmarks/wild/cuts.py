@@ -1,4 +1,9 @@
-"""Score the detection of cuts: in edited videos, and in clips that have a single shot."""
+"""Score the detection of cuts between shots: `make results-wild TABLES=cuts`.
+
+Edited videos with labelled hard cuts and dissolves show how many transitions are found. Clips that
+have a single shot show how many false cuts are reported. `run` writes the table into
+docs/benchmarks.md.
+"""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -10,7 +15,7 @@ from flowpose.io.video.decoding import probe_video
 from flowpose.settings import VideoSettings
 from tools.pages import make_table
 
-# The labels come with the videos. These are the first frames after hard cuts,
+# The labels come with the videos. These are the first frames after the hard cuts.
 CUTS = {
     "film18.mp4": [25, 46, 64, 92, 118, 148, 185, 207, 230, 260, 305],
     "film19.mp4": [20, 54, 79, 103, 134, 159, 183, 206, 307],
@@ -19,9 +24,10 @@ CUTS = {
     "filmtest5.mp4": [6, 13, 28, 47, 61, 81, 89],
     "news": [73, 235, 301, 370, 452, 861, 1281],
 }
-# and these are the frames of dissolves.
+# These are the frames of the dissolves.
 DISSOLVES = {"soccer": [range(89, 97), range(378, 386), range(567, 574)]}
-# The videos of each row, and the rate of those that are folders of images, Hz.
+# For each row of the table: the patterns of its videos in data/wild, and the frame rate in Hz of
+# those that are folders of images.
 _GROUPS = {
     "edited videos": (["edited/*"], 30),
     "DAVIS": (["DAVIS/*/frames", "nobody/*/frames"], 24),
@@ -31,7 +37,20 @@ _GROUPS = {
 
 
 def score_cuts(found: Sequence[int], cuts: Sequence[int], dissolves: Sequence[range]) -> Counter:
-    """A hard cut must be found at its very frame. A second cut in a dissolve is false."""
+    """Compare the cuts that were detected in one video with its labelled cuts and dissolves.
+
+    A hard cut counts only if it is detected at exactly its frame. A dissolve counts if a cut is
+    detected within it, and any further cut there is false.
+
+    Args:
+        found: The first frame after each detected cut.
+        cuts: The first frame after each labelled hard cut.
+        dissolves: The frames of each labelled dissolve.
+
+    Returns:
+        The numbers of labelled `cuts` and `dissolves`, of detected hard cuts (`hits`) and dissolves
+        (`gradual`), and of `false` detections.
+    """
     hits = len(set(found) & set(cuts))
     gradual = sum(any(cut in frames for cut in found) for frames in dissolves)
     false = len(found) - hits - gradual
@@ -41,6 +60,10 @@ def score_cuts(found: Sequence[int], cuts: Sequence[int], dissolves: Sequence[ra
 
 
 def _score_video(video: Path, fps: int) -> Counter:
+    """Detect the cuts in a video, and count its frames and its correct and false detections.
+
+    `fps` is used only if the video is a folder of images. A video without labels has no true cuts.
+    """
     settings = VideoSettings(fps=fps if video.is_dir() else None)
     frames = probe_video(video, fps=settings.fps).frame_range
     labels = CUTS.get(video.name, []), DISSOLVES.get(video.name, [])
@@ -48,7 +71,7 @@ def _score_video(video: Path, fps: int) -> Counter:
 
 
 def tabulate_cuts() -> str:
-    """Run the detector on the clips of both halves, and make the table in Markdown."""
+    """Run the cut detector on the development and test clips, and return the table in Markdown."""
     lines = []
     for name, (patterns, fps) in _GROUPS.items():
         videos = [video for pattern in patterns for video in DATA.glob(pattern)]

@@ -1,4 +1,10 @@
-"""The flows that are compared. All have the video's size, and every pair has one."""
+"""Run and time the optical flow methods that `make results-wild` compares on real videos.
+
+The methods are OpenCV's dense inverse search (DIS), RAFT, the paper's method and the guided method,
+with their controls and smaller variants. Each returns a flow of the video's full size for every
+requested frame pair. A pair is named by the index of its first frame. The slow results of RAFT and
+of the paper's method are cached in results/wild/flows.
+"""
 
 import hashlib
 import time
@@ -44,19 +50,38 @@ Video = UInt8[np.ndarray, "T H W 3"]
 
 
 class TimedFlows(NamedTuple):
-    """Flows in px, and the processor time for one pair, s."""
+    """The optical flow that one method has estimated for some frame pairs, and its cost.
+
+    Attributes:
+        flows: The flow of each pair in pixels.
+        seconds: The mean CPU time per frame pair.
+    """
 
     flows: Float[np.ndarray, "n H W 2"]
     seconds: float
 
 
 def choose_pairs(video: Video) -> range:
-    """Choose the pairs that are scored. RAFT would take too long for all."""
+    """Choose every sixth frame pair of a video for scoring, because RAFT is too slow for all.
+
+    Returns:
+        The index of the first frame of each pair, starting at 2.
+    """
     return range(2, len(video) - 1, 6)
 
 
 def estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
-    """Track one person. The result is None if they are missed."""
+    """Track one person in a video, and get their keypoints and their initial 3D pose.
+
+    Args:
+        video: The RGB frames.
+        fps: The frame rate in Hz.
+        person: The tracker's number of the person, counted from 1.
+
+    Returns:
+        The person's frames and estimates, or None if the person is not found or flowpose rejects
+        the input.
+    """
     try:
         return flowpose.Clip.from_video(video, fps=fps, person=person)
     except flowpose.InputError as error:
@@ -66,7 +91,16 @@ def estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
 
 
 def estimate_all_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
-    """Run every method of TAP-Vid's tables."""
+    """Run and time every flow method that appears in the tables of TAP-Vid.
+
+    Args:
+        video: The RGB frames.
+        fps: The frame rate in Hz.
+        pairs: The index of the first frame of each pair whose flow is needed.
+
+    Returns:
+        The flows and the CPU time of each method, by its name in the tables.
+    """
     results = estimate_main_flows(video, fps, pairs) | estimate_smaller_flows(video, fps, pairs)
     start = time.process_time()
     clip = estimate_pose(video, fps, 1)
@@ -75,7 +109,16 @@ def estimate_all_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedF
 
 
 def estimate_main_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
-    """Run the guided method, its control and the two flows that it competes with."""
+    """Run and time DIS, RAFT, and the guided method with and without poses.
+
+    Args:
+        video: The RGB frames.
+        fps: The frame rate in Hz.
+        pairs: The index of the first frame of each pair whose flow is needed.
+
+    Returns:
+        The flows and the CPU time of each method, by its name in the tables.
+    """
     return {
         DIS: _time(lambda: [search_flow(video[t], video[t + 1]) for t in pairs]),
         RAFT: run_raft(video, pairs),
@@ -85,7 +128,20 @@ def estimate_main_flows(video: Video, fps: int, pairs: range) -> dict[str, Timed
 
 
 def estimate_smaller_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
-    """Run RAFT and the guided method at smaller sizes."""
+    """Run and time RAFT and the guided method at reduced resolutions.
+
+    Both run on the video at half its size. The guided method also runs with each value of its
+    setting `max_side` in `MAX_SIDES`.
+
+    Args:
+        video: The RGB frames.
+        fps: The frame rate in Hz.
+        pairs: The index of the first frame of each pair whose flow is needed.
+
+    Returns:
+        The flows at the video's full size and the CPU time of each variant, by its name in the
+        tables.
+    """
     results = {
         HALF_RAFT: run_at_half_size(run_raft, video, pairs),
         SMALL_VIDEO: run_at_half_size(_run_guided, video, pairs, fps=fps),
@@ -98,11 +154,20 @@ def estimate_smaller_flows(video: Video, fps: int, pairs: range) -> dict[str, Ti
 def estimate_paper_flows(
     clip: flowpose.Clip | None, pairs: range, dis: TimedFlows, tracking_s: float
 ) -> dict[str, TimedFlows]:
-    """Run the paper's method and its control. Outside a person's crop or track, they keep DIS.
+    """Run and time the paper's method in its fast mode, and its RAFT without the finetuning.
+
+    Both see only a crop around one person. Outside that crop, and in frames without the person, the
+    flow of dense inverse search (DIS) is used.
 
     Args:
-        clip: Person 1, or None if nobody was found.
-        tracking_s: The processor time that it took to find the people, for one pair.
+        clip: The frames and estimates of person 1, or None if no person was found.
+        pairs: The index of the first frame of each pair whose flow is needed.
+        dis: The DIS flow of these pairs in the whole image.
+        tracking_s: The CPU time that finding the person has taken, in seconds per frame pair.
+
+    Returns:
+        The flows and the CPU time of both methods, by their names in the tables. The times include
+        DIS and the tracking.
     """
     results = {}
     for name, run in {PAPER: _run_paper, BEFORE_FINETUNING: _run_initial_raft}.items():
@@ -116,7 +181,14 @@ def estimate_paper_flows(
 
 
 def _paste(clip: flowpose.Clip, flows: np.ndarray, pairs: range, whole: np.ndarray) -> np.ndarray:
-    """Paste the flows of a person's frames into those of the whole image."""
+    """Paste the flow of a person's crop into a copy of the flow of the whole image.
+
+    Args:
+        clip: The person's frames, which give the position of the crop.
+        flows: The flow of all of the clip's frame pairs, in pixels of the crop.
+        pairs: The video's index of the first frame of each flow in `whole`.
+        whole: The flows of the whole image in pixels of the video, shape (n, H, W, 2).
+    """
     header, whole = clip.header, whole.copy()
     video = CropTransform((0, 0, *header.video.size))
     for frame, flow in zip(pairs, whole, strict=True):
@@ -131,7 +203,17 @@ def _paste(clip: flowpose.Clip, flows: np.ndarray, pairs: range, whole: np.ndarr
 
 
 def run_at_half_size(run: Callable, video: Video, pairs: range, **keys: int) -> TimedFlows:
-    """Run a method on a halved video, and scale its flows up again."""
+    """Run a flow method on a video at half its width and height, and scale the flows up again.
+
+    Args:
+        run: The method, which is called with the smaller video, `pairs` and `keys`.
+        video: The RGB frames at their full size.
+        pairs: The index of the first frame of each pair whose flow is needed.
+        **keys: Further keyword arguments of the method.
+
+    Returns:
+        The flows at the full size, and the method's CPU time without the resizing.
+    """
     size = video.shape[2] // 2, video.shape[1] // 2
     halved = np.array([cv2.resize(frame, size, interpolation=cv2.INTER_AREA) for frame in video])
     flows, seconds = run(halved, pairs, **keys)
@@ -139,13 +221,27 @@ def run_at_half_size(run: Callable, video: Video, pairs: range, **keys: int) -> 
 
 
 def _run_guided(video: Video, pairs: range, **keys: int) -> TimedFlows:
-    """All pairs are computed, so that each has its share of the time for the poses."""
+    """Run and time `flowpose.video_flow` with the keywords `keys`, and return some pairs' flows.
+
+    All pairs of the video are computed, so that the time for the poses is spread over all of them.
+    """
     flows, seconds = _time(lambda: flowpose.video_flow(video, **keys))
     return TimedFlows(flows[pairs], seconds)
 
 
 def run_raft(video: Video, pairs: range) -> TimedFlows:
-    """Call torchvision's RAFT itself, in float32. The library's estimator would stop early."""
+    """Run and time torchvision's RAFT directly, in float32 with 12 iterations.
+
+    flowpose's own estimator is not used, because it would stop the iterations early. The result is
+    cached on disk.
+
+    Args:
+        video: The RGB frames.
+        pairs: The index of the first frame of each pair whose flow is needed.
+
+    Returns:
+        The flows of these pairs, and the CPU time per pair.
+    """
     weights = flowpose.settings.FlowSettings().weights
     raft = flowpose.steps.load_raft(locate_file(weights))
 
@@ -163,6 +259,7 @@ def run_raft(video: Video, pairs: range) -> TimedFlows:
 
 
 def _run_initial_raft(clip: flowpose.Clip) -> TimedFlows:
+    """Run and time the paper's RAFT without finetuning on a person's crop, or load the result."""
     return _time_or_load(
         lambda: flowpose.steps.estimate_flow(clip, flow=_PAPER_FLOW, device="cpu"),
         [*clip.frames, _PAPER_FLOW, digest_library_code(_PAPER_FLOW, uses_conda=False)],
@@ -170,6 +267,7 @@ def _run_initial_raft(clip: flowpose.Clip) -> TimedFlows:
 
 
 def _run_paper(clip: flowpose.Clip) -> TimedFlows:
+    """Run and time the paper's method on a person's crop, or load the cached final flows."""
     arrays = [*clip.frames, clip.pose.joints_3d, clip.pose.joints_2d, clip.keypoints.confidence]
     settings = [
         _PAPER_FLOW,
@@ -184,13 +282,20 @@ def _run_paper(clip: flowpose.Clip) -> TimedFlows:
 
 
 def _time(estimate: Callable) -> TimedFlows:
+    """Call a function that returns flow fields, and measure its CPU time per field."""
     start = time.process_time()
     flows = np.asarray(estimate())
     return TimedFlows(flows, (time.process_time() - start) / len(flows))
 
 
 def _time_or_load(estimate: Callable, inputs: list) -> TimedFlows:
-    """Reuse the flows and the time of an earlier run with the same inputs."""
+    """Call and time a function that returns flow fields, or load the result of an earlier call.
+
+    Args:
+        estimate: The function, which takes no arguments.
+        inputs: The arrays and settings on which the result depends. Their hash names the cache file
+            in results/wild/flows.
+    """
     digest = hashlib.sha256()
     for item in inputs:
         digest.update(item.tobytes() if isinstance(item, np.ndarray) else repr(item).encode())

@@ -1,6 +1,7 @@
-"""Print TAP-Vid's table with another flow network: `make results-wild FLOW=my.py:build`.
+"""Score your own flow network on TAP-Vid's real clips: `make results-wild FLOW=my.py:build`.
 
-Only that network runs, on the whole frames. The other rows are stored, and no document changes.
+Only the given network runs, on the whole frames. Its errors are printed in one table with the
+stored errors of flowpose's baselines, followed by the paired differences. No document is changed.
 """
 
 import argparse
@@ -22,17 +23,30 @@ from flowpose.flow.estimator import Estimator
 
 
 def estimate_flows(estimator: Estimator, clip: LabelledClip) -> np.ndarray:
+    """Run a flow estimator on those frame pairs of a TAP-Vid clip that are scored.
+
+    Args:
+        estimator: The loaded network.
+        clip: The clip whose frames are read.
+
+    Returns:
+        The forward flow of each of the `PAIRS` in pixels, shape (n, H, W, 2).
+    """
     video, encode = clip.read_frames(), estimator.encode
     return np.array([estimator.estimate_forward(*map(encode, video[t : t + 2])) for t in PAIRS])
 
 
 def score_network(model: str, weights: str | None, clones: Path) -> str:
-    """Run a network on TAP-Vid, and return its tables.
+    """Run a flow network on the TAP-Vid clips, and compare its errors with the stored baselines.
 
     Args:
-        model: The key `model` of a flow.
-        weights: Its key `weights`, if the network needs it.
-        clones: The folder with the clones of the data.
+        model: The network, as in the flow setting `model`, such as "my.py:build" or
+            "ptlflow:sea_raft_m".
+        weights: The network's checkpoint, or None if it needs none.
+        clones: The folder with the git clones from which missing data are extracted.
+
+    Returns:
+        Two tables in Markdown: the mean errors, and the network's differences from each baseline.
 
     Raises:
         FlowposeError: The network cannot be loaded, or fails.
@@ -49,6 +63,7 @@ def score_network(model: str, weights: str | None, clones: Path) -> str:
 
 
 def main() -> None:
+    """Score the network that the command line names, and print its tables."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("model", help="such as my.py:build or ptlflow:sea_raft_m")
     parser.add_argument("--weights")

@@ -1,9 +1,12 @@
-"""The 3D pose and the marks of the knee angles in fast motion, against Vicon's joints.
+"""Score 3D poses and knee angles in fast motion: `make results-wild TABLES=parkour`.
 
-LAAS Parkour (Li et al., CVPR 2019) has no cameras, and its videos are up to two frames beside its
-joints. So one camera for each man, and a delay for each clip, are fitted to MediaPipe's confident
-keypoints. Neither depends on the method. Its elbows lie beside the arms, so their angles are not
-scored.
+The ground truth is the Vicon motion capture of LAAS Parkour (Li et al., CVPR 2019). That data set
+has no camera calibration, and its videos are up to two frames out of sync with its joints. So one
+camera for each man, and one delay for each clip, are fitted to MediaPipe's confident keypoints. All
+methods are scored with the same fit. The data set's elbows lie beside the arms, so elbow angles are
+not scored.
+
+`run` writes the errors to parkour.csv, and `tables` summarises them.
 """
 
 from collections.abc import Mapping
@@ -31,9 +34,9 @@ from flowpose.geometry.vectors import is_finite, mask_points, norm
 _FPS, _SIZE = 25, (768, 576)
 # The fit starts from this focal length, px, and uses the keypoints above this confidence.
 _FOCAL_LENGTH_PX, _MIN_CONFIDENCE = 900.0, 0.8
-# It alternates between the camera and these delays, in frames.
+# The fit alternates this often between the camera and the delays, and tries these delays in frames.
 _N_ROUNDS, _DELAYS = 3, np.arange(-4, 4.1, 0.25)
-# A keypoint that is farther from its joint counts less.
+# The scale of the robust loss: a keypoint that is farther than this from its joint counts less.
 _INLIER_PX = 5
 # A frame is scored if the median distance of its keypoints from the truth is below this.
 _MAX_DISTANCE_PX = 60
@@ -42,12 +45,14 @@ _Camera = Float[np.ndarray, "8"]  # the rotation vector, the translation in m, a
 
 
 class Result(NamedTuple):
-    """The results of one clip.
+    """The ground truth and the estimated poses of one LAAS Parkour clip.
 
     Attributes:
-        truth: Vicon's limb joints in each frame of the video, m.
-        keypoints: Those of the person's frames with the swaps undone: x, y in px, and confidence.
-        people: The person of each method.
+        name: The name of the clip, which ends with the ID of the man in it.
+        truth: Vicon's 12 limb joints in each of the video's F frames, in metres.
+        keypoints: MediaPipe's keypoints in the T frames of the person's track, with left/right
+            swaps undone: x and y in pixels, and the confidence.
+        people: The estimated person, by the name of the method.
     """
 
     name: str
@@ -56,13 +61,27 @@ class Result(NamedTuple):
     people: Mapping[str, flowpose.Person]
 
     def resample_truth(self, delay: float) -> Float[np.ndarray, "T 12 3"]:
-        """Interpolate the true joints in the person's frames. They are NaN beyond their ends."""
+        """Interpolate the true joints at the frames of the person's track, shifted by a delay.
+
+        Args:
+            delay: The number of frames, possibly fractional, that is added to each frame number.
+
+        Returns:
+            The joints in metres. Frames beyond the ends of the motion capture are NaN.
+        """
         interpolate = interp1d(range(len(self.truth)), self.truth, axis=0, bounds_error=False)
         return interpolate(self.people[GUIDED].frames + delay)
 
 
 def estimate_clip(folder: Path) -> Result:
-    """Run each method on a clip."""
+    """Estimate the 3D pose in one LAAS Parkour clip with each of the compared methods.
+
+    Args:
+        folder: The clip's folder, with video.mp4 and joints.npy.
+
+    Returns:
+        The poses of all methods, together with the keypoints and the true joints.
+    """
     with av.open(folder / "video.mp4") as file:
         frames = [f.reformat(*_SIZE, "rgb24", interpolation="AREA") for f in file.decode(video=0)]
     video = np.array([frame.to_ndarray() for frame in frames])
@@ -83,13 +102,32 @@ def estimate_clip(folder: Path) -> Result:
 
 
 def project(joints: Float[np.ndarray, "*n 3"], camera: _Camera) -> Float[np.ndarray, "*n 2"]:
-    """Project joints from Vicon's axes, m, to px of the video."""
+    """Project 3D joints from Vicon's coordinates into a LAAS Parkour video.
+
+    Args:
+        joints: The joints in metres.
+        camera: The rotation vector, the translation in metres, and fx and fy in pixels. The
+            principal point is the centre of the image.
+
+    Returns:
+        The joints in pixels of the video, at a size of 768 x 576.
+    """
     points = joints @ Rotation.from_rotvec(camera[:3]).as_matrix().T + camera[3:6]
     return points[..., :2] / points[..., 2:] * camera[6:] + np.subtract(_SIZE, 1) / 2
 
 
 def calibrate(clips: list[Result]) -> tuple[_Camera, list[float]]:
-    """Fit one camera to some clips, and the delay of each in frames."""
+    """Fit one camera, and a time delay for each clip, so that the true joints match the keypoints.
+
+    The fit alternates between the camera and the delays, and uses only confident keypoints.
+
+    Args:
+        clips: Clips that were filmed by the same fixed camera.
+
+    Returns:
+        The camera (rotation vector, translation in metres, fx and fy in pixels), and for each clip
+        the delay in frames that `Result.resample_truth` needs.
+    """
     keypoints = [
         mask_points(c.keypoints[..., :2], c.keypoints[..., 2] > _MIN_CONFIDENCE) for c in clips
     ]
@@ -104,6 +142,10 @@ def calibrate(clips: list[Result]) -> tuple[_Camera, list[float]]:
 
 
 def _fit_camera(joints: np.ndarray, pixels: np.ndarray, start: _Camera | None) -> _Camera:
+    """Fit a camera to 3D joints (n, 3) and their keypoints (n, 2), by robust least squares.
+
+    If `start` is None, the fit starts from a PnP solution with a typical focal length.
+    """
     if start is None:
         rays = (pixels - np.subtract(_SIZE, 1) / 2) / _FOCAL_LENGTH_PX
         _, *pose = cv2.solvePnP(joints, rays, np.eye(3), None, flags=cv2.SOLVEPNP_SQPNP)
@@ -118,12 +160,22 @@ def _fit_camera(joints: np.ndarray, pixels: np.ndarray, start: _Camera | None) -
 
 
 def _fit_delay(clip: Result, pixels: np.ndarray, camera: _Camera) -> float:
+    """Find the delay in frames at which the projected true joints best match the keypoints."""
     distances = np.array([norm(project(clip.resample_truth(d), camera) - pixels) for d in _DELAYS])
     return _DELAYS[np.nanmean(np.log1p((distances / _INLIER_PX) ** 2), axis=(1, 2)).argmin()]
 
 
 def score_clips(clips: list[Result]) -> pd.DataFrame:
-    """Make a row for each method, scored frame and knee. Errors are in mm and in degrees."""
+    """Calibrate the LAAS Parkour clips, and compute the pose errors of all methods in them.
+
+    Args:
+        clips: The results of `estimate_clip`. The clips of each man share one camera.
+
+    Returns:
+        A row for each `clip`, `method`, scored `frame` and `side` of the body. It has the frame's
+        `pa_mpjpe` in mm, the absolute error of the `knee` flexion in degrees, whether flowpose
+        marks that angle as `uncertain`, and the `half` of the benchmark.
+    """
     rows = []
     for half, men in PARKOUR_MEN.items():
         for own in filter(None, ([c for c in clips if c.name.endswith(man)] for man in men)):
@@ -134,6 +186,11 @@ def score_clips(clips: list[Result]) -> pd.DataFrame:
 
 
 def _score_clip(clip: Result, camera: _Camera, delay: float) -> pd.DataFrame:
+    """Compute the PA-MPJPE and the knee angle errors of each method in each frame of one clip.
+
+    A frame is scored only if the person was detected in it, and the keypoints lie near the
+    projected true joints.
+    """
     truth, guided = clip.resample_truth(delay), clip.people[GUIDED]
     distances = pd.DataFrame(norm(project(truth, camera) - clip.keypoints[..., :2]))
     is_scored = guided.estimated & (distances.median(axis=1) < _MAX_DISTANCE_PX).to_numpy()

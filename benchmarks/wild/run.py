@@ -1,4 +1,14 @@
-"""Score flowpose on the labelled clips. The rows go to results/wild, and the means to the docs."""
+"""Score flowpose on labelled real videos, and update the tables in the docs: `make results-wild`.
+
+The tables cover the detection of cuts (`cuts`), the optical flow on TAP-Vid (`flow`), the 3D pose
+on LAAS Parkour (`parkour`), the tracking of people (`people`), the 2D joints on JHMDB (`joints`),
+and the flow that bleeds onto the background in DAVIS (`halo`). Missing data sets are first
+extracted from the git clones in the folder `--clones`.
+
+All tables are printed. Those that the docs show for the chosen half and detector are also written
+into the docs. The underlying scores go to CSV files in results/wild, except that those of TAP-Vid
+replace the stored baselines in benchmarks/wild.
+"""
 
 import argparse
 import logging
@@ -56,7 +66,8 @@ _MAX_PROCESSES = 4
 _DETR = "facebook/detr-resnet-50"
 _COMMAND, _TEST_COMMAND = "make results-wild", "make results-wild HALF=test"
 _TEMPLATE = ROOT / "workflow/scripts/flowpose/viz/page.html"
-# The docs show these tables of a half and a detector, each with its command.
+# The tables that the docs show, by name, half and detector. The value is the command that marks the
+# place of the table in the page.
 _SHOWN = {
     ("people", "development", "mediapipe"): _COMMAND,
     ("people", "development", _DETR): f"{_COMMAND} DETECTOR={_DETR}",
@@ -75,11 +86,23 @@ Rows = dict[str, list[dict]]
 
 @cache
 def load_detector(name: str) -> str | HuggingFaceDetector:
+    """Load a Hugging Face person detector once per process. "mediapipe" is returned unchanged."""
     return name if name == "mediapipe" else HuggingFaceDetector(name, "cpu")
 
 
 def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "mediapipe") -> Rows:
-    """Compute a clip's rows of some tables, by the names of these."""
+    """Track the people in one labelled clip, and compute the clip's scores for some tables.
+
+    Args:
+        labelled: A clip of DAVIS, JHMDB or MOT15.
+        tables: The names of the wanted tables. "joints" applies only to JHMDB, and "halo" only to
+            the DAVIS clips with a person.
+        detector: "mediapipe", or the name of a person detector on Hugging Face.
+
+    Returns:
+        The clip's rows of scores, by the name of the table. The row for "people" is always
+        included.
+    """
     video, rows = labelled.read_frames(), {}
     settings = parse_video(None, fps=labelled.fps, detector=load_detector(detector))
     source, start = parse_frames(video, labelled.fps), time.process_time()
@@ -109,9 +132,19 @@ def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "media
 
 
 def _score_joints(labelled: LabelledClip, poses: people.Poses, is_on: np.ndarray) -> list[dict]:
-    """Score all methods in the frames in which the performer's main track is on the labels.
+    """Score the 2D joints of each pose method in one JHMDB clip.
 
-    A clip with too few of these has one row without a method, so that it counts as missed.
+    The track that matches the labelled person most often is refined, and is scored in the frames in
+    which it matches.
+
+    Args:
+        labelled: The clip, with its labelled joints.
+        poses: The tracked poses of all people in the clip.
+        is_on: Whether each row of `poses` matches the labelled person.
+
+    Returns:
+        A row for each method. A clip with fewer than ten matching frames, or for which no pose can
+        be estimated, gets a single row without a method, so that it counts as missed.
     """
     labels = labelled.read_joints()
     row = {"source": labelled.source, "frames": len(labels), "scored_frames": 0}
@@ -133,7 +166,12 @@ def _score_joints(labelled: LabelledClip, poses: people.Poses, is_on: np.ndarray
 
 
 def _score_halo(labelled: LabelledClip) -> Iterator[dict]:
-    """Yield the halo of each method in each pair."""
+    """Measure how much each method's flow bleeds onto the background in one DAVIS clip.
+
+    Yields:
+        A row for each scored frame pair and method, with the `halo` in pixels. RAFT's flow serves
+        as the true motion of the background.
+    """
     video, masks = labelled.read_frames()[:N_FRAMES], labelled.read_masks()
     pairs = flows.choose_pairs(video)
     results = flows.estimate_main_flows(video, labelled.fps, pairs)
@@ -146,7 +184,17 @@ def _score_halo(labelled: LabelledClip) -> Iterator[dict]:
 
 
 def map_clips(function: Callable, clips: list) -> list:
-    """Call a function on each clip, in processes with one thread each."""
+    """Apply a function to each clip in up to four parallel processes, with a progress bar.
+
+    OpenCV gets one thread in each process. The default networks are downloaded beforehand.
+
+    Args:
+        function: A picklable function of one clip.
+        clips: The clips, in any form that the function accepts.
+
+    Returns:
+        The results, in the order of the clips.
+    """
     # Otherwise, all processes would download these at the same time.
     for path in (DETECTOR, LANDMARKS, flowpose.settings.FlowSettings().weights):
         locate_file(path)
@@ -159,17 +207,22 @@ def map_clips(function: Callable, clips: list) -> list:
 
 
 def _prepare_process() -> None:
+    """Limit OpenCV to one thread in a worker process, and silence flowpose's warnings."""
     cv2.setNumThreads(1)
     logging.getLogger("flowpose").setLevel(logging.ERROR)
 
 
 def _write_table(page: str, command: str, part: str, table: str) -> None:
+    """Print a table, and write it into a page below the comment `<!-- command: part -->`."""
     print(table, end="\n\n")
     write_results(page, command, part, table)
 
 
 def run_tap_vid() -> None:
-    """Store the errors of all methods in each clip, and write their tables."""
+    """Score all flow methods on TAP-Vid, replace the stored baselines, and update the docs.
+
+    The tables go into README.md, docs/benchmarks.md and docs/flow.md.
+    """
     tap_vid.store_baselines(map_clips(tap_vid.score_baselines, list_tap_vid()))
     rows = pd.read_csv(tap_vid.BASELINES)
     _write_table("README.md", _COMMAND, "flow", tap_vid.summarise_flow(rows))
@@ -178,7 +231,12 @@ def run_tap_vid() -> None:
 
 
 def run_parkour(half: str) -> None:
-    """Print the tables of LAAS Parkour. The docs show those of all its clips."""
+    """Score the 3D poses on LAAS Parkour, write parkour.csv, and print the tables.
+
+    Args:
+        half: "development" or "test". "test" scores all clips. It also writes the tables into the
+            docs, and the measured errors into the template of a video's web page.
+    """
     rows = parkour.score_clips(map_clips(parkour.estimate_clip, list_parkour(half)))
     rows.to_csv(RESULTS / half / "parkour.csv", index=False)
     print(tables := f"{tabulate_parkour(rows)}\n\n{tabulate_marks(rows)}", end="\n\n")
@@ -189,7 +247,16 @@ def run_parkour(half: str) -> None:
 
 
 def run_half(half: str, tables: list[str], detector: str) -> None:
-    """Score the clips of one half. Print their tables, and write those that the docs show."""
+    """Score one half of the DAVIS, JHMDB and MOT15 clips, and print and write the tables.
+
+    The rows of each table go to a CSV file in results/wild. A table is written into the docs only
+    if they show it for this half and detector.
+
+    Args:
+        half: "development" or "test".
+        tables: Any of "people", "joints" and "halo".
+        detector: "mediapipe", or the name of a person detector on Hugging Face.
+    """
     clips, rows = list_clips(half), defaultdict(list)
     results = map_clips(partial(score_clip, tables=tables, detector=detector), clips)
     for clip, result in zip(clips, results, strict=True):
@@ -208,6 +275,7 @@ def run_half(half: str, tables: list[str], detector: str) -> None:
 
 
 def main() -> None:
+    """Extract the missing data sets, and compute the tables that the command line asks for."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--half", choices=["development", "test"], default="development")
     parser.add_argument("--tables", nargs="+", choices=list(_SETS), default=list(_SETS))

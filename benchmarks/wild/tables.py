@@ -1,4 +1,8 @@
-"""The tables, in Markdown, from the rows of all clips."""
+"""Summarise the scores of `make results-wild` as Markdown tables and sentences for the docs.
+
+The functions take the rows that `run` has collected from all clips. The tables of TAP-Vid and of
+the cuts are made in `tap_vid` and `cuts` instead.
+"""
 
 import pandas as pd
 
@@ -15,7 +19,13 @@ _WRONG_DEG = 20
 
 
 def tabulate_people(rows: pd.DataFrame) -> str:
-    """Percentages and times are means over the clips. Clips and tracks are counted."""
+    """Make the Markdown table of how well people are found and tracked, with a line per data set.
+
+    Percentages and times are means over the clips. The numbers of clips and tracks are totals.
+
+    Args:
+        rows: The tracking scores, with one row for each clip.
+    """
     heading = [
         "",
         "clips with any / a sure track",
@@ -42,7 +52,14 @@ def tabulate_people(rows: pd.DataFrame) -> str:
 
 
 def tabulate_joints(rows: pd.DataFrame) -> str:
-    """Each source video counts once, because its clips are not independent."""
+    """Make the Markdown table of each method's 2D joint errors on JHMDB.
+
+    Clips that were cut from the same video are not independent, so they are averaged first, and
+    each video counts once. The differences from the guided method have paired 95 % intervals.
+
+    Args:
+        rows: The joint scores, with one row for each clip and method.
+    """
     videos = rows.groupby(["method", "source"]).mean(numeric_only=True)
     heading = [
         _describe_scored(rows),
@@ -61,7 +78,14 @@ def tabulate_joints(rows: pd.DataFrame) -> str:
 
 
 def tabulate_parkour(rows: pd.DataFrame) -> str:
-    """Each clip counts once. Two methods are compared in the frames that both have."""
+    """Make the Markdown table of each method's PA-MPJPE and knee angle error on LAAS Parkour.
+
+    Each clip counts once. The differences from the guided method use only the frames that both
+    methods have, and have paired 95 % intervals.
+
+    Args:
+        rows: The errors, with one row for each clip, method, frame and knee.
+    """
     errors = rows.pivot(index=["clip", "frame", "side"], columns="method")
     heading = [f"{rows['clip'].nunique()} clips", "PA-MPJPE (mm)", "difference"]
     lines = []
@@ -76,7 +100,14 @@ def tabulate_parkour(rows: pd.DataFrame) -> str:
 
 
 def tabulate_marks(rows: pd.DataFrame) -> str:
-    """Compare the guided method's certain and uncertain knee angles. Each angle counts once."""
+    """Make the Markdown table that compares the knee angles marked as certain and as uncertain.
+
+    The table shows the guided method on each half of LAAS Parkour, and on both together. Each angle
+    counts once.
+
+    Args:
+        rows: The errors, with one row for each clip, method, frame and knee.
+    """
     rows, lines = rows[rows.method == GUIDED], []
     for half, own in *rows.groupby("half"), ("all", rows):
         certain, uncertain = own.knee[~own.uncertain].dropna(), own.knee[own.uncertain]
@@ -88,7 +119,14 @@ def tabulate_marks(rows: pd.DataFrame) -> str:
 
 
 def summarise_marks(rows: pd.DataFrame) -> str:
-    """Make the sentence in the footer of a video's page."""
+    """State the measured errors of certain and uncertain knee angles, for a video's web page.
+
+    Args:
+        rows: The errors on LAAS Parkour, with one row for each clip, method, frame and knee.
+
+    Returns:
+        The sentences for the footer of the page.
+    """
     rows = rows[rows.method == GUIDED]
     error, wrong = _rate_angles(rows.knee[~rows.uncertain].dropna())
     return (
@@ -100,18 +138,27 @@ def summarise_marks(rows: pd.DataFrame) -> str:
 
 
 def _rate_angles(errors: pd.Series) -> tuple[float, float]:
-    """Compute the mean error in degrees, and the wrong angles in %."""
+    """Compute the mean of angle errors in degrees, and the percentage of them above 20 degrees."""
     return errors.mean(), 100 * (errors > _WRONG_DEG).mean()
 
 
 def tabulate_halo(rows: pd.DataFrame) -> str:
+    """Make the Markdown table of each method's halo: flow that bleeds onto the background.
+
+    Args:
+        rows: The halo in pixels on DAVIS, with one row for each clip, frame pair and method.
+    """
     means = rows.groupby("method", sort=False).halo.mean()
     title = f"{len(rows.drop_duplicates(['clip', 'pair']))} pairs of DAVIS"
     return make_table([title, *means.index], [["halo (px)", *means.map("{:.2f}".format)]])
 
 
 def summarise_people(rows: pd.DataFrame) -> str:
-    """Make the sentence on the missed people."""
+    """Make a sentence on how often the tracker misses people in DAVIS, JHMDB and MOT15.
+
+    Args:
+        rows: The tracking scores of the test half, with one row for each clip.
+    """
     missed = 100 - rows.groupby("dataset")[["anybody", "recall"]].mean()
     return (
         f"In the test half, the tracker misses the performer in {missed.anybody['DAVIS']:.0f} % "
@@ -121,7 +168,7 @@ def summarise_people(rows: pd.DataFrame) -> str:
 
 
 def _describe_scored(joints: pd.DataFrame) -> str:
-    """Say how many clips have errors of the joints, and how many of all frames have none."""
+    """Say in how many clips joints were scored, and what percentage of all frames was left out."""
     clips = joints.drop_duplicates("clip")
     missed = 100 * (1 - clips.scored_frames.sum() / clips.frames.sum())
     n_scored = (clips.scored_frames > 0).sum()
@@ -129,8 +176,9 @@ def _describe_scored(joints: pd.DataFrame) -> str:
 
 
 def _join(values: pd.Series, digits: int = 0) -> str:
+    """Format numbers for one cell of a table, as in "28 / 25", with `digits` decimal places."""
     return " / ".join(f"{value:.{digits}f}" for value in values)
 
 
-# The tables that each half has.
+# The tables that can be made for both the development half and the test half.
 TABLES = {"people": tabulate_people, "joints": tabulate_joints, "halo": tabulate_halo}
