@@ -1,7 +1,14 @@
-"""The training of the networks that ship. Run one with `python -m training.train_lifter`."""
+"""Programs that train the small networks whose weights come with flowpose.
+
+Run a program from the root of the repository, as in `python -m training.train_lifter`.
+
+* `train_lifter` trains the network that lifts 2D keypoints to a 3D pose, with the optimiser in
+  `soap`.
+* `fusion` trains the two networks that combine candidate optical flows in the guided method.
+"""
 
 import sys
 from pathlib import Path
 
-# The library need not be installed.
+# Make the library importable without installing it.
 sys.path.insert(0, str(Path(__file__).parents[1] / "workflow/scripts"))

@@ -1,8 +1,9 @@
-"""The optimiser SOAP (Vyas et al., 2024), for the lifting network.
+"""The optimiser SOAP (Vyas et al., 2024), with which `train_lifter` trains the lifting network.
 
-The inputs of a layer are strongly correlated: a keypoint is nearly the same 0.1 s later. Adam
-scales each weight by itself, so it learns slowly from small differences between such inputs. SOAP
-runs Adam in the eigenvectors of the gradient's covariances, where these differences count as much.
+The inputs of a layer are strongly correlated, because a keypoint is nearly the same 0.1 s later.
+Adam scales each weight separately, so it learns only slowly from the small differences between such
+inputs. SOAP runs Adam in the eigenbasis of the gradient's covariances, where these differences
+count as much as the inputs themselves.
 """
 
 from collections.abc import Iterable
@@ -10,16 +11,19 @@ from collections.abc import Iterable
 import torch
 from torch import Tensor
 
-# How much of the running means of the gradient, of its square and of its covariances a step keeps.
+# The decay rates of the running means of the gradient, of its square and of its covariances.
 _MOMENTUM, _SQUARE_DECAY, _COVARIANCE_DECAY = 0.9, 0.98, 0.95
 # The covariances and their eigenvectors are expensive and change slowly, so most steps skip them.
 _STEPS_PER_COVARIANCE, _STEPS_PER_BASIS = 4, 40
 
 
 class Soap(torch.optim.Optimizer):
-    """Adam in the eigenvectors of the covariances of each gradient's rows and columns.
+    """The optimiser SOAP: Adam in the eigenbasis of each gradient's row and column covariances.
 
-    The parameters are matrices or vectors. A vector counts as a matrix with one row.
+    Args:
+        parameters: The weight matrices and bias vectors to train, on the CPU. Vectors get plain
+            Adam.
+        lr: The learning rate.
     """
 
     def __init__(self, parameters: Iterable[Tensor], lr: float) -> None:
@@ -28,7 +32,7 @@ class Soap(torch.optim.Optimizer):
 
     @torch.no_grad()
     def step(self) -> None:
-        """Update the weights from their gradients."""
+        """Update the weights from their gradients, and periodically recompute the eigenbases."""
         (group,) = self.param_groups
         step = self._n_steps = self._n_steps + 1
         # Adam's correction for running means that start at 0.

@@ -1,12 +1,18 @@
-"""Train the network of flowpose.guided.lifting.network on motion capture: see docs/lifter.md.
+"""Train the lifting network, which estimates a 3D pose from 2D keypoints, on motion capture.
 
-`python -m training.train_lifter` writes the weights where the workflow reads them.
+    python -m training.train_lifter
 
-Each training example is synthetic. A window of a clip gets a random body and posture, and is
-projected by a random camera. Then the typical errors of keypoint detectors are added. The clips
-show ordinary motion, so some examples get synthetic limbs that reach the ends of their ranges.
+The program prints its loss and its error on a held-out subject. By default, it trains on the CMU
+clips in resources/mocap, and replaces the weights of flowpose.guided.lifting.network.
+docs/lifter.md describes the network and its accuracy.
 
-In shapes, n is the number of examples, and 9 the number of time offsets in a window.
+Each training example is synthetic. A *window* of a clip, which is 9 moments within 1.6 s, gets a
+random body and posture, and is projected by a random camera. Then the typical errors of keypoint
+detectors are added. The clips show ordinary motion, so some examples get synthetic limbs that reach
+the ends of their ranges of motion.
+
+In the shapes of arrays, n is the number of examples, 9 is the number of moments in a window, and 12
+is the number of limb joints.
 """
 
 import argparse
@@ -57,8 +63,8 @@ _MAX_CLIP_WEIGHT_S = 15
 # The network is small, so that its weights fit into the repository and it is fast in NumPy.
 _HIDDEN_WIDTH = 512
 _N_BLOCKS = 2
-# Making an example takes longer than learning from it. So a batch consists of several parts: one
-# is new, and the others are drawn from the most recent parts.
+# Making an example takes longer than learning from it. So a batch consists of several equal chunks
+# ("parts"): one is new, and the others are drawn from the most recent chunks.
 _PART_SIZE = 256
 _PARTS_PER_BATCH = 4
 _N_RECENT_PARTS = 600
@@ -83,9 +89,10 @@ _LEG_M = 0.86
 
 
 class Clips:
-    """Motion capture clips, from which training windows are sampled.
+    """A collection of motion capture clips, from which short windows are sampled for the training.
 
-    Each clip has the joints at 30 Hz, m with y up, shape (frames, 12, 3).
+    Args:
+        clips: The 12 limb joints of each clip at 30 Hz, in metres with y up, shape (T, 12, 3).
     """
 
     def __init__(self, clips: list[np.ndarray]) -> None:
@@ -99,13 +106,16 @@ class Clips:
     def sample(
         self, rng: np.random.Generator, time_offsets: np.ndarray
     ) -> tuple[np.ndarray, np.ndarray]:
-        """Sample windows from random clips, played at random speeds.
+        """Sample windows of motion from random places in the clips, played at random speeds.
 
-        `time_offsets` are the times of each window, s from its centre, shape (n, 9).
+        Args:
+            rng: The random generator for the clips, the places and the speeds.
+            time_offsets: The 9 sample times of each window, in seconds from its centre, shape (n,
+                9).
 
         Returns:
-            The joints, m, shape (n, 9, 12, 3), and the lengths of the segments of these bodies in
-            the order of `_PROPORTIONS`, m, shape (n, 7).
+            The joints in metres, shape (n, 9, 12, 3), and the lengths of each body's shank, thigh,
+            hips, trunk, shoulders, upper arm and forearm in metres, shape (n, 7).
         """
         n = len(time_offsets)
         clip = rng.choice(len(self._n_frames), n, p=self._probabilities)
@@ -125,14 +135,23 @@ class Clips:
 
 
 def load_cmu_clips(*, held_out: bool) -> Clips:
-    """Load the CMU clips in resources/mocap: those of `HELD_OUT_SUBJECT`, or all others."""
+    """Load the CMU motion capture clips of resources/mocap/cmu.npz.
+
+    Args:
+        held_out: If true, load only the validation subject `HELD_OUT_SUBJECT`. If false, load all
+            other subjects.
+    """
     with np.load(Path(__file__).parents[1] / "resources" / "mocap" / "cmu.npz") as file:
         names = [name for name in file.files if name.startswith(HELD_OUT_SUBJECT) == held_out]
         return Clips([file[name].astype(np.float32) / 1000 for name in names])
 
 
 def _load_human36m_clips(path: Path, *, held_out: bool) -> Clips:
-    """Load the actions of the test subjects or the training subjects from data_3d_h36m.npz."""
+    """Load Human3.6M's motion capture from VideoPose3D's data_3d_h36m.npz, resampled to 30 Hz.
+
+    `held_out` selects the test subjects S9 and S11 instead of the five training subjects. The file
+    must have world coordinates.
+    """
     clips = []
     for subject in ("S9", "S11") if held_out else ("S1", "S5", "S6", "S7", "S8"):
         for action, value in read_subject(path, "positions_3d", subject).items():
@@ -149,7 +168,11 @@ def _load_human36m_clips(path: Path, *, held_out: bool) -> Clips:
 
 
 def _measure_segments(joints: np.ndarray) -> np.ndarray:
-    """Measure the segments of a clip's body in the order of `_PROPORTIONS`, m."""
+    """Measure the typical lengths of a person's body segments in a clip of shape (T, 12, 3).
+
+    Returns:
+        The lengths of the shank, thigh, hips, trunk, shoulders, upper arm and forearm in metres.
+    """
 
     def mean_length(*bones: tuple[int, int]) -> float:
         return np.mean([np.linalg.norm(joints[:, a] - joints[:, b], axis=-1) for a, b in bones])
@@ -179,12 +202,16 @@ def _rotvecs_to_matrices(rotvecs: np.ndarray) -> np.ndarray:
 
 
 def _sample_rotations(rng: np.random.Generator, n: int, sigma_rad: float) -> np.ndarray:
-    """Sample small rotations (n, 3, 3) with this standard deviation about each axis."""
+    """Sample n small rotation matrices, with the standard deviation `sigma_rad` per axis."""
     return _rotvecs_to_matrices(sigma_rad * _randn(rng, n, 3))
 
 
 def _compute_trunk_axes(joints: np.ndarray) -> np.ndarray:
-    """Compute the axes of the trunk as rows (..., 3, 3): left, up and forward."""
+    """Compute the trunk's left, up and forward unit vectors from joints of shape (..., 12, 3).
+
+    Returns:
+        The three vectors as the rows of a rotation matrix, shape (..., 3, 3).
+    """
     up = joints[..., SHOULDERS, :].mean(-2) - joints[..., HIPS, :].mean(-2)
     up /= np.linalg.norm(up, axis=-1, keepdims=True) + 1e-6
     across_hips = joints[..., _L_HIP, :] - joints[..., _R_HIP, :]
@@ -195,7 +222,11 @@ def _compute_trunk_axes(joints: np.ndarray) -> np.ndarray:
 
 
 def _compute_arm_bones(joints: np.ndarray) -> np.ndarray:
-    """Compute the vectors (n, 9, 4, 3) of the right upper arm and forearm, then of the left."""
+    """Compute the bone vectors of both arms from joints of shape (n, 9, 12, 3).
+
+    Returns:
+        The right upper arm, right forearm, left upper arm and left forearm, shape (n, 9, 4, 3).
+    """
     starts, ends = np.array([bone for arm in _ARMS for bone in pairwise(arm)]).T
     return joints[:, :, ends] - joints[:, :, starts]
 
@@ -204,7 +235,11 @@ def _compute_arm_bones(joints: np.ndarray) -> np.ndarray:
 
 
 def _sample_time_offsets(rng: np.random.Generator, n: int) -> np.ndarray:
-    """Sample the times (n, 9) of windows, s. Some are clipped, as at the ends of a video."""
+    """Sample the 9 times of each of n training windows, in seconds from the window's centre.
+
+    Most windows have the standard times `TIME_OFFSETS_S`. In some, the times are clipped on one or
+    both sides, as happens near the start and the end of a video.
+    """
     before, after = np.where(rng.random((2, n, 1)) < 0.2, rng.uniform(0, 0.8, (2, n, 1)), 1)
     return np.clip(TIME_OFFSETS_S, -before, after).astype(np.float32)
 
@@ -212,13 +247,18 @@ def _sample_time_offsets(rng: np.random.Generator, n: int) -> np.ndarray:
 def _straighten_knee(
     thigh: np.ndarray, shank: np.ndarray, max_change_rad: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Reduce the flexion between thigh and shank (..., 3), most where the knee is nearly straight.
+    """Reduce the flexion of a knee, most strongly where the knee is nearly straight already.
 
-    In the clips, the knees of people who stand are flexed by about 20 degrees, and real ones by
-    about 5.
+    This corrects a bias of the motion capture: the knees of people who stand are flexed by about 20
+    degrees in the clips, but by about 5 degrees in reality.
+
+    Args:
+        thigh: The vectors from the hip to the knee, shape (..., 3).
+        shank: The vectors from the knee to the ankle, shape (..., 3).
+        max_change_rad: The upper limit of the reduction, broadcastable to the shape (..., 1).
 
     Returns:
-        The new thigh and shank, with the same lengths.
+        The new thigh and shank vectors, with the same lengths.
     """
     thigh_length = np.linalg.norm(thigh, axis=-1, keepdims=True)
     shank_length = np.linalg.norm(shank, axis=-1, keepdims=True)
@@ -236,18 +276,24 @@ def _straighten_knee(
 def _synthesize_exercises(
     rng: np.random.Generator, joints: np.ndarray, time_offsets: np.ndarray
 ) -> np.ndarray:
-    """Make people squat, sit, lunge, bow or lift a leg, which few clips show.
+    """Replace the motion of legs and trunk by a synthetic squat, sit, lunge, bow or leg lift.
 
-    Legs and trunk move between standing and a random posture. The arms move as before.
+    Few clips show such exercises. The legs and the trunk move between standing and a random
+    posture. Relative to the trunk, the arms move as before.
+
+    Args:
+        rng: The random generator for the postures and the speeds.
+        joints: The joints of n windows in metres, shape (n, 9, 12, 3).
+        time_offsets: The times of each window in seconds from its centre, shape (n, 9).
 
     Returns:
-        The joints relative to the middle of the ankles, m, shape (n, 9, 12, 3).
+        The joints relative to the midpoint of the ankles, in metres, shape (n, 9, 12, 3).
     """
     n = len(joints)
     phase = rng.uniform(0, 2 * np.pi, (n, 1)) + rng.uniform(0, 4, (n, 1)) * time_offsets
 
     def compute_progress(phase_shift: np.ndarray | float = 0.0) -> np.ndarray:
-        """Compute how far the exercise is: 0 when standing, and 1 in the posture."""
+        """Compute the progress of the exercise over time: 0 is standing, 1 the full posture."""
         return np.clip(0.55 + 0.7 * np.cos(phase + phase_shift), 0, 1)
 
     def compute_direction(flexion: np.ndarray, abduction: np.ndarray) -> np.ndarray:
@@ -287,20 +333,28 @@ def _synthesize_exercises(
 def _sample_angles(
     rng: np.random.Generator, is_usual: np.ndarray, usual: tuple[int, int], whole: tuple[int, int]
 ) -> np.ndarray:
-    """Sample angles in rad: from the range `usual` where `is_usual` is true, or else from `whole`.
+    """Sample angles uniformly, each from one of two ranges.
 
-    The two ranges are in degrees.
+    Args:
+        rng: The random generator for the angles.
+        is_usual: For each angle, whether it is drawn from `usual` and not from `whole`.
+        usual: The limits of the narrow range, in degrees.
+        whole: The limits of the wide range, in degrees.
+
+    Returns:
+        The angles in radians, in the shape of `is_usual`.
     """
     low, high = np.moveaxis(np.where(is_usual[..., None], usual, whole), -1, 0)
     return np.radians(rng.uniform(low, high))
 
 
 def _sample_arm_angles(rng: np.random.Generator, *shape: int) -> np.ndarray:
-    """Sample postures of an arm in its whole range. Many arms are overhead, down or straight.
+    """Sample arm postures from the whole range of motion, often overhead, hanging or straight.
 
     Returns:
-        Four angles, rad, shape (4, *shape): the elevation, its plane (0 is to the side, and 90
-        degrees is forward), the outward rotation of the upper arm, and the elbow's flexion.
+        Four angles in radians, shape (4, *shape): the arm's elevation, the plane of that elevation
+        (0 is to the side, and 90 degrees is forward), the outward rotation of the upper arm, and
+        the elbow's flexion.
     """
     kind = rng.random(shape)
     is_overhead, is_down = kind < 0.3, kind > 0.88
@@ -315,10 +369,10 @@ def _sample_arm_angles(rng: np.random.Generator, *shape: int) -> np.ndarray:
 
 
 def _sample_leg_angles(rng: np.random.Generator, *shape: int) -> np.ndarray:
-    """Sample postures of a leg in its whole range. Many legs are straight, as in a plank.
+    """Sample leg postures from the whole range of motion, often straight as in a plank.
 
     Returns:
-        Three angles, rad, shape (3, *shape): the hip's flexion, the hip's abduction, and the
+        Three angles in radians, shape (3, *shape): the hip's flexion, the hip's abduction, and the
         knee's flexion.
     """
     is_in_line = rng.random(shape) < 0.5
@@ -331,10 +385,17 @@ def _sample_leg_angles(rng: np.random.Generator, *shape: int) -> np.ndarray:
 def _sweep_angles(
     rng: np.random.Generator, sample: Callable[..., np.ndarray], time_offsets: np.ndarray
 ) -> np.ndarray:
-    """Move a pair of limbs between two postures from `sample`, or hold one posture.
+    """Sample the joint angles of a pair of limbs that swing between two postures, or hold one.
+
+    In 60 % of the windows, the left limb moves almost like the right one.
+
+    Args:
+        rng: The random generator for the postures and the speeds.
+        sample: The function that samples the k angles of a posture, for an arm or for a leg.
+        time_offsets: The times of each window in seconds from its centre, shape (n, 9).
 
     Returns:
-        The k angles of the right and the left limb, rad, shape (2, k, n, 9, 1).
+        The k angles of the right and the left limb in radians, shape (2, k, n, 9, 1).
     """
     n = len(time_offsets)
     ends = sample(rng, 2, 2, n, 1)  # The axes are angle, side, end of the motion, example and time.
@@ -348,14 +409,20 @@ def _sweep_angles(
 
 
 def _turn(start: np.ndarray, toward: np.ndarray, angle: np.ndarray) -> np.ndarray:
-    """Turn a unit vector toward a perpendicular one, by an angle in rad."""
+    """Rotate the unit vector `start` toward a perpendicular unit vector, by an angle in radians."""
     return start * np.cos(angle) + toward * np.sin(angle)
 
 
 def _place_limb(
     joints: np.ndarray, limb: tuple[int, ...], directions: tuple[np.ndarray, np.ndarray]
 ) -> None:
-    """Point the two bones of a limb in new directions, in place. They keep their lengths."""
+    """Point the two bones of a limb in new directions, without changing their lengths.
+
+    Args:
+        joints: The joints, shape (n, 9, 12, 3), which are modified in place.
+        limb: The indices of the limb's three joints, from the trunk outward.
+        directions: The unit vectors of the upper and the lower bone, each of shape (n, 9, 3).
+    """
     lengths = np.linalg.norm(np.diff(joints[:, :, limb], axis=2), axis=-1, keepdims=True)
     for bone, (start, end) in enumerate(pairwise(limb)):
         joints[:, :, end] = joints[:, :, start] + lengths[:, :, bone] * directions[bone]
@@ -364,7 +431,11 @@ def _place_limb(
 def _synthesize_arms(
     rng: np.random.Generator, joints: np.ndarray, time_offsets: np.ndarray
 ) -> np.ndarray:
-    """Give people arms that move in their whole range. Few clips have an arm overhead."""
+    """Replace the motion of the arms by a synthetic one that covers their whole range of motion.
+
+    Few clips show an arm overhead. The result is a copy of `joints`, shape (n, 9, 12, 3), in which
+    the arms move over the times `time_offsets`, in seconds.
+    """
     joints = joints.copy()
     left, up, forward = np.moveaxis(_compute_trunk_axes(joints), -2, 0)
     # The shoulder blade turns with a raised arm, which moves the shoulder up and toward the neck.
@@ -390,7 +461,11 @@ def _synthesize_arms(
 def _synthesize_legs(
     rng: np.random.Generator, joints: np.ndarray, time_offsets: np.ndarray
 ) -> np.ndarray:
-    """Give people legs that move in their whole range, as if they did not have to stand on them."""
+    """Replace the motion of the legs by a synthetic one that covers their whole range of motion.
+
+    The legs need not support the body. The result is a copy of `joints`, shape (n, 9, 12, 3), in
+    which the legs move over the times `time_offsets`, in seconds.
+    """
     joints = joints.copy()
     left, up, forward = np.moveaxis(_compute_trunk_axes(joints), -2, 0)
     angles = _sweep_angles(rng, _sample_leg_angles, time_offsets)
@@ -402,7 +477,7 @@ def _synthesize_legs(
 
 
 def _bend_sideways(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
-    """Bend people to the side by up to 45 degrees, about a point in the lower back."""
+    """Bend the upper body of each example sideways about the lower back, by up to 45 degrees."""
     _, up, forward = np.moveaxis(_compute_trunk_axes(joints), -2, 0)
     pivot = (joints[:, :, HIPS].mean(2) + 0.1 * up)[:, :, None]
     rotation = _rotvecs_to_matrices(forward * rng.uniform(-0.8, 0.8, (len(joints), 1, 1)))
@@ -410,7 +485,10 @@ def _bend_sideways(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
 
 
 def _tip_over(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
-    """Tip people forward, backward or sideways: they lie, hold a plank or stand on their hands."""
+    """Rotate each example's whole body forward, backward or sideways, by a random angle.
+
+    This gives people who lie, hold a plank or stand on their hands.
+    """
     n = len(joints)
     left, _, forward = np.moveaxis(_compute_trunk_axes(joints[:, _CENTRE]), -2, 0)
     axis = np.where(rng.random((n, 1)) < 0.7, left, forward)
@@ -420,14 +498,20 @@ def _tip_over(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
 
 
 def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndarray) -> np.ndarray:
-    """Sample people with random bodies and postures.
+    """Sample windows of motion capture, and augment them with random proportions and postures.
 
-    Half of them move their arms as in another clip. Trunk and limbs are rotated a little, by the
-    same angles throughout the window. A quarter do an exercise. A third get synthetic arms, a
-    fifth get synthetic legs, and some bend to the side or lie. Half are mirrored.
+    Half of the people get the arm motion of another clip. The trunk and the limbs are rotated a
+    little, by the same angles throughout the window. A quarter of the people do a synthetic
+    exercise, a third get synthetic arms, and a fifth get synthetic legs. Some bend sideways or lie,
+    and half are mirrored.
+
+    Args:
+        rng: The random generator for all choices.
+        clips: The motion capture to sample from.
+        time_offsets: The times of each window in seconds from its centre, shape (n, 9).
 
     Returns:
-        The joints, m, shape (n, 9, 12, 3).
+        The joints in metres with y up, shape (n, 9, 12, 3).
     """
     n = len(time_offsets)
     source, source_lengths = clips.sample(rng, time_offsets)
@@ -491,7 +575,10 @@ def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndar
 
 
 def _sample_camera_rotations(rng: np.random.Generator, n: int) -> np.ndarray:
-    """Sample rotations (n, 3, 3) into cameras on all sides, most of which look slightly down."""
+    """Sample n world-to-camera rotation matrices that view a person from any side.
+
+    Most cameras look slightly down, and a few are rolled by a large angle.
+    """
     typical_pitch = 0.12 + 0.15 * _randn(rng, n)
     pitch = np.where(rng.random(n) < 0.7, typical_pitch, rng.uniform(-0.3, 0.6, n))
     yaw = rng.uniform(-np.pi, np.pi, n)
@@ -505,7 +592,11 @@ def _sample_camera_rotations(rng: np.random.Generator, n: int) -> np.ndarray:
 
 
 def _sample_confidence(rng: np.random.Generator, n: int) -> np.ndarray:
-    """Sample confidences (n, 9, 12). In some examples, joints are occluded or never detected."""
+    """Simulate a detector's keypoint confidences for n windows, shape (n, 9, 12).
+
+    Most values are above 0.9. In some windows, joints are occluded for a while and get a random
+    confidence, or are never detected and get 0.
+    """
     confidence = 1 - 0.1 * rng.random((n, _N_OFFSETS, 12), np.float32)
     is_occluded = (rng.random((n, 1, 12)) < 0.25) & (rng.random((n, 1, 1)) < 0.3)
     start = rng.integers(0, _N_OFFSETS, (n, 1, 12))
@@ -519,7 +610,15 @@ def _sample_confidence(rng: np.random.Generator, n: int) -> np.ndarray:
 
 
 def _sample_keypoint_errors(rng: np.random.Generator, confidence: np.ndarray) -> np.ndarray:
-    """Sample errors (n, 9, 12, 2) of keypoints, m: jitter, outliers, and a bias if occluded."""
+    """Simulate a detector's keypoint errors: jitter, rare outliers, and a bias of occluded joints.
+
+    Args:
+        rng: The random generator for the errors.
+        confidence: The confidences from 0 to 1, shape (n, 9, 12). Low values give larger errors.
+
+    Returns:
+        The errors parallel to the image plane, in metres at the person, shape (n, 9, 12, 2).
+    """
     n = len(confidence)
     noise = _randn(rng, n, _N_OFFSETS + 1, 12, 2)
     # The jitter is correlated in time, and up to seven times as large at a low confidence.
@@ -531,13 +630,19 @@ def _sample_keypoint_errors(rng: np.random.Generator, confidence: np.ndarray) ->
 
 
 def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
-    """Simulate the depths of another estimator.
+    """Simulate the joint depths that another 3D pose estimator would give, with typical errors.
 
-    Each bone has an error of its own, so that those of hands and feet are largest. Most of it
-    stays the same for a second. Sometimes a limb points toward the camera instead of away from it.
+    These depths are an optional input of the lifting network. Each bone has its own error, so the
+    errors add up toward the wrists and ankles. Most of an error stays the same for a second.
+    Sometimes a whole limb is mirrored in depth.
+
+    Args:
+        rng: The random generator for the errors.
+        joints: The true joints in the camera's axes, in metres, shape (n, 9, 12, 3).
 
     Returns:
-        The depths, m, shape (n, 9, 12); NaN in a quarter of the examples.
+        The depths relative to the hips in metres, shape (n, 9, 12). A quarter of the examples are
+        all NaN, which stands for having no such estimator.
     """
     n = len(joints)
     trend = np.tanh(TIME_OFFSETS_S / 0.4)[:, None]
@@ -572,7 +677,10 @@ def _randn(rng: np.random.Generator, *shape: int) -> np.ndarray:
 
 
 def _sample_swaps(rng: np.random.Generator, n: int) -> np.ndarray:
-    """Sample at which time offsets (n, 9) the detector swaps left and right, in a few examples."""
+    """Sample a mask (n, 9) of the times at which a simulated detector swaps left and right.
+
+    About 6 % of the n windows have one such interval.
+    """
     start = rng.integers(0, _N_OFFSETS, (n, 1))
     stop = start + rng.integers(1, _N_OFFSETS, (n, 1))
     offset = np.arange(_N_OFFSETS)
@@ -580,11 +688,19 @@ def _sample_swaps(rng: np.random.Generator, n: int) -> np.ndarray:
 
 
 def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tensor, Tensor]:
-    """Make n random training examples.
+    """Make random training examples for the lifting network from motion capture.
+
+    Each example is an augmented window of motion, seen by a random camera and a simulated detector.
+
+    Args:
+        rng: The random generator for all choices.
+        clips: The motion capture to sample from.
+        n: The number of examples.
 
     Returns:
-        The network's input, shape (n, 432), and its target: the joints relative to their centroid
-        in the virtual camera, m for a body of average size, shape (n, 12, 3).
+        The network's input, shape (n, 432), and its target, shape (n, 12, 3). The target is the
+        pose at the centre of the window, relative to its centroid, in metres for a body of average
+        size. Its axes are those of a virtual camera that looks straight at the person.
     """
     joints = _sample_people(rng, clips, _sample_time_offsets(rng, n))
     # The camera stands still, or it moves with the person.
@@ -620,7 +736,15 @@ def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tenso
 
 
 class Network(nn.Module):
-    """A perceptron with residual blocks. `lifting.network._run_network` is its NumPy version."""
+    """The lifting network in PyTorch: a multilayer perceptron with residual blocks.
+
+    The network estimates a 3D pose from a temporal window of 2D keypoints. The library runs the
+    same computation in NumPy, in `flowpose.guided.lifting.network`.
+
+    Attributes:
+        layers: The linear layers: the input layer, two for each residual block, and the output
+            layer.
+    """
 
     def __init__(self) -> None:
         super().__init__()
@@ -637,11 +761,15 @@ class Network(nn.Module):
             last.bias[36:] = -2.5
 
     def forward(self, features: Tensor) -> tuple[Tensor, Tensor]:
-        """Estimate poses from the result of `compute_features`, shape (n, 432).
+        """Estimate the 3D limb joints, and their expected errors, from windows of 2D keypoints.
+
+        Args:
+            features: The normalised keypoints, confidences and depths that `compute_features`
+                returns, shape (n, 432).
 
         Returns:
-            The joints, m, shape (n, 12, 3), and the logarithms of their expected errors in m,
-            shape (n, 12).
+            The joints in metres, shape (n, 12, 3), and the natural logarithm of each joint's
+            expected error in metres, shape (n, 12).
         """
         first, *hidden, last = self.layers
         x = _gelu(first(features))
@@ -652,17 +780,17 @@ class Network(nn.Module):
 
 
 def _gelu(x: Tensor) -> Tensor:
-    """Apply GELU in its tanh approximation, because NumPy has no error function."""
+    """Apply GELU in its tanh approximation, because the NumPy version of the network has no erf."""
     return nn.functional.gelu(x, approximate="tanh")
 
 
 def _layer_norm(x: Tensor) -> Tensor:
-    """Normalise each example to mean 0 and variance 1."""
+    """Normalise the activations of each example to mean 0 and variance 1."""
     return nn.functional.layer_norm(x, x.shape[1:])
 
 
 def _mirror_examples(features: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
-    """Turn the result of `make_examples` into that of the same videos, flipped horizontally."""
+    """Mirror training examples and their targets, as if their videos were flipped horizontally."""
     features = features.unflatten(1, (_N_OFFSETS, 12, 4))[:, :, MIRROR]
     target = target[:, MIRROR]
     features[..., 0] *= -1
@@ -671,7 +799,11 @@ def _mirror_examples(features: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
 
 
 def _make_batches(rng: np.random.Generator, clips: Clips) -> Iterator[tuple[Tensor, Tensor]]:
-    """Make batches without end. An example is used four times on average, and mirrored in two."""
+    """Yield an endless stream of training batches, as the network's inputs and their targets.
+
+    Making an example is slower than learning from it. So only a quarter of each batch is new, and
+    the rest reuses recent examples. Half of each batch is mirrored.
+    """
     recent: deque[tuple[Tensor, Tensor]] = deque(maxlen=_N_RECENT_PARTS)
     while True:
         recent.append(make_examples(rng, clips, _PART_SIZE))
@@ -682,16 +814,22 @@ def _make_batches(rng: np.random.Generator, clips: Clips) -> Iterator[tuple[Tens
 
 
 def _compute_errors(network: Network, batch: tuple[Tensor, Tensor]) -> tuple[Tensor, Tensor]:
-    """Compute the errors of the joints (n, 12), m, and the logarithms of the expected errors."""
+    """Run the lifting network on a batch, and return its actual and its predicted joint errors.
+
+    Returns:
+        The distance of each joint from its target in metres, and the logarithm of the error that
+        the network expects for it, both of shape (n, 12).
+    """
     features, target = batch
     joints, log_errors = network(features)
     return (joints - target).norm(dim=-1), log_errors
 
 
 def _compute_loss(network: Network, batch: tuple[Tensor, Tensor]) -> Tensor:
-    """Add up the MPJPE and the loss of the errors that the network expects."""
+    """Compute the training loss: the MPJPE, plus a term for predicting the size of each error."""
     errors, log_errors = _compute_errors(network, batch)
-    # The negative log-likelihood of an exponential distribution. It does not move the joints.
+    # The negative log-likelihood of an exponential distribution. The errors are detached, so that
+    # this term trains only the expected errors, and not the joints.
     nll = errors.detach() * torch.exp(-log_errors) + log_errors
     return 10 * errors.mean() + 0.3 * nll.mean()
 
@@ -702,9 +840,15 @@ def _train(
     validation: tuple[Tensor, Tensor],
     n_steps: int,
 ) -> None:
-    """Train the network in place, and print the progress.
+    """Train the lifting network in place with SOAP, and print its progress every 500 steps.
 
     The learning rate rises linearly during a warm-up, and then decays linearly to 0.
+
+    Args:
+        network: The network to train.
+        batches: The inputs and the targets of each optimiser step.
+        validation: The held-out inputs and targets, whose MPJPE is printed.
+        n_steps: The number of optimiser steps.
     """
     optimizer = Soap(network.parameters(), _LEARNING_RATE)
     start, losses = time.monotonic(), []
@@ -728,7 +872,7 @@ def _train(
 
 
 def main() -> None:
-    """Train the network, and write its weights in half precision."""
+    """Train the lifting network, and write its weights to an npz file in half precision."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )

@@ -1,7 +1,8 @@
-"""Flat, moving layers with random textures, and a camera that films a stack of them.
+"""Make flat, moving layers with random textures, and composite them into a pair of images.
 
-The numbers in this module are the ranges of random choices. Lengths are in px, and colours are RGB
-from 0 to 1.
+`render_pairs` uses these layers as backgrounds and objects around a rendered person, for the
+training of the fusion network. The unnamed numbers in this module are the ranges of random choices.
+Lengths are in pixels, and colours are RGB from 0 to 1.
 """
 
 from typing import NamedTuple
@@ -20,11 +21,12 @@ MAX_BLUR_SAMPLES = 9
 
 
 class Layer(NamedTuple):
-    """A thing in both frames of a pair.
+    """One layer of a synthetic image pair, such as the background, an object or a person.
 
     Attributes:
-        rgba: Its colours, multiplied by its opacity, and the opacity.
-        flows: Its flow from each frame to the other one, px.
+        rgba: The layer in both frames, as RGB premultiplied by the opacity, and the opacity.
+        flows: The layer's forward flow in the first frame and its backward flow in the second, in
+            pixels.
     """
 
     rgba: Float[np.ndarray, "2 H W 4"]
@@ -32,21 +34,36 @@ class Layer(NamedTuple):
 
 
 def log_uniform(rng: Generator, low: float, high: float) -> float:
-    """Draw a number whose logarithm is uniformly distributed."""
+    """Sample a number between `low` and `high` whose logarithm is uniformly distributed."""
     return float(np.exp(rng.uniform(np.log(low), np.log(high))))
 
 
 def draw_noise(rng: Generator, cell_px: float, channels: int = 1) -> Float[np.ndarray, "H W C"]:
-    """Draw smooth noise with a standard deviation of about 1."""
+    """Sample an image of smooth noise, with a standard deviation of about 1.
+
+    Args:
+        rng: The random generator for the noise.
+        cell_px: The approximate distance between independent values, which are interpolated.
+        channels: The number C of independent channels.
+    """
     columns, rows = (2 + int(side / cell_px) for side in SIZE_PX)
     noise = rng.standard_normal((rows, columns, channels), np.float32)
     return np.atleast_3d(cv2.resize(noise, SIZE_PX, interpolation=cv2.INTER_CUBIC))
 
 
 def draw_texture(rng: Generator, contrast: float, person: Layer) -> Float[np.ndarray, "H W 3"]:
-    """Draw overlapping patches and lines, with grain. A contrast of 0 gives a plain surface.
+    """Paint a random texture of overlapping rectangles, lines and ellipses, with grain.
 
-    The texture often has a colour of the person, so that colour alone does not show the outline.
+    In 40 % of the cases, the base colour is taken from the person, so that colour alone does not
+    reveal the person's outline.
+
+    Args:
+        rng: The random generator for all choices.
+        contrast: The strength of the pattern. 0 gives a plain surface, and 1 is typical.
+        person: The rendered person, whose colours may be reused.
+
+    Returns:
+        The RGB image, with values from 0 to 1.
     """
     base = rng.uniform(0.1, 0.85) * (1 + rng.normal(0, 0.15, 3))
     if rng.random() < 0.4:
@@ -72,7 +89,15 @@ def draw_texture(rng: Generator, contrast: float, person: Layer) -> Float[np.nda
 
 
 def draw_outline(rng: Generator, centre: Float[np.ndarray, "2"]) -> Float[np.ndarray, "H W"]:
-    """Draw the opacity of a stick or of a polygon."""
+    """Paint the mask of a randomly shaped object: a stick or a polygon.
+
+    Args:
+        rng: The random generator for the shape.
+        centre: The position of the object as x and y, in pixels.
+
+    Returns:
+        The opacity from 0 to 1, with slightly blurred edges.
+    """
     mask = np.zeros(SIZE_PX[::-1], np.uint8)
     if rng.random() < 0.4:
         ends = centre + rng.normal(0, 90, 2) * [[1], [-rng.random()]]
@@ -88,7 +113,16 @@ def draw_outline(rng: Generator, centre: Float[np.ndarray, "2"]) -> Float[np.nda
 def draw_motion(
     rng: Generator, speed_px: float, centre: Float[np.ndarray, "2"]
 ) -> Float[np.ndarray, "H W 2"]:
-    """Draw a flow that turns, scales and bends the plane around a point."""
+    """Sample a smooth flow field that rotates, scales, shears and bends the image about a point.
+
+    Args:
+        rng: The random generator for the motion.
+        speed_px: The strength of the motion: about the displacement at 300 pixels from the centre.
+        centre: The point that stays in place apart from the bending, as x and y in pixels.
+
+    Returns:
+        The flow in pixels.
+    """
     scale, angle = rng.normal(0, [speed_px / 600, speed_px / 300])
     matrix = np.array([[scale, -angle], [angle, scale]]) + rng.normal(0, speed_px / 1000, (2, 2))
     bending = 0.2 * speed_px * rng.random() ** 3 * draw_noise(rng, 150, 2)
@@ -100,7 +134,16 @@ def move_texture(
     opacity: Float[np.ndarray, "H W"],
     flow: Float[np.ndarray, "H W 2"],
 ) -> Layer:
-    """Make the layer that arrives at a texture in the second frame, by a smooth flow in px."""
+    """Make a moving layer from a texture and a flow, by warping the second frame to get the first.
+
+    Args:
+        texture: The RGB colours of the layer in the second frame.
+        opacity: The opacity in the second frame, from 0 to 1.
+        flow: A smooth flow from the first frame to the second, in pixels.
+
+    Returns:
+        The layer in both frames. Its backward flow is approximated by the negated forward flow.
+    """
     second = cv2.merge([*(opacity * channel for channel in cv2.split(texture)), opacity])
     first = cv2.remap(second, GRID + flow, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
     # The backward flow is only used for the motion blur, so it need not be exact.
@@ -108,12 +151,27 @@ def move_texture(
 
 
 def extend_flow(flow: Float[np.ndarray, "H W 2"], mask: np.ndarray) -> Float[np.ndarray, "H W 2"]:
-    """Give each pixel the flow of the nearest pixel of a mask, so that blur can leave the mask."""
+    """Extend a flow from a mask to the whole image, by copying the nearest pixel of the mask.
+
+    Motion blur reaches beyond a layer's outline, so it needs a flow there, too.
+
+    Args:
+        flow: The flow in pixels, which is valid only inside the mask.
+        mask: The pixels that the layer covers, shape (H, W).
+    """
     return take_pixels(flow, find_nearest(mask)[1])
 
 
 def cast_shadow(rng: Generator, layer: Layer, background: Layer) -> None:
-    """Darken the background by a layer's shadow. It moves, but that is not a part of the flow."""
+    """Darken the background in place with a sheared, blurred shadow of another layer.
+
+    The shadow moves with that layer, but the true flow stays that of the background.
+
+    Args:
+        rng: The random generator for the shadow's position, softness and strength.
+        layer: The layer that casts the shadow.
+        background: The layer whose colours are changed in both frames.
+    """
     shear = rng.normal(0, 0.5)
     shift = rng.normal([-shear * 0.8 * SIZE_PX[1], 0], 20)
     matrix, softness = np.c_[[1, 0], [shear, 1], shift], log_uniform(rng, 1, 10)
@@ -124,7 +182,18 @@ def cast_shadow(rng: Generator, layer: Layer, background: Layer) -> None:
 
 
 def film(rng: Generator, layers: list[Layer]) -> UInt8[np.ndarray, "2 H W 3"]:
-    """Film layers from back to front, with blur, haze, darkness, flicker, noise and compression."""
+    """Composite layers into a pair of images, with the flaws of a real camera.
+
+    The flaws are motion blur, defocus, haze, a wrong brightness and tint, flicker, sensor noise and
+    JPEG compression.
+
+    Args:
+        rng: The random generator for the strength of each flaw.
+        layers: The layers from back to front.
+
+    Returns:
+        The two RGB images.
+    """
     exposure = log_uniform(rng, 0.05, 0.7)  # in frames
     gain = log_uniform(rng, 0.15, 0.7) if rng.random() < 0.2 else rng.uniform(0.8, 1.2)
     tint = (255 * gain * (1 + rng.normal(0, 0.1, 3))).astype(np.float32)
@@ -146,7 +215,7 @@ def film(rng: Generator, layers: list[Layer]) -> UInt8[np.ndarray, "2 H W 3"]:
 
 
 def _blur(rgba: np.ndarray, motion: np.ndarray) -> np.ndarray:
-    """Average an image along its motion during the exposure."""
+    """Apply motion blur to an image, given each pixel's displacement during the exposure."""
     n_samples = min(int(np.abs(motion).max() / 1.5) + 1, MAX_BLUR_SAMPLES)
     if n_samples == 1:
         return rgba

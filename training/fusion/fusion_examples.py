@@ -1,6 +1,8 @@
-"""Turn a rendered pair into what the fusion gets in a real run: crops, an initial flow, and a pose.
+"""Turn a rendered image pair into the inputs that the fusion network gets in a real run.
 
-The numbers in this module are the ranges of random choices.
+These inputs are crops around the person, an initial optical flow, and a pose with simulated errors.
+The training and the validation share this module. The unnamed numbers in it are the ranges of
+random choices.
 """
 
 from contextlib import AbstractContextManager
@@ -44,12 +46,25 @@ FAULTS = {
     "beside the person": 0.07,
 }
 
-# See `make_pair` in render_pairs.py.
+# A rendered pair: the arrays `images`, `flow`, `person`, `joints_3d` and `joints_2d`, as
+# `make_pair` in render_pairs.py returns them.
 Pair = dict[str, np.ndarray]
 
 
 class Example(NamedTuple):
-    """The arguments of `PersonFusion`, and the ground truth. Flows are in px of the crops."""
+    """One training example for the flow fusion on a person's crop: its inputs and its ground truth.
+
+    All flows have the shape (H, W, 2), and are in pixels of the crops.
+
+    Attributes:
+        images: The RGB crops of both frames.
+        limbs: The limbs of the simulated pose and their motion, drawn at half the size of the
+            crops.
+        initial_flow: The estimated flow that the fusion should improve.
+        still_flow: The flow that the movement of the crop alone causes.
+        true_flow: The rendered ground truth.
+        person: The true mask of the person in the first crop.
+    """
 
     images: tuple[Frame, Frame]
     limbs: RenderedLimbs
@@ -59,7 +74,18 @@ class Example(NamedTuple):
     person: Mask
 
     def adapt(self, choose: Chooser, estimator: Estimator, use_pose_motion: bool = True) -> Flow:
-        """Run all rounds, as the workflow does."""
+        """Improve the example's initial flow by pose-guided fusion, as the guided method does.
+
+        Args:
+            choose: The network that weights the candidate flows.
+            estimator: The flow estimator that runs on the crops, such as DIS or RAFT.
+            use_pose_motion: If false, the pose only says where the limbs are, and not how they
+                move.
+
+        Returns:
+            The fused flow in pixels of the crops, or the initial flow if no limb is inside the
+            crop.
+        """
         if not self.limbs.mask.any():
             return self.initial_flow
         fusion = PersonFusion(
@@ -76,7 +102,14 @@ class Example(NamedTuple):
 
 
 class IdealNetwork(DenseInverseSearch):
-    """Stands for networks that are better than RAFT. It returns the true flow, a little spoilt."""
+    """A simulated flow network, better than RAFT, that returns the true flow with small errors.
+
+    Such a flow teaches the fusion network not to spoil a flow that is already good.
+
+    Args:
+        rng: The random generator for the errors.
+        true_flow: The ground truth of the crops in pixels, shape (H, W, 2).
+    """
 
     precision = "float32"
 
@@ -84,19 +117,27 @@ class IdealNetwork(DenseInverseSearch):
         self.rng, self.true_flow = rng, true_flow
 
     def estimate_forward(self, *_: np.ndarray) -> Flow:
-        """Shift and blur the outlines, and add a smooth error."""
+        """Return the true flow with displaced and blurred boundaries, plus a smooth error."""
         shift, error = (cv2.resize(draw_noise(self.rng, 20, 2), CROP_SIZE_PX) for _ in range(2))
         flow = cv2.GaussianBlur(warp(self.true_flow, 0.7 * shift), (0, 0), 0.7)
         return flow + log_uniform(self.rng, 0.05, 0.8) * error
 
 
 def open_raft() -> AbstractContextManager[Estimator]:
-    """Load the guided method's default network. Its weights are downloaded if needed."""
+    """Open RAFT with the preset `raft-int8` on the CPU, downloading its weights if needed."""
     return load_estimator(FlowSettings(**FLOWS["raft-int8"]), None, "cpu")
 
 
 def load_pair(rng: Generator, file: Path) -> Pair:
-    """Read a pair, and change it at random."""
+    """Read a rendered image pair with its ground truth, and augment it at random.
+
+    Args:
+        rng: The random generator for the change of colours and the mirroring.
+        file: An npz file that render_pairs.py has written.
+
+    Returns:
+        The arrays `images`, `flow`, `person`, `joints_3d` and `joints_2d`.
+    """
     with np.load(file) as content:
         return augment(rng, dict(content))
 
@@ -104,11 +145,19 @@ def load_pair(rng: Generator, file: Path) -> Pair:
 def estimate_initial_flow(
     rng: Generator, pair: Pair, estimator: Estimator, choose: Chooser
 ) -> Flow:
-    """Estimate the flow of the whole image, often at a lower resolution. It is in px of the pair.
+    """Estimate the optical flow of a whole rendered pair, at a random and often lower resolution.
 
-    Without a flow network, the fusion runs on it.
+    Args:
+        rng: The random generator for the resolution.
+        pair: The rendered pair, of which only the images are used.
+        estimator: A flow network, or dense inverse search (DIS).
+        choose: The fusion network. As in the guided method, it improves the flow of DIS, but not
+            that of a flow network.
+
+    Returns:
+        The flow at the pair's full size, in pixels, shape (H, W, 2).
     """
-    # RAFT gets few sizes, because OpenVINO prepares itself for each.
+    # RAFT gets only two sizes, because OpenVINO must prepare the network anew for each size.
     width = rng.choice([160, 240] if estimator.precision else [128, 192, 256, 320, 320, 320])
     frame = CropTransform.from_video_size(SIZE_PX, None, int(width))
     frames = tuple(estimator.encode(frame.apply(image)) for image in pair["images"])
@@ -119,11 +168,16 @@ def estimate_initial_flow(
 
 
 def make_example(rng: Generator, pair: Pair, initial_flow: Flow, fault: str) -> Example:
-    """Cut the crops out of a pair, and simulate its pose.
+    """Make a training example from a rendered pair: crop the person, and simulate a noisy pose.
 
     Args:
-        initial_flow: In px of the pair.
-        fault: One of `FAULTS`.
+        rng: The random generator for the position of the crops and the errors of the pose.
+        pair: The rendered images with their ground truth.
+        initial_flow: The estimated flow of the whole pair in its pixels, shape (H, W, 2).
+        fault: The gross error that the pose gets besides its noise, a key of `FAULTS`.
+
+    Returns:
+        The crops, the drawn limbs, and the flows converted to the crops.
     """
     video = (CropTransform((0, 0, *SIZE_PX)),) * 2
     crop = place_crops(rng, pair["joints_2d"])
@@ -144,7 +198,16 @@ def make_example(rng: Generator, pair: Pair, initial_flow: Flow, fault: str) -> 
 
 
 def augment(rng: Generator, pair: Pair) -> Pair:
-    """Change the hue and the saturation of a pair, and mirror half of the pairs."""
+    """Change the hue and the saturation of a rendered pair at random, and mirror half of the pairs.
+
+    Args:
+        rng: The random generator for these choices.
+        pair: The images with their ground truth. This dictionary is modified.
+
+    Returns:
+        The augmented pair, with its flow in float32. Mirroring also applies to the flow, the mask
+        and the joints, but the left and right joints do not exchange their names.
+    """
     saturation = min(rng.uniform(0.1, 1.6), 1)
     mixing = saturation * rng.permutation(np.eye(3)) + (1 - saturation) / 3
     pair["images"] = [cv2.transform(image, mixing) for image in pair["images"]]
@@ -161,7 +224,15 @@ def augment(rng: Generator, pair: Pair) -> Pair:
 
 
 def place_crops(rng: Generator, joints: Float[np.ndarray, "2 14 2"]) -> TrackingCrop:
-    """Follow the joints with some jitter, as the crops of a real run do."""
+    """Place a crop around the person in each of two frames, with jitter as in a real run.
+
+    Args:
+        rng: The random generator for the jitter.
+        joints: The 2D joints of both frames in pixels.
+
+    Returns:
+        Two crops of 192 x 288 pixels, which lie inside the image.
+    """
     centres = rng.normal((joints.min(1) + joints.max(1)) / 2, 2)
     corners = (centres - np.divide(CROP_SIZE_PX, 2)).clip(0, np.subtract(SIZE_PX, CROP_SIZE_PX))
     return TrackingCrop(np.c_[corners.astype(int), [CROP_SIZE_PX] * 2], CROP_SIZE_PX)
@@ -170,7 +241,21 @@ def place_crops(rng: Generator, joints: Float[np.ndarray, "2 14 2"]) -> Tracking
 def simulate_pose(
     rng: Generator, true: Pose, motion_px: Float[np.ndarray, "14 2"], fault: str
 ) -> Pose:
-    """Add the errors of an estimator to a pose of two frames. Fast joints get larger ones."""
+    """Add the typical errors of an estimated pose to the true pose of two frames.
+
+    Each joint gets an offset that both frames share, and an error in its motion that grows with its
+    speed.
+
+    Args:
+        rng: The random generator for the errors.
+        true: The true pose of both frames.
+        motion_px: The displacement of each joint between the frames, at the scale of
+            `true.joints_2d`.
+        fault: An additional gross error, such as "swapped legs" or "none", a key of `FAULTS`.
+
+    Returns:
+        The pose with errors in its 3D and 2D joints. Missing limbs are NaN.
+    """
     errors = np.tile(rng.uniform(0.008, 0.04) * rng.standard_t(6, (14, 3)), (2, 1, 1))  # m
     errors[..., 2] *= 2.5
     motion_m, roughness = motion_px / true.px_per_m[0], log_uniform(rng, 0.4, 2.5)

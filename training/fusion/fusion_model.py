@@ -1,4 +1,8 @@
-"""The fusion network in PyTorch. The package runs its export in OpenCV."""
+"""The two networks that combine candidate optical flows, in PyTorch, and their export to ONNX.
+
+Only the training uses these classes. The library runs the exported files with OpenCV, so that it
+does not need PyTorch.
+"""
 
 import warnings
 from itertools import pairwise
@@ -22,7 +26,15 @@ OUTPUTS = [N_CANDIDATES, N_CUES] + [KERNEL_SIZE] * len(DILATIONS_PX)
 
 
 class FusionModel(nn.Module):
-    """A U-Net that weights the candidates of each pixel, and then smooths within moving parts."""
+    """The fusion network: a U-Net that merges candidate optical flows into one flow.
+
+    For each pixel, the network predicts the weights of the candidates, and the kernels of three
+    small filters. These filters smooth the weighted mean within regions that move together.
+
+    Attributes:
+        n_candidates: The number K of candidate flows.
+        n_features: The number C of input features per pixel.
+    """
 
     n_candidates, n_features = N_CANDIDATES, N_FEATURES
 
@@ -35,7 +47,7 @@ class FusionModel(nn.Module):
         )
         self.up = nn.ModuleList(_convolution(b, a) for a, b in pairwise(WIDTHS))
         self.last = nn.Conv2d(WIDTHS[0], sum(OUTPUTS), 1)
-        # Before the training, it prefers candidates with small errors, and smooths little.
+        # The untrained network prefers candidates with small errors, and smooths little.
         with torch.no_grad():
             self.last.weight *= 0.3
             _, gains, *kernels = self.last.bias.split(OUTPUTS)
@@ -47,7 +59,17 @@ class FusionModel(nn.Module):
     def forward(
         self, candidates: Float[Tensor, "B 2 K H W"], features: Float[Tensor, "B C H W"]
     ) -> tuple[Float[Tensor, "B 2 H W"], Float[Tensor, "B K H W"]]:
-        """Return the flow in the unit of the candidates, and their weights."""
+        """Merge a batch of candidate flows into one flow each.
+
+        Args:
+            candidates: The x and y components of K candidate flows, in any unit.
+            features: The features of each pixel, which say how well each candidate matches the
+                images.
+
+        Returns:
+            The smoothed flow in the unit of the candidates, and the weights of the candidates,
+            which sum to 1 at each pixel.
+        """
         levels = [relu(self.first(features.contiguous(memory_format=torch.channels_last)))]
         for layer in self.down:
             levels.append(layer(levels[-1]))
@@ -55,7 +77,9 @@ class FusionModel(nn.Module):
         for layer, skip in zip(self.up[::-1], levels[::-1], strict=True):
             x = relu(skip + interpolate(layer(x), skip.shape[2:], mode="bilinear"))
 
-        # The gains say how much each cue counts at a pixel. Occluded pixels must ignore the errors.
+        # The cues are the first features: measures of how badly each candidate fits. The gains say
+        # how much each cue counts at a pixel, because matching errors mean nothing where it is
+        # occluded.
         scores, gains, *kernels = self.last(x).contiguous().split(OUTPUTS, 1)
         for n, gain in enumerate(gains.split(1, 1)):
             scores = scores + gain * features[:, n * N_CANDIDATES : (n + 1) * N_CANDIDATES]
@@ -67,13 +91,32 @@ class FusionModel(nn.Module):
 
     @torch.no_grad()
     def choose(self, candidates: Candidates, features: Features) -> Float[np.ndarray, "h w 2"]:
-        """Do what `FusionNetwork` does with the exported weights."""
+        """Merge the candidate flows of one image pair, with NumPy arrays and without gradients.
+
+        This method can replace the library's `FusionNetwork` during the training. It puts the model
+        into evaluation mode.
+
+        Args:
+            candidates: The candidate flows, shape (2, K, h, w).
+            features: The features of each pixel, shape (C, h, w).
+
+        Returns:
+            The merged flow in the unit of the candidates.
+        """
         flow, _ = self.eval()(torch.from_numpy(candidates)[None], torch.from_numpy(features)[None])
         return flow[0].permute(1, 2, 0).contiguous().numpy()
 
 
 class EdgeModel(nn.Sequential):
-    """A perceptron that weights the candidates of each pixel at a motion edge."""
+    """A per-pixel perceptron that sharpens the motion boundaries of an optical flow.
+
+    Each pixel near a boundary gets a weighted mean of candidate flows: its own, and those of eight
+    pixels around it.
+
+    Attributes:
+        n_candidates: The number K of candidate flows.
+        n_features: The number C of input features per pixel.
+    """
 
     n_candidates, n_features = len(OFFSETS), N_EDGE_FEATURES
 
@@ -85,13 +128,28 @@ class EdgeModel(nn.Sequential):
     def forward(
         self, candidates: Float[Tensor, "B 2 K H W"], features: Float[Tensor, "B C H W"]
     ) -> tuple[Float[Tensor, "B 2 H W"], Float[Tensor, "B K H W"]]:
-        """Return the flow in the unit of the candidates, and their weights."""
+        """Compute the weighted mean of each pixel's candidate flows, independently of other pixels.
+
+        Args:
+            candidates: The x and y components of K candidate flows, in any unit.
+            features: The features of each pixel, from which the weights are predicted.
+
+        Returns:
+            The flow in the unit of the candidates, and the weights of the candidates, which sum to
+            1 at each pixel.
+        """
         weights = super().forward(features)
         return (weights[:, None] * candidates).sum(2), weights
 
 
 def export(model: FusionModel | EdgeModel, path: Path) -> None:
-    """Write an ONNX file that takes any height and width."""
+    """Export a trained network to an ONNX file that accepts inputs of any height and width.
+
+    Args:
+        model: The network, which is put into evaluation mode.
+        path: The file to write. Its inputs are `candidates` and `features`, and its outputs are
+            `flow` and `weights`.
+    """
     inputs = torch.zeros(1, 2, model.n_candidates, 40, 56), torch.zeros(1, model.n_features, 40, 56)
     axes = {"candidates": {3: "height", 4: "width"}, "features": {2: "height", 3: "width"}}
     # This exporter warns that there is a newer one, which needs more packages.
@@ -109,12 +167,16 @@ def export(model: FusionModel | EdgeModel, path: Path) -> None:
 
 
 def _convolution(n_in: int, n_out: int, size: int = 3, stride: int = 1) -> nn.Module:
+    """Build a padded 2D convolution without a bias, followed by batch normalisation."""
     convolution = nn.Conv2d(n_in, n_out, size, stride, size // 2, bias=False)
     return nn.Sequential(convolution, nn.BatchNorm2d(n_out))
 
 
 def _stack_neighbours(flow: Float[Tensor, "B 2 H W"], d: int) -> Float[Tensor, "B 2 5 H W"]:
-    """Stack each pixel with the four that are d px to its right, left, bottom and top."""
+    """Stack each pixel's flow with the flows d pixels to its right, left, bottom and top.
+
+    Beyond the border of the image, the outermost pixels are repeated.
+    """
     padded = pad(flow, (d, d, d, d), "replicate")
     wide, tall = padded[..., d:-d, :], padded[..., d:-d]
     after, before = slice(2 * d, None), slice(-2 * d)

@@ -1,7 +1,7 @@
-"""The optimiser Muon (Jordan et al., 2024), for the weights of convolutions.
+"""The optimiser Muon (Jordan et al., 2024), for the convolutions of the fusion network.
 
-PyTorch's own takes only matrices. It also computes in bfloat16, which almost doubles the time of
-a step on a CPU without that type.
+PyTorch's own Muon accepts only matrices. It also computes in bfloat16, which almost doubles the
+time of a training step on a CPU without that number format.
 """
 
 import torch
@@ -12,14 +12,20 @@ MOMENTUM = 0.9
 
 
 class Muon(torch.optim.Optimizer):
-    """Gradient descent with Nesterov's momentum, in which each layer's update is orthogonalised."""
+    """The optimiser Muon: gradient descent with Nesterov momentum and orthogonalised updates.
+
+    Args:
+        parameters: The weights to train. Each is treated as a matrix with a row per output channel.
+        lr: The learning rate.
+        weight_decay: The factor of the decoupled weight decay, as in AdamW.
+    """
 
     def __init__(self, parameters: list[Tensor], lr: float, weight_decay: float) -> None:
         super().__init__(parameters, {"lr": lr, "weight_decay": weight_decay})
 
     @torch.no_grad()
     def step(self) -> None:
-        """Update the weights from their gradients."""
+        """Update each layer's weights with its orthogonalised momentum and the weight decay."""
         (group,) = self.param_groups
         for weights in group["params"]:
             mean = self.state[weights].setdefault("mean", torch.zeros_like(weights))
@@ -29,7 +35,10 @@ class Muon(torch.optim.Optimizer):
 
 
 def orthogonalise(matrix: Float[Tensor, "m n"]) -> Float[Tensor, "m n"]:
-    """Bring the singular values of a matrix near 1, by five Newton-Schulz iterations."""
+    """Orthogonalise a matrix approximately, by five Newton-Schulz iterations.
+
+    The result has the same singular vectors, and singular values near 1.
+    """
     matrix = matrix / (matrix.norm() + 1e-9)
     for _ in range(5):
         gram = matrix @ matrix.T

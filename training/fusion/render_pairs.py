@@ -1,6 +1,13 @@
-"""Render pairs of images with their true flow, for the fusion network (docs/fusion.md).
+"""Render the image pairs on which the fusion network is trained: `make fusion-pairs`.
 
-The numbers in this module are the ranges of random choices.
+    python -m training.fusion.render_pairs FOLDER
+
+Each pair shows a synthetic person, moved by motion capture, among flat moving objects and in front
+of a random background (docs/fusion.md). FOLDER gets the subfolders training and validation, with
+one folder per body and one npz file per pair. A file has the two images, their true optical flow,
+the person's mask and the joints. An interrupted run continues with the bodies that are unfinished.
+
+The unnamed numbers in this module are the ranges of random choices.
 """
 
 import argparse
@@ -33,31 +40,46 @@ from training.fusion import compositing
 from training.fusion.compositing import GRID, SIZE_PX, Layer, log_uniform
 
 MOCAP = Path(__file__).parents[2] / "resources/mocap/feet"
-# The rendered scenes of the benchmarks have motions of these people.
+# These people are left out, because the rendered scenes of the benchmarks use their motions.
 BENCHMARK_PEOPLE = {"cmu13", "cmu14", "cmu16", "cmu17", "cmu35", "cmu55", "cmu135", "prmd01"}
 VALIDATION_PEOPLE = {"cmu05", "cmu56", "cmu128", "cmu143", "accadM1", "prmd06"}
-# A group has one body. Each of its motions is filmed in several surroundings.
+# A group is all pairs of one body. Each of its motions is composited with several backgrounds.
 N_GROUPS = {"validation": 3, "training": 24}
 MOTIONS_PER_GROUP, PAIRS_PER_MOTION = 18, 5
 SUPERSAMPLING = 2
 
 
 class Person(NamedTuple):
-    """A rendered person, with the METRO_14 joints in camera coordinates in m, and in px."""
+    """A person who has been rendered in two frames, without a background.
+
+    Attributes:
+        layer: The colours, the opacity and the flow of the person.
+        joints_3d: The `METRO_14` joints in camera coordinates, in metres.
+        joints_2d: The `METRO_14` joints in the image, in pixels.
+    """
 
     layer: Layer
     joints_3d: Float[np.ndarray, "2 14 3"]
     joints_2d: Float[np.ndarray, "2 14 2"]
 
     def reverse(self) -> "Person":
-        """Play the motion backward."""
+        """Return the person with the two frames exchanged, so that the motion plays backward."""
         layer = Layer(self.layer.rgba[::-1], self.layer.flows[::-1])
         return Person(layer, self.joints_3d[::-1], self.joints_2d[::-1])
 
 
 @cache
 def load_motions(split: str) -> dict[str, Float[np.ndarray, "T 18 3"]]:
-    """Read the clips for "training" or "validation" by their names, in m at 30 Hz."""
+    """Read the motion capture for the training or the validation pairs.
+
+    The people whose motions appear in the benchmark scenes are left out of both.
+
+    Args:
+        split: "training" or "validation".
+
+    Returns:
+        The joints of each clip by its name, at 30 Hz in metres.
+    """
     index = pd.read_csv(MOCAP / "index.tsv", sep="\t")
     index = index[~index.person.isin(BENCHMARK_PEOPLE)]
     names = index["clip"][index.person.isin(VALIDATION_PEOPLE) == (split == "validation")]
@@ -66,7 +88,18 @@ def load_motions(split: str) -> dict[str, Float[np.ndarray, "T 18 3"]]:
 
 
 def pick_motion(rng: Generator, split: str) -> Float[np.ndarray, "2 18 3"]:
-    """Pick two poses at 10 to 30 Hz, in m. Fast limbs are preferred, because they are rare."""
+    """Pick two poses that are 1/30 to 1/10 s apart from a random clip of motion capture.
+
+    Poses with fast limbs are preferred, because they are rare. A random part of the hips' motion is
+    removed, as if the camera followed the person.
+
+    Args:
+        rng: The random generator for all choices.
+        split: "training" or "validation".
+
+    Returns:
+        The joints in metres, centred on the origin.
+    """
     clips, min_speed_m_s = list(load_motions(split).values()), rng.uniform(0, 1.4)
     while True:
         clip, step = clips[rng.integers(len(clips))], rng.choice([1, 2, 3])
@@ -80,7 +113,11 @@ def pick_motion(rng: Generator, split: str) -> Float[np.ndarray, "2 18 3"]:
 
 
 def place_camera(rng: Generator) -> Camera:
-    """Look at the origin from any side. Many people are larger than the image."""
+    """Sample a camera that looks at a person at the origin, from any side and 2.5 to 7 m away.
+
+    The zoom is random, so that the person is often larger than the image. The camera's resolution
+    is `SUPERSAMPLING` times that of the final images.
+    """
     px_per_m = log_uniform(rng, 75, 300)
     angles = rng.normal(0, 0.1), np.pi + rng.normal(-0.1, 0.22), rng.uniform(0, 2 * np.pi)
     rotation, distance_m = Rotation.from_euler("zxy", angles).as_matrix().T, rng.uniform(2.5, 7)
@@ -90,7 +127,12 @@ def place_camera(rng: Generator) -> Camera:
 
 
 def choose_clothes(rng: Generator, body: Body) -> Appearance:
-    """Choose patterns and colours. Most real clothes are plain, and many are dark."""
+    """Choose random clothes for a body, mostly plain and often dark, as real clothes are.
+
+    Args:
+        rng: The random generator for the patterns, the cut and the colours.
+        body: The undressed mesh in its rest pose.
+    """
     patterns = rng.choice(["plain"] * 6 + ["print", "print", "checks", "stripes"], 2).tolist()
     appearance = Appearance(body, Outfit(*patterns, *(rng.random(2) < 0.4)), rng)
     appearance.noise *= log_uniform(rng, 0.2, 2.5)
@@ -101,7 +143,16 @@ def choose_clothes(rng: Generator, body: Body) -> Appearance:
 
 
 def render_person(rng: Generator, body: Body, motion: Float[np.ndarray, "2 18 3"]) -> Person:
-    """Dress a body, move it like motion capture in m, and render it."""
+    """Render a body in two poses, with random clothes, light and camera.
+
+    Args:
+        rng: The random generator for all choices.
+        body: The undressed mesh in its rest pose.
+        motion: The motion capture joints of both frames, in metres.
+
+    Returns:
+        The person's layer with its forward and backward flow, and the true joints.
+    """
     camera, appearance = place_camera(rng), choose_clothes(rng, body)
     body, motion = appearance.dress(), motion * measure_leg_ratio(body, motion[0])
     # Waves on the surface stand for wide clothes and hair that swing.
@@ -137,7 +188,14 @@ def render_person(rng: Generator, body: Body, motion: Float[np.ndarray, "2 18 3"
 
 
 def make_background(rng: Generator, person: Person) -> Layer:
-    """Make a wall. Some are plain. These rest, because no image could show their motion."""
+    """Make a background layer with a random texture and a random smooth motion.
+
+    A few backgrounds are plain. These do not move, because the images could not show their motion.
+
+    Args:
+        rng: The random generator for all choices.
+        person: The rendered person, whose colours the texture may reuse.
+    """
     is_plain = rng.random() < 0.06
     contrast = 0.03 * rng.random() if is_plain else rng.uniform(0.3, 1.3)
     texture = compositing.draw_texture(rng, contrast, person.layer)
@@ -155,7 +213,13 @@ def make_background(rng: Generator, person: Person) -> Layer:
 
 
 def make_object(rng: Generator, person: Person, background: Layer) -> Layer:
-    """Make an object that the person carries, that stands in the room, or that moves by itself."""
+    """Make a layer with a random object that moves with the person, with the room, or by itself.
+
+    Args:
+        rng: The random generator for all choices.
+        person: The rendered person, to one of whose joints the object may be attached.
+        background: The background layer, whose motion the object may follow with parallax.
+    """
     centre, speed_px = rng.uniform(0, SIZE_PX), log_uniform(rng, 1, 35)
     match rng.integers(3):
         case 0:
@@ -174,7 +238,15 @@ def make_object(rng: Generator, person: Person, background: Layer) -> Layer:
 
 
 def freeze(person: Person, flow: Float[np.ndarray, "H W 2"]) -> Person:
-    """Let a person stand still before a background with this flow, px."""
+    """Make a rendered person stand still in the scene, so that they move only with the background.
+
+    Args:
+        person: The rendered person, whose second frame is retained.
+        flow: The forward flow of the background in pixels.
+
+    Returns:
+        The person with a new first frame, which is the second one warped by the flow.
+    """
     rgba, ends = person.layer.rgba[1], person.joints_2d[1]
     x, y = ends.clip(0, np.subtract(SIZE_PX, 1)).astype(int).T
     layer = Layer(np.array([warp(rgba, flow), rgba]), np.array([flow, -flow]))
@@ -182,10 +254,17 @@ def freeze(person: Person, flow: Float[np.ndarray, "H W 2"]) -> Person:
 
 
 def make_pair(rng: Generator, person: Person, bystander: Person) -> dict[str, np.ndarray]:
-    """Put a person into random surroundings, and film them.
+    """Composite a rendered person with a random background and objects into a training pair.
+
+    Args:
+        rng: The random generator for all choices.
+        person: The main person, to whom the mask and the joints belong.
+        bystander: Another rendered person, who appears in a quarter of the pairs.
 
     Returns:
-        The two `images`, their `flow` in px, the mask `person`, `joints_3d` and `joints_2d`.
+        The arrays of the pair by name: the two RGB `images`, shape (2, H, W, 3); the true forward
+        `flow` in pixels, shape (H, W, 2); the mask of the visible `person` in the first image; and
+        the person's `joints_3d` in metres and `joints_2d` in pixels, for both frames.
     """
     background = make_background(rng, person)
     if rng.random() < 0.06:
@@ -214,7 +293,14 @@ def make_pair(rng: Generator, person: Person, bystander: Person) -> dict[str, np
 
 
 def render_group(folder: Path, split: str, group: int) -> None:
-    """Write the pairs of one body, unless an earlier run has finished them."""
+    """Render and write the 90 image pairs of one random body, unless they exist already.
+
+    Args:
+        folder: The root of the output. The pairs go to `<split>/<group>`, which appears only when
+            it is complete.
+        split: "training" or "validation".
+        group: The number of the body, which seeds the random choices together with the split.
+    """
     finished, unfinished = folder / split / f"{group:03d}", folder / f".{split}{group}"
     if finished.exists():
         return
@@ -232,7 +318,7 @@ def render_group(folder: Path, split: str, group: int) -> None:
 
 
 def main() -> None:
-    """Render all groups, one per core."""
+    """Render the validation and the training pairs of all bodies, with one process per core."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="where the pairs are written")
     folder = parser.parse_args().folder

@@ -1,4 +1,11 @@
-"""Train the perceptron for the motion edges, on the results of the trained fusion network."""
+"""Train the network that sharpens motion boundaries: the last step of `make train-fusion`.
+
+    python -m training.fusion.train_edges FOLDER
+
+FOLDER has the pairs of render_pairs.py. The network is a per-pixel perceptron that learns to
+correct the output of the fusion network, so train that network first. The program replaces
+edges.onnx in flowpose/guided/adaptation.
+"""
 
 import argparse
 from pathlib import Path
@@ -24,7 +31,17 @@ SMOOTHING = 1e-3
 
 
 def collect_pixels(files: list[Path]) -> list[Tensor]:
-    """Collect the candidates, features and true flows of edge pixels, with a row for each."""
+    """Collect training pixels near motion boundaries, from the fused flows of rendered pairs.
+
+    The pixels are sampled from the flow of the whole image, and from that of the person's crop.
+
+    Args:
+        files: The npz files of the pairs, of which at most 600 are used.
+
+    Returns:
+        Three tensors with a row for each pixel: the candidate flows, shape (n, 2, 9); the features,
+        shape (n, 45); and the true flow, shape (n, 2). Flows are in pixels.
+    """
     rng, network, rows = np.random.default_rng(0), FusionNetwork(), []
     for file in tqdm(rng.permutation(files)[:N_PAIRS], "collecting edges", unit="pair"):
         pair = load_pair(rng, file)
@@ -44,7 +61,17 @@ def collect_pixels(files: list[Path]) -> list[Tensor]:
 
 
 def train(pixels: list[Tensor], steps: int) -> EdgeModel:
-    """Minimise the logarithm of the end-point error, so that small motions count, too."""
+    """Train the perceptron that sharpens motion boundaries, on pixels near such boundaries.
+
+    The loss is the logarithm of the endpoint error, so that small motions count, too.
+
+    Args:
+        pixels: The candidate flows, the features and the true flows, from `collect_pixels`.
+        steps: The number of optimiser steps.
+
+    Returns:
+        The trained network.
+    """
     torch.manual_seed(0)
     model = EdgeModel()
     optimizer = torch.optim.AdamW(model.parameters(), fused=True)
@@ -65,7 +92,7 @@ def train(pixels: list[Tensor], steps: int) -> EdgeModel:
 
 
 def main() -> None:
-    """Train, and replace the weights in the package."""
+    """Train the network for the motion boundaries, and replace its weights in the library."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="the output of render_pairs.py")
     files = sorted(parser.parse_args().folder.glob("training/*/*.npz"))

@@ -1,7 +1,13 @@
-"""Train the fusion network on the pairs of render_pairs.py (docs/fusion.md).
+"""Train the fusion network, which merges candidate optical flows: `make train-fusion`.
 
-Each round starts from the network's own result of the round before. So the examples are made
-during the training, with the latest weights. An interrupted training continues.
+    python -m training.fusion.train_fusion FOLDER [--steps N] [--output FILE]
+
+FOLDER has the pairs of render_pairs.py. By default, the program replaces fusion.onnx in
+flowpose/guided/adaptation. An interrupted training continues from its checkpoint in FOLDER.
+
+The network runs several times on each pair, and each such *round* starts from the result of the
+previous one. Its inputs therefore depend on its own weights. So the examples are made during the
+training, with the latest weights, and are held in a replay buffer (docs/fusion.md).
 """
 
 import argparse
@@ -36,29 +42,46 @@ STEPS, WARM_UP_STEPS, CHECKPOINT_STEPS = 30_000, 150, 1000
 # Muon trains the inner convolutions, and Adam the rest.
 MUON_RATE, ADAM_RATE, WEIGHT_DECAY = 0.012, 3e-3, 0.02
 BATCH_SIZE, PATCH_PX = 10, 40
-# The replay buffer holds this many rounds. It starts with some pairs, and gets more regularly.
+# The capacity of the replay buffer in rounds, the number of pairs that fill it at the start, and
+# the number of optimiser steps after which another pair is added.
 BUFFER_SIZE, N_FIRST_PAIRS, STEPS_PER_PAIR = 1500, 40, 7
 # RAFT is slow, so it runs on few pairs, and each of them enters the buffer several times.
 RAFT_FRACTION, RAFT_COPIES = 0.12, 4
-# These pairs teach it to leave a good flow alone.
+# This fraction of the pairs without RAFT gets an almost exact flow, which teaches the network to
+# leave a good flow alone.
 IDEAL_FRACTION = 0.12
-# The control is trained, too. Otherwise, it would exaggerate what the pose's motion adds.
+# This fraction of the pairs runs without the pose's motion, as the control experiment does. If the
+# control were not trained, it would exaggerate what the pose's motion adds.
 CONTROL_FRACTION = 0.1
-# Compared with the person, the background counts this much in the loss and as a patch's centre.
+# The weight of a background pixel in the loss, and its chance of being a patch's centre, both
+# relative to a pixel of the person.
 BACKGROUND_WEIGHT, BACKGROUND_CHANCE = 0.3, 0.04
-# Both are this in the rounds on the whole image.
+# In the rounds on the whole image, this value replaces both that weight and that chance.
 WHOLE_BACKGROUND_WEIGHT = 0.4
 
 
 class ReplayBuffer:
-    """The inputs of the network's latest rounds, with their ground truth."""
+    """A store of the fusion network's most recent inputs, from which training batches are drawn.
+
+    The network runs several times on an image pair, and each run, or *round*, starts from the
+    result of the previous one. The buffer records these rounds with their ground truth.
+
+    Args:
+        rng: The random generator for all choices.
+        files: The npz files of the training pairs.
+        raft: The RAFT estimator, which replaces dense inverse search for some pairs.
+
+    Attributes:
+        rounds: For each of the latest 1500 rounds, its candidates, features, true flow and loss
+            weights, and the corners at which patches may be cut.
+    """
 
     def __init__(self, rng: Generator, files: list[Path], raft: Estimator) -> None:
         self.rng, self.files, self.raft = rng, files, raft
         self.rounds: deque[tuple[list[Tensor], np.ndarray]] = deque(maxlen=BUFFER_SIZE)
 
     def add_pair(self, model: FusionModel) -> None:
-        """Run the fusion on a random pair, and keep its rounds."""
+        """Run the current model on a random image pair, and add all its inputs to the buffer."""
         rng, dis, raft = self.rng, DenseInverseSearch(), self.raft
         initial, on_crops, copies = dis, dis, 1
         if rng.random() < RAFT_FRACTION:
@@ -78,7 +101,18 @@ class ReplayBuffer:
     def _record(
         self, model: FusionModel, truth: Flow, person: np.ndarray, copies: int = 1
     ) -> Chooser:
-        """Make a function that chooses as the model does, and keeps each round."""
+        """Wrap the model in a function that also adds the inputs of each call to the buffer.
+
+        Args:
+            model: The fusion network in training.
+            truth: The true flow of the images on which the fusion will run, shape (H, W, 2).
+            person: The importance of each pixel, shape (H, W): 1 on the person, and less elsewhere.
+            copies: How often each call is added. Inputs that are smaller than a patch are not
+                added.
+
+        Returns:
+            A function that merges candidate flows as `model.choose` does.
+        """
 
         def record(candidates: Candidates, features: Features) -> np.ndarray:
             if min(features.shape[1:]) >= PATCH_PX:
@@ -88,7 +122,12 @@ class ReplayBuffer:
         return record
 
     def draw_batch(self) -> list[Tensor]:
-        """Cut random patches: their candidates, features, true flows and weights in the loss."""
+        """Cut a training batch of 40 x 40 pixel patches from random entries of the buffer.
+
+        Returns:
+            The candidate flows (B, 2, K, 40, 40), the features (B, C, 40, 40), the true flows (B,
+            2, 40, 40), and the weight of each pixel in the loss (B, 40, 40).
+        """
         patches = []
         for n in self.rng.integers(len(self.rounds), size=BATCH_SIZE):
             tensors, corners = self.rounds[n]
@@ -99,7 +138,14 @@ class ReplayBuffer:
     def _label(
         self, true_flow: Flow, mask: np.ndarray, candidates: Candidates, features: Features
     ) -> tuple[list[Tensor], np.ndarray]:
-        """Add the ground truth to a round, and choose corners for its patches."""
+        """Make an entry of the buffer from one input of the fusion network and its ground truth.
+
+        The true flow and the person's mask are resized to the resolution of the features.
+
+        Returns:
+            The candidates, features, true flow and loss weights in half precision, and the upper
+            left corners (y, x) of 60 random patches, which favour the person.
+        """
         shape = features.shape[1:]
         truth = resize_flow(true_flow, shape).transpose(2, 0, 1).copy()
         person = cv2.resize(mask.astype(float), shape[::-1])
@@ -111,20 +157,33 @@ class ReplayBuffer:
 
 
 def compute_loss(model: FusionModel, batch: list[Tensor], step: int) -> Tensor:
-    """Average the logarithm of each patch's end-point error, so that easy patches count, too."""
+    """Compute the training loss of the fusion network on a batch of patches.
+
+    The main term is the logarithm of each patch's weighted mean endpoint error, so that easy
+    patches count, too. A cross-entropy term also pulls the weights toward the most accurate
+    candidates.
+
+    Args:
+        model: The network, which is put into training mode.
+        batch: The candidate flows, the features, the true flows and the weights of the pixels.
+        step: The number of the optimiser step. The cross-entropy term fades as it grows.
+
+    Returns:
+        The loss as a scalar.
+    """
     candidates, features, truth, pixel_weights = batch
     flow, weights = model.train()(candidates, features)
     errors = ((flow - truth).square().sum(1) + 1e-4).sqrt()
     loss = ((pixel_weights * errors).mean((1, 2)) + 0.05).log().mean()
-    # It is also told which candidates are good, mainly at first. Otherwise, the weights of some
-    # fall to 0 early, and never recover.
+    # The network is also taught which candidates are good, mainly at the start. Otherwise, the
+    # weights of some candidates fall to 0 early, and never recover.
     wanted = ((candidates - truth[:, :, None]).square().sum(1) + 0.03) ** -2
     cross_entropy = -((wanted * (weights + 1e-8).log()).sum(1) / wanted.sum(1)).mean()
     return loss + 0.3 / (1 + step / WARM_UP_STEPS) * cross_entropy
 
 
 def make_optimizers(model: FusionModel) -> list[torch.optim.Optimizer]:
-    """Share the parameters between Muon and Adam."""
+    """Create the optimisers: Muon for all convolution kernels but the last, AdamW for the rest."""
     inner, others = [], []
     for weights in model.parameters():
         is_inner = weights.ndim == 4 and weights is not model.last.weight
@@ -133,7 +192,17 @@ def make_optimizers(model: FusionModel) -> list[torch.optim.Optimizer]:
 
 
 def train(files: list[Path], raft: Estimator, steps: int, checkpoint: Path) -> FusionModel:
-    """Train a new network, or continue from the checkpoint if it exists."""
+    """Train the fusion network from the start, or continue from a checkpoint.
+
+    Args:
+        files: The npz files of the training pairs.
+        raft: The RAFT estimator, which replaces dense inverse search for some pairs.
+        steps: The total number of optimiser steps, including those before the checkpoint.
+        checkpoint: The file that is read if it exists, and is written every 1000 steps.
+
+    Returns:
+        The trained network.
+    """
     torch.manual_seed(0)
     model, first_step = FusionModel(), 0
     optimizers = make_optimizers(model)
@@ -164,7 +233,7 @@ def train(files: list[Path], raft: Estimator, steps: int, checkpoint: Path) -> F
 
 
 def main() -> None:
-    """Train, and replace the weights in the package."""
+    """Train the fusion network, export it to the ONNX file, and delete the checkpoint."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="the output of render_pairs.py")
     parser.add_argument("--steps", type=int, default=STEPS)

@@ -1,4 +1,11 @@
-"""Score the fusion network on the validation pairs, and write the tables of docs/fusion.md."""
+"""Score the library's fusion network on the rendered validation pairs: `make results-fusion`.
+
+    python -m training.fusion.validate_fusion FOLDER
+
+FOLDER has the pairs of render_pairs.py. The program measures the endpoint error (EPE) before and
+after the fusion on the person's crop, with ordinary and with grossly wrong poses. It prints one
+table for dense inverse search (DIS) and one for RAFT, and writes both into docs/fusion.md.
+"""
 
 import argparse
 from pathlib import Path
@@ -32,7 +39,17 @@ ROWS = {
 
 
 def score(files: list[Path], estimator: Estimator, title: str) -> np.ndarray:
-    """Compute a row's EPE in px by pair, before and after, on the person and elsewhere."""
+    """Measure the endpoint error before and after the pose-guided fusion, on each validation pair.
+
+    Args:
+        files: The npz files of the pairs. Pairs whose crop does not show the person are skipped.
+        estimator: The estimator of the initial flow and of the flow on the crops.
+        title: A key of `ROWS`, which selects the fault of the pose and whether its motion is used.
+
+    Returns:
+        The mean errors in pixels, shape (n, 2, 2). The axes are the pair; before and after the
+        fusion; and on the person and elsewhere.
+    """
     (fault, use_pose_motion), network, errors = ROWS[title], FusionNetwork(), []
     for seed, file in enumerate(tqdm(files, title, unit="pair")):
         pair = load_pair(rng := np.random.default_rng(seed), file)
@@ -47,7 +64,13 @@ def score(files: list[Path], estimator: Estimator, title: str) -> np.ndarray:
 
 
 def tabulate(files: list[Path], estimator: Estimator, name: str) -> str:
-    """Make the table of an estimator, which computes the initial flow and that of the crops."""
+    """Score the fusion under each condition of `ROWS`, and make a Markdown table of the errors.
+
+    Args:
+        files: The npz files of the validation pairs.
+        estimator: The estimator of the initial flow and of the flow on the crops.
+        name: The estimator's name in the heading, such as "DIS".
+    """
     rows = []
     for title in ROWS:
         before, after = score(files, estimator, title).swapaxes(0, 1)
@@ -58,7 +81,7 @@ def tabulate(files: list[Path], estimator: Estimator, name: str) -> str:
 
 
 def main() -> None:
-    """Score the fusion after DIS, and on every fourth pair after RAFT."""
+    """Score the fusion on all pairs with DIS and on every fourth with RAFT, and write the docs."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="the output of render_pairs.py")
     files = sorted(parser.parse_args().folder.glob("validation/*/*.npz"))
