@@ -1,8 +1,20 @@
-"""The programs that write parts of the docs. Run one with `python -m tools.generate`."""
+"""Programs that write the generated parts of the docs, and the inputs of a demo.
+
+Run a program from the root of the repository, as in `python -m tools.generate`.
+
+* `generate` writes everything that follows from the code (`make docs`). It uses `api_reference` for
+  API.md, and `rule_graphs` for the graphs of the rules.
+* `result_tables` writes the results of an experiment into the docs (`make results-*`).
+* `results_page` describes the result files of the demo.
+* `animation` draws the README's animation (`make animation`).
+* `h36m_demo` builds a miniature of Human3.6M (`make h36m-demo`).
+* `site_files` is a hook that tells MkDocs which files the website has (`make site`).
+* `pages` has the shared functions that put a table into a Markdown page.
+"""
 
 import sys
 from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
-# The library need not be installed.
+# Make the library importable without installing it.
 sys.path.insert(0, str(ROOT / "workflow/scripts"))

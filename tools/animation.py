@@ -1,6 +1,7 @@
-"""Draw the animation of the README, docs/animation.gif: `make animation`.
+"""Draw the README's animation of a video with its 3D pose and optical flow: `make animation`.
 
-It shows the whole video of the demo's first camera, so no moment was chosen.
+The program runs the guided method on the demo's first camera view, and writes docs/animation.gif.
+The animation shows the whole video, so that no favourable moment is picked.
 """
 
 import numpy as np
@@ -26,7 +27,16 @@ TURN_DEG = 30
 
 
 def draw_3d_pose(axes: Axes3D, person: flowpose.Person, t: int) -> None:
-    """Draw a frame's pose above a grid on the ground. Matplotlib's third axis points up."""
+    """Draw one frame's 3D skeleton above a grid on the ground.
+
+    In the course of the video, the viewpoint swings to both sides of the real camera, which makes
+    the depth visible.
+
+    Args:
+        axes: The 3D axes to draw into, whose third axis points up.
+        person: The estimated poses of the whole video.
+        t: The index of the frame.
+    """
     joints = person.joints_world[..., [2, 0, 1]]
     centre = joints.mean((0, 1)) * [1, 1, 0]
     joints, (x, y, _) = joints - centre, person.camera_to_world[[2, 0, 1], 3] - centre
@@ -43,7 +53,18 @@ def draw_3d_pose(axes: Axes3D, person: flowpose.Person, t: int) -> None:
 
 
 def draw_frame(image: np.ndarray, person: flowpose.Person, t: int, flow: np.ndarray) -> Image.Image:
-    """Draw the video with its skeleton, the 3D pose and the flow's colours side by side."""
+    """Draw one frame of the animation: the video with its skeleton, the 3D pose, and the flow.
+
+    Args:
+        image: The RGB frame, shape (H, W, 3). The skeleton is drawn into it in place.
+        person: The estimated poses of the whole video.
+        t: The index of the frame.
+        flow: The frame's optical flow, shape (H, W, 2), divided by the magnitude that gets the most
+            saturated colour.
+
+    Returns:
+        An RGB image with the three panels side by side.
+    """
     for a, b, colour in list_bones(person):
         draw_lines(image, person.joints_2d[t][None, [a, b]], colour, 5)
     figure = Figure((9, 3.25), dpi=92)
@@ -59,7 +80,7 @@ def draw_frame(image: np.ndarray, person: flowpose.Person, t: int, flow: np.ndar
 
 
 def main() -> None:
-    """Run the guided method, and write the animation."""
+    """Estimate the poses and the flow of the demo's video, and write docs/animation.gif."""
     view = yaml.safe_load((ROOT / "config/config.yaml").read_text())["sequences"]["cam01"]
     whole = list(VideoFrames(flowpose.steps.fetch_demo_video(), FRAMES, None))
     crop = CropTransform.from_video_size(whole[0].shape[1::-1], view["crop"], SIDE_PX)

@@ -2,16 +2,18 @@
 
     python -m tools.h36m_demo FOLDER
 
-The folder gets one example of each file that the paper's experiment reads (docs/paper.md):
+The miniature lets the paper's whole workflow run without the licensed data set. For each of two
+recordings, FOLDER gets the files that the paper's experiment reads (docs/paper.md):
 
     data/h36m/<subject>/Videos/<action>.60457274.mp4
     data/h36m/<subject>/MyPoseFeatures/D3_Positions/<action>.cdf
     stand-ins/metro_estimates_h36m/<subject>/<action>.60457274_results.npz
     stand-ins/dcpose_estimates_h36m/<subject>/result_<action>.60457274.json
 
-No file is from Human3.6M. The videos are the demo's, as Human3.6M's camera would have filmed them
-from the same place. The labels are the demo's ground truth. The estimates are MediaPipe's, in the
-formats of METRO and DCPose. The demo's 60 frames per second are declared to be Human3.6M's 50.
+No file is from Human3.6M. The videos are the demo's, warped as if Human3.6M's camera had filmed
+them from the same place. The labels are the demo's ground truth. The estimates are MediaPipe's,
+written in the formats of METRO and DCPose. The demo's 60 frames per second are declared to be
+Human3.6M's 50.
 """
 
 import json
@@ -58,13 +60,13 @@ _MISSING_JOINTS = {
 
 @dataclass(frozen=True)
 class Recording:
-    """One video of the miniature.
+    """One video of the miniature Human3.6M, and the part of the demo's footage that it shows.
 
     Attributes:
-        subject: S9 or S11.
+        subject: The name of a test subject of Human3.6M, "S9" or "S11".
         action: A name from Human3.6M's files, such as "Walking 1". It need not fit the motion.
         view: The camera of the demo whose footage is used, such as "cam01".
-        frames: The frames of that footage.
+        frames: The indices of the frames that are taken from that footage.
     """
 
     subject: str
@@ -73,11 +75,17 @@ class Recording:
     frames: range = range(17)
 
     def read_truth(self) -> Joints3D:
-        """Read the true joints in all frames, in m and in the axes of the camera."""
+        """Read the true joints of the recording in camera coordinates: metres, shape (T, 14, 3)."""
         return read_multiview(_TRUTH, self.view).joints_3d[self.frames]
 
     def read_mediapipe(self, name: str) -> np.ndarray:
-        """Read an array of resources/demo/mediapipe.npz, in the frames that have estimates."""
+        """Read MediaPipe's stored estimates for every fifth frame, starting with the second.
+
+        The paper's authors have estimates for just these frames of a video.
+
+        Args:
+            name: The array in resources/demo/mediapipe.npz: "image_px", "world_m" or "visibility".
+        """
         with np.load(_MEDIAPIPE) as arrays:
             view = list(arrays["cameras"]).index(self.view)
             return arrays[name][view, self.frames][ESTIMATED_FRAMES]
@@ -87,9 +95,14 @@ RECORDINGS = Recording("S9", "Posing", "cam01"), Recording("S11", "Greeting", "c
 
 
 class _CameraChange:
-    """Converts px between a camera of the demo, and Human3.6M's camera in the same place.
+    """Converts pixels between a camera of the demo and a Human3.6M camera in the same place.
 
-    Apart from the distortion of both lenses, that is a scale and a shift.
+    The two cameras differ only in their intrinsics. Apart from the distortion of both lenses, the
+    conversion is a scaling and a shift.
+
+    Args:
+        view: The name of the demo's camera, such as "cam01".
+        camera: The Human3.6M camera whose intrinsics are imitated.
     """
 
     def __init__(self, view: str, camera: H36mCamera) -> None:
@@ -101,13 +114,13 @@ class _CameraChange:
         self._camera = camera
 
     def to_human36m(self, pixels: Float[np.ndarray, "T J 2"]) -> Float[np.ndarray, "T J 2"]:
-        """Convert px of the demo's video to px of Human3.6M's camera."""
+        """Convert points from pixels of the demo's video to pixels of the Human3.6M camera."""
         calibrated = (pixels.reshape(-1, 1, 2) + self._offset) * self._scale
         rays = cv2.undistortPoints(calibrated, self._matrix, self._distortion)
         return self._camera.project(cv2.convertPointsToHomogeneous(rays)).reshape(pixels.shape)
 
     def locate_sources(self) -> Float[np.ndarray, "H W 2"]:
-        """Find where each pixel of Human3.6M's camera is in the demo's video, px."""
+        """Find each pixel of the Human3.6M camera in the demo's video, as a map for `cv2.remap`."""
         (width, height), (fx, fy, cx, cy) = INTRINSICS[CAMERA]
         grid = np.dstack(np.meshgrid(np.arange(width), np.arange(height))).astype(float)
         matrix, (k1, k2, k3) = np.array([[fx, 0, cx], [0, fy, cy], [0, 0, 1]]), self._camera.radial
@@ -121,12 +134,13 @@ class _CameraChange:
 def write_miniature(
     folder: Path, footage: Path, recordings: Sequence[Recording] = RECORDINGS
 ) -> None:
-    """Write the videos, the labels and the estimates of some recordings.
+    """Write the videos, labels and pose estimates of a miniature Human3.6M, made from the demo.
 
     Args:
-        folder: Where the files go; the docstring of this module lists them.
+        folder: The output folder. The videos and labels go to data/h36m, and the estimates in the
+            formats of METRO and DCPose go to stand-ins.
         footage: The folder with the demo's videos, such as cam01.mp4.
-        recordings: The subjects and actions, each with its part of the footage.
+        recordings: The subjects and actions to write, each with its part of the footage.
     """
     for recording in recordings:
         subject, action = recording.subject, recording.action
@@ -151,7 +165,7 @@ def write_miniature(
 
 
 def _write_video(path: Path, source: Path, frames: range, change: _CameraChange) -> None:
-    """Write some frames of a video as Human3.6M's camera sees them, with grey beside them."""
+    """Write some frames of a demo video, warped to the Human3.6M camera and padded with grey."""
     capture, sources = cv2.VideoCapture(str(source)), change.locate_sources()
     with create_video(path, INTRINSICS[CAMERA][0], FPS, title=path.stem) as add_frame:
         for n in range(frames.stop):
@@ -164,7 +178,15 @@ def _write_video(path: Path, source: Path, frames: range, change: _CameraChange)
 
 
 def _write_labels(path: Path, joints_world: Joints3D) -> None:
-    """Write joints in m as D3_Positions: one CDF record with 32 joints in each frame, in mm."""
+    """Write true joints as a CDF file in the format of Human3.6M's D3_Positions.
+
+    The file has one record, with 32 joints per frame in mm. Joints that the demo lacks are filled
+    with the mean of nearby joints.
+
+    Args:
+        path: The file to write.
+        joints_world: The `METRO_14` joints in world coordinates, in metres, shape (T, 14, 3).
+    """
     joints = []
     for name in (name.rstrip("*") for name in H36M_32.joints):
         sources = [METRO_14.index[source] for source in _MISSING_JOINTS.get(name, name).split()]
@@ -185,7 +207,16 @@ def _write_labels(path: Path, joints_world: Joints3D) -> None:
 
 
 def _write_metro(path: Path, joints: Joints3D, pixels: Joints2D) -> None:
-    """Write joints in m as METRO's results, with the crops and cameras that project them to px."""
+    """Write estimated poses as an npz file in the format of METRO's results.
+
+    Each frame gets a crop around the person, and a weak-perspective camera that is fitted to
+    project the 3D joints onto the 2D joints.
+
+    Args:
+        path: The file to write.
+        joints: The 3D `METRO_14` joints in metres, shape (T, 14, 3).
+        pixels: The 2D joints in pixels of the video, shape (T, 14, 2).
+    """
     joints = joints - joints[:, list(HIPS)].mean(1, keepdims=True)
     low, high = pixels.min(1), pixels.max(1)
     scales = _PERSON_PER_CROP * CROP_SIZE / (high - low).max(1)
@@ -203,7 +234,7 @@ def _write_metro(path: Path, joints: Joints3D, pixels: Joints2D) -> None:
 
 
 def _write_dcpose(path: Path, keypoints: Float[np.ndarray, "T 33 3"]) -> None:
-    """Write MediaPipe's keypoints (x and y in px, and a confidence) as DCPose's results."""
+    """Write MediaPipe's keypoints (x, y in pixels, and confidence) in DCPose's JSON format."""
     skeleton = Skeleton(tuple(name.removesuffix("_posetrack") for name in DCPOSE_17.joints))
     entries = [
         {"image_path": f"{t:08}.jpg", "keypoints": points.tolist()}

@@ -1,4 +1,8 @@
-"""Write tables into the marked parts of Markdown pages."""
+"""Format Markdown tables, and write them into the generated sections of the docs.
+
+A generated section starts at a comment with its name, such as `<!-- make results-demo: errors -->`,
+and ends at the next `<!-- end -->`. The benchmarks and the other tools share these functions.
+"""
 
 from collections.abc import Callable, Iterable, Sequence
 
@@ -10,24 +14,60 @@ _END = "<!-- end -->"
 
 
 def make_table(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
-    """Write a table in Markdown."""
+    """Format a table as Markdown.
+
+    Args:
+        heading: The title of each column.
+        rows: The cells of each row, already formatted as text.
+
+    Returns:
+        The lines of the table, without a final newline.
+    """
     lines = [f"| {' | '.join(cells)} |" for cells in (heading, *rows)]
     return "\n".join([lines[0], "|---" * len(heading) + "|", *lines[1:]])
 
 
 def mark_lowest(values: pd.DataFrame, write: Callable[[float], str]) -> pd.DataFrame:
-    """Write the numbers of a table, with the lowest of each column in bold."""
+    """Format the numbers of a table as text, with the lowest of each column in Markdown's bold.
+
+    Args:
+        values: The numbers, such as errors with a row for each method.
+        write: The function that formats one number. All cells whose text equals that of the
+            column's minimum become bold.
+
+    Returns:
+        The texts, with the rows and columns of `values`.
+    """
     cells = values.map(write)
     return cells.mask(cells == values.min().map(write), "**" + cells + "**")
 
 
 def replace_part(page: str, name: str, text: str) -> str:
-    """Replace what a page has between the comments `<!-- name -->` and `<!-- end -->`."""
+    """Replace the section of a page between the comments `<!-- name -->` and `<!-- end -->`.
+
+    Args:
+        page: The text of a Markdown or HTML page.
+        name: The text of the opening comment.
+        text: The new content of the section.
+
+    Returns:
+        The new text of the page, which still has both comments.
+
+    Raises:
+        ValueError: The opening comment does not occur exactly once.
+    """
     start = f"<!-- {name} -->"
     before, rest = page.split(start)
     return f"{before}{start}\n\n{text}\n{_END}{rest.split(_END, 1)[1]}"
 
 
 def write_results(page: str, command: str, part: str, table: str) -> None:
-    """Write a table into a page of the repository, below the comment that names its command."""
+    """Write a table into a page of the docs, replacing the section `<!-- command: part -->`.
+
+    Args:
+        page: The path of the page, relative to the root of the repository.
+        command: The command that produces the table, such as "make results-demo".
+        part: The name that distinguishes the tables of that command, such as "errors".
+        table: The new Markdown text of the section.
+    """
     (ROOT / page).write_text(replace_part((ROOT / page).read_text(), f"{command}: {part}", table))

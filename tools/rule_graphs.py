@@ -1,4 +1,9 @@
-"""The pictures of the rules, from Snakemake's plan for one sequence."""
+"""Describe the graphs of the workflow's rules for Graphviz, as a part of `make docs`.
+
+There is one graph for the guided method, and one for the paper's method. Each is derived from a dry
+run of Snakemake on a single sequence. `tools.generate` writes them to docs/rules.dot and
+docs/rules_paper.dot.
+"""
 
 import re
 import subprocess
@@ -10,9 +15,9 @@ import yaml
 
 from tools import ROOT
 
-# The picture of each algorithm.
+# The Graphviz file of each algorithm.
 PICTURES = {"guided": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
-# These rules compute nothing.
+# These rules are left out of the graphs, because they only download, copy or collect files.
 _HIDDEN_RULES = (
     "fetch_download",
     "unpack_download",
@@ -29,7 +34,7 @@ _STAGES = {
     "Second cycle": ".*_again",
     "5. Errors": "score|make_tables",
 }
-# A plan needs only the names of these files.
+# A dry run needs these files of Human3.6M to exist, but does not read them.
 _HUMAN36M = "Videos/Walking.60457274.mp4", "MyPoseFeatures/D3_Positions/Walking.cdf"
 
 # A rule, its inputs and its outputs.
@@ -37,7 +42,11 @@ Job = tuple[str, list[str], list[str]]
 
 
 def make_config(algorithm: str) -> dict:
-    """Reduce the paper's experiment, or else the demo, to one sequence and one method."""
+    """Make a config with one sequence and one method, so that the graph of its jobs is small.
+
+    Args:
+        algorithm: "paper" reduces config/h36m.yaml, with two cycles. "guided" reduces the demo.
+    """
     name = "h36m" if algorithm == "paper" else "config"
     config = yaml.safe_load((ROOT / f"config/{name}.yaml").read_text())
     if algorithm == "paper":
@@ -52,7 +61,14 @@ def make_config(algorithm: str) -> dict:
 
 
 def plan_jobs(algorithm: str) -> list[Job]:
-    """Ask Snakemake for the jobs of an algorithm."""
+    """List the jobs that Snakemake would run for one sequence, by a dry run in a temporary folder.
+
+    Args:
+        algorithm: "paper" or "guided".
+
+    Returns:
+        The rule's name, the input files and the output files of each job that has inputs.
+    """
     command = [sys.executable, "-m", "snakemake", "--dry-run", "--snakefile", ROOT / "Snakefile"]
     command += ["results/table.csv", "--configfile", "one.yaml"]
     with tempfile.TemporaryDirectory() as folder:
@@ -66,7 +82,17 @@ def plan_jobs(algorithm: str) -> list[Job]:
 
 
 def find_parents(jobs: list[Job]) -> list[set[int]]:
-    """Find the jobs that each job needs, also by way of a hidden one, unless others imply them."""
+    """Find the arrows of the job graph: the jobs on which each job directly depends.
+
+    The jobs of `_HIDDEN_RULES` are skipped, but dependencies that pass through them count. An arrow
+    that other arrows imply is left out (transitive reduction).
+
+    Args:
+        jobs: The rule's name, the input files and the output files of each job.
+
+    Returns:
+        For each job, the indices of its parents in `jobs`.
+    """
     maker = {file: n for n, (*_, outputs) in enumerate(jobs) for file in outputs}
 
     def find_ancestors(n: int) -> set[int]:
@@ -79,7 +105,14 @@ def find_parents(jobs: list[Job]) -> list[set[int]]:
 
 
 def draw_jobs(algorithm: str) -> str:
-    """Describe the rules of an algorithm for Graphviz."""
+    """Describe the graph of a method's Snakemake rules in Graphviz's DOT language.
+
+    Args:
+        algorithm: "guided", or "paper", whose rules are also grouped into its five stages.
+
+    Returns:
+        The text of the .dot file. Each node shows a rule and its first output file.
+    """
     jobs = sorted(plan_jobs(algorithm), key=lambda job: job[2])
     # The initial estimate is scored, too. Its arrows would only cross the picture.
     jobs = [job for job in jobs if "/scores/initial." not in job[2][0]]

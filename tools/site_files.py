@@ -1,6 +1,7 @@
-"""A hook of MkDocs: the site has the README and all files that can be reached from it.
+"""A MkDocs hook that builds the website from the README and all files that its links reach.
 
-Some pages are beside what they describe, such as config/README.md. MkDocs alone reads only docs/.
+MkDocs alone reads only docs/, but some pages lie beside what they describe, such as
+config/README.md. mkdocs.yml registers this hook, and `make site` runs it.
 """
 
 import os
@@ -15,7 +16,16 @@ _LOCAL_LINK = re.compile(r"\]\((?!https?:)([^)#]+)")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
-    """Replace the files of docs/, and keep those of the theme."""
+    """Replace the files that MkDocs has found in docs/ by all files that the README's links reach.
+
+    Args:
+        files: The files that MkDocs has collected, from docs/ and from the theme.
+        config: The configuration of MkDocs.
+
+    Returns:
+        The theme's files, the README with everything that it links to directly or indirectly, and
+        docs/site.css.
+    """
     kept = [file for file in files if file.src_dir != config.docs_dir]
     names = [os.path.relpath(path, ROOT) for path in _follow_links(ROOT / "README.md")]
     names.append("docs/site.css")
@@ -23,6 +33,7 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 
 def _follow_links(start: Path) -> list[Path]:
+    """List a Markdown page and all local files that its links reach, directly or indirectly."""
     found = [start]
     for page in found:
         links = _LOCAL_LINK.findall(page.read_text("utf-8")) if page.suffix == ".md" else []
