@@ -128,7 +128,7 @@ def test_every_stage_explains_itself(finished):
     for stage in STAGES:
         with h5py.File(folder / f"{stage}.h5") as h5:
             assert read_text_attribute(h5, "flowpose_version") == __version__
-            assert len(read_text_attribute(h5, "code")) == 12
+            assert len(read_text_attribute(h5, "code")) == 16
             assert isinstance(json.loads(read_text_attribute(h5, "parameters")), dict), stage
             digests = json.loads(read_text_attribute(h5, "inputs")).values()
             assert digests and all(len(digest) == 64 for digest in digests), stage

@@ -264,7 +264,7 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
     problem = f"two of these names mean the same joint: {', '.join(names)}"
     check(len(set(joints)) == len(joints), where, problem, "name each joint only once")
     skeleton = Skeleton.with_midpoints(joints)
-    problem = f"found {', '.join(names)}, but none of the joints {', '.join(METRO_14.joints)}"
+    problem = f"expected some of the joints {', '.join(METRO_14.joints)}, found {', '.join(names)}"
     remedy = f"name each joint, or one of the skeletons {', '.join(SKELETONS)}"
     check(any(find_sources(skeleton, METRO_14)), where, problem, remedy)
     return skeleton
