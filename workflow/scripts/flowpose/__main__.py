@@ -136,10 +136,7 @@ def _read_config(file: Any) -> dict[str, Any]:
     except yaml.YAMLError as error:
         raise InputError(f"{file.name}: not valid YAML: {' '.join(str(error).split())}") from None
     check(isinstance(values, dict), file.name, "expected keys with values, such as flow: raft")
-    try:
-        ExtractionSettings.parse(values)
-    except InputError as error:
-        raise InputError(f"{file.name}: {error}") from None
+    ExtractionSettings.parse(values, prefix=f"{file.name}: ")
     return dict(values)
 
 

@@ -23,7 +23,7 @@ from flowpose.api.arrays import (
     to_floats,
 )
 from flowpose.api.networks import check_device, count_threads, locate_file
-from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video
+from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video, select_video_keys
 from flowpose.arrays import File, Frames, Points3D
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device
@@ -115,19 +115,7 @@ class Clip(InitialEstimate):
             >>> short.keypoints.joints_2d.shape
             (3, 14, 2)
         """
-        settings = parse_video(
-            frames,
-            height=height,
-            person=person,
-            crop=crop,
-            fps=fps,
-            rotate=rotate,
-            focal_length=focal_length,
-            intrinsics=intrinsics,
-            detector=detector,
-            landmarks=landmarks,
-            cuts=cuts,
-        )
+        settings = parse_video(**select_video_keys(locals()))
         source = parse_source(video, settings.fps, settings.rotate)
         part = parse_part("estimator", estimator, EstimateSettings)
         return _make_clip(source, {}, part, settings, device)
@@ -192,17 +180,8 @@ class Clip(InitialEstimate):
         part = parse_part("estimator", estimator, EstimateSettings)
         if error_mm is not None:
             part = EstimateSettings.parse(dict(part) | {"error_mm": error_mm})
-        settings = parse_video(
-            {"first": 0, "step": 1, "max_side": max_side},
-            height=height,
-            person=person,
-            crop=crop,
-            fps=fps,
-            rotate=rotate,
-            focal_length=focal_length,
-            intrinsics=intrinsics,
-            cuts=cuts,
-        )
+        all_frames = {"first": 0, "step": 1, "max_side": max_side}
+        settings = parse_video(**select_video_keys(locals() | {"frames": all_frames}))
         video = Snapshot(parse_frames(frames, settings.fps, rotate), settings.fps, rotate)
         timeline, n_frames, given = Timeline(video.header), len(video.header.index), {}
         if joints_3d is not None:

@@ -227,10 +227,10 @@ def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) 
     return OpticalFlow(replace(source, **attributes))
 
 
-def find_initial_flows(clip: Clip, flows: ArrayLike, parsed: list[FlowResult]) -> OpticalFlow:
+def find_initial_flows(clip: Clip, flows: ArrayLike, fields: list[Flow]) -> OpticalFlow:
     """Find the first flows from which these come. Others are their own start, once `parsed`."""
     initial = flows.source.initial if isinstance(flows, OpticalFlow) else None
-    return initial or collect_flows(clip, parsed)
+    return initial or collect_flows(clip, map(FlowResult, fields))
 
 
 def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:

@@ -48,11 +48,8 @@ def estimate_flow(
         >>> flows.shape == (len(clip.frames) - 1, *clip.frames[0].shape[:2], 2)
         True
     """
-    problem, remedy = (
-        f"expected a Clip, found {type(clip).__name__}",
-        "for a video or its frames, call video_flow",
-    )
-    check(isinstance(clip, Clip), "clip", problem, remedy)
+    problem = f"expected a Clip, found {type(clip).__name__}"
+    check(isinstance(clip, Clip), "clip", problem, "for a video or its frames, call video_flow")
     return run_flow(clip, parse_flow("flow", flow, network), network, device)
 
 
@@ -166,7 +163,7 @@ def adapt_flow(
     )
     with load_estimator(flow, network, device) as estimator:
         results = (forward for (forward,) in stage.run(estimator))
-        initial = find_initial_flows(clip, flows, earlier)
+        initial = find_initial_flows(clip, flows, [result.flow for result in earlier])
         return collect_flows(clip, results, has_pose=stage.has_pose, initial=initial)
 
 

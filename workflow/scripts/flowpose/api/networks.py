@@ -112,8 +112,7 @@ def list_network_files(flow: FlowSettings) -> list[str]:
 
 def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module | None:
     """The network that was given, or else the file of the settings, if their model needs one."""
-    has_file = flow.is_network and flow.weights_file
-    return locate_file(str(flow.weights)) if network is None and has_file else network
+    return locate_file(flow.weights_file) if network is None and flow.weights_file else network
 
 
 def _get_cache(flow: FlowSettings, frames: Frames | None) -> Cache:

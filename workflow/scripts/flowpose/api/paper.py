@@ -5,13 +5,7 @@ from typing import NamedTuple
 from numpy.typing import ArrayLike
 
 from flowpose.api.clip import Clip, make_progress_bar
-from flowpose.api.flows import (
-    OpticalFlow,
-    collect_flows,
-    find_initial_flows,
-    parse_fields,
-    parse_flows,
-)
+from flowpose.api.flows import OpticalFlow, collect_flows, find_initial_flows, parse_fields
 from flowpose.api.guided import run_flow
 from flowpose.api.networks import count_threads, load_network
 from flowpose.api.settings import FinetuningPart, FlowPart, Keys, parse_flow, parse_part
@@ -179,13 +173,13 @@ def estimate_finetuned_flow(
         InputError: A setting is not valid, or the flows are of another clip.
     """
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
-    flow, parsed = _parse_network(flow, network), parse_flows(clip, flows)
-    earlier = [result.flow for result in parsed]
+    flow = _parse_network(flow, network)
+    earlier = parse_fields(clip, flows)
     from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow as stage
 
     with load_network(flow, network, device, clip.frames) as loaded:
         pairs = stage(clip.frames, earlier, clip, loaded, flow, settings, threads=count_threads())
-        return collect_flows(clip, pairs, initial=find_initial_flows(clip, flows, parsed))
+        return collect_flows(clip, pairs, initial=find_initial_flows(clip, flows, earlier))
 
 
 def refine_pose_paper(

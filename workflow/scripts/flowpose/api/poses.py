@@ -2,8 +2,6 @@
 
 import logging
 from collections import deque
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -12,7 +10,7 @@ from flowpose._utils.messages import collect_warnings, sum_up_warnings
 from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.networks import count_threads
 from flowpose.api.pose_result import Person, VideoPoses
-from flowpose.api.settings import parse_part, parse_selection, parse_video
+from flowpose.api.settings import parse_part, parse_selection, parse_video, select_video_keys
 from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
@@ -69,17 +67,10 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
     Raises:
         InputError: A setting is not valid, or has no effect.
     """
-    video = parse_video(
-        parse_selection(keys.frames),
-        crop=keys.crop or "person",
-        fps=keys.fps,
-        rotate=keys.rotate,
-        cuts=keys.cuts,
-        focal_length=keys.focal_length,
-        intrinsics=keys.intrinsics,
-        detector=keys.detector,
-        landmarks=keys.landmarks,
-    )
+    video_keys = select_video_keys(dict(keys))
+    video_keys |= {"frames": parse_selection(keys.frames), "crop": keys.crop or "person"}
+    # Each chosen person gets their own value of `person` later.
+    video = parse_video(**video_keys | {"person": "largest"})
     estimator = parse_part("estimator", keys.estimator, EstimateSettings)
     refinement = parse_part("refinement", keys.refinement, PoseSettings)
 
@@ -200,8 +191,15 @@ def refine_poses(
     people = {}
     with sum_up_warnings():
         for number in make_progress_bar("Refining the poses")(chosen):
-            with _warn_of_failure(number):
-                people[number] = _refine_one(video, plan, keypoints, poses, number)
+            with sum_up_warnings(f"person {number}: "):
+                try:
+                    people[number] = _refine_one(video, plan, keypoints, poses, number)
+                except (DecodingError, ModelError):
+                    raise
+                # Degenerate poses can also fail in the numerics.
+                except (InputError, ArithmeticError, ValueError) as error:
+                    _log.info("person %d has failed", number, exc_info=error)
+                    _log.warning("left out, because the pose has failed: %s", error)
     for number in sorted(plan.heights.keys() - people.keys()):
         _log.warning("the height of person %d is not used, as they have no pose", number)
     video.check_unchanged()
@@ -232,17 +230,3 @@ def _warn_of_nobody(people: People, settings: VideoSettings) -> None:
         _log.warning(message, advice, advise_key("rotate", (settings.rotate + 180) % 360))
     else:
         _log.warning("nobody was found")
-
-
-@contextmanager
-def _warn_of_failure(number: int) -> Iterator[None]:
-    """Name a person in the warnings of a `with`, and turn their failure into a warning."""
-    with sum_up_warnings(f"person {number}: "):
-        try:
-            yield
-        except (DecodingError, ModelError):
-            raise
-        # Degenerate poses can also fail in the numerics.
-        except (InputError, ArithmeticError, ValueError) as error:
-            _log.info("person %d has failed", number, exc_info=error)
-            _log.warning("left out, because the pose has failed: %s", error)

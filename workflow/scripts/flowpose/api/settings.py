@@ -4,7 +4,6 @@ A part is the name of a built-in one, an object of its settings, or a dictionary
 """
 
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any, TypeVar
 
 from flowpose._utils.validation import Model
@@ -50,13 +49,16 @@ def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettin
     """
     if isinstance(frames, Model):
         frames = frames.model_dump(exclude_unset=True)
-    if isinstance(keys.get("landmarks"), Path):
-        keys["landmarks"] = str(keys["landmarks"])
     keys["frames"] = {} if frames is None else frames
     settings = VideoSettings.parse(fill_in_step(merge(OWN_VIDEO, keys)))
     has_both = settings.focal_length and settings.intrinsics
     check(not has_both, "focal_length", "no effect with intrinsics")
     return settings
+
+
+def select_video_keys(arguments: Keys) -> dict[str, Any]:
+    """Pick those arguments of a call that are fields of `VideoSettings`, such as `fps`."""
+    return {name: value for name, value in arguments.items() if name in VideoSettings.model_fields}
 
 
 def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:

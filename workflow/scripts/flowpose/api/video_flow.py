@@ -121,9 +121,7 @@ def video_flow(
                 poses = estimate_poses(snapshot, plan)
     header = select_flow_frames(snapshot, frames, max_side)
     header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
-    flows = OpticalFlow(
-        make_lazy_flow(snapshot, header, poses, settings, device, keys.jobs, network)
-    )
+    flows = make_lazy_flow(snapshot, header, poses, settings, device, keys.jobs, network)
     if poses and not flows.has_pose.any():
         logging.getLogger(__name__).warning("people: nobody has a pose in the frames of this flow")
     return flows
@@ -191,7 +189,7 @@ def make_lazy_flow(
     device: Device,
     jobs: int | None,
     network: Module | None = None,
-) -> FlowSource:
+) -> OpticalFlow:
     """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
     poses = [(person.header, person.pose) for person in people.values()] if people else []
     stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps)
@@ -219,4 +217,5 @@ def make_lazy_flow(
                     yield result
 
     keys = settings.model_dump(mode="json")
-    return FlowSource(video, header, compute, stage.has_pose, is_whole=True, settings=keys)
+    source = FlowSource(video, header, compute, stage.has_pose, is_whole=True, settings=keys)
+    return OpticalFlow(source)

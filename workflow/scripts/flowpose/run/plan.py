@@ -76,8 +76,7 @@ class Plan:
 
     def locate_flow_weights(self) -> list[str]:
         """Find the file of the flow network, if it has one. RAFT's is downloaded."""
-        has_file = self.flow.is_network and self.flow.weights_file
-        return [str(locate_file(str(self.flow.weights)))] if has_file else []
+        return [str(locate_file(self.flow.weights_file))] if self.flow.weights_file else []
 
     def read_digests(self) -> dict[Digest, str]:
         """Hash the user's files. Python will compile their code anew."""

@@ -21,7 +21,7 @@ from flowpose.api.poses import check_span, find_shots, refine_poses, run_pose_mo
 from flowpose.api.settings import Keys
 from flowpose.api.video_flow import make_lazy_flow, select_flow_frames
 from flowpose.arrays import File, Flow
-from flowpose.errors import InputError, advise_key, blame_model, check
+from flowpose.errors import InputError, advise_key, blame_model, check, format_count
 from flowpose.exports.flow_formats import export_flow, export_frames, read_clipped_percent
 from flowpose.exports.mmaction import write_skeletons
 from flowpose.exports.pose_formats import write_coco
@@ -127,23 +127,6 @@ class Extraction:
         self.notes: list[str] = []
         self._check_unchanged()
 
-    def renew_summary(self) -> bool:
-        """Note the new states of a finished clip's files, such as after a move of the data set.
-
-        Returns:
-            Whether the clip is finished. It may be of any version.
-        """
-        if not (self._task.folder / HIDDEN).is_dir():
-            return False
-        with exclusive(self._task.folder / HIDDEN / "lock"):
-            if not (summary := read_summary(self._task.folder)):
-                return False
-            digests: dict[Digest, str] = {**self.digests, "version": summary.digests["version"]}
-            results = ClipFolder(self._task, digests)
-            if is_finished := results.is_finished():
-                results.finish(self._summarise(digests, summary.row))
-        return is_finished
-
     def run(self, overwrite: bool = False) -> VideoPoses:
         """Write all results; see `extract_video`."""
         folder, device = self._task.folder, self._keys.device
@@ -200,9 +183,8 @@ class Extraction:
                 chosen = self._choose_people(keypoints, header)
             # 5. Poses
             refined = refine_poses(video, plan, keypoints, poses, chosen)
-        people = VideoPoses(
-            place_people(refined, plan.heights), video, header, plan.video, warnings
-        )
+        placed = place_people(refined, plan.heights)
+        people = VideoPoses(placed, video, header, plan.video, warnings)
         # The arrays of all tracks would otherwise stay in memory while the flow is computed.
         del files, tracks, outputs, keypoints, poses
         return_freed_memory()
@@ -219,7 +201,7 @@ class Extraction:
             write_shots(path, header.with_cuts(find_shots(self._video, self._settings)))
 
         _, *cuts = read_first_frames(self._update("shots.csv", write))
-        status.info("The video has %s.", f"{len(cuts) + 1} shots" if cuts else "1 shot")
+        status.info("The video has %s.", format_count(len(cuts) + 1, "shot"))
         return cuts
 
     def _find_tracks(self, cuts: list[int]) -> People:
@@ -306,42 +288,6 @@ class Extraction:
             frames = map(header.crop.at(0).apply, images)
             self._update("rgb", lambda path: export_frames(path.with_name("denseflow"), frames))
 
-    def _write_jpegs(self, people: VideoPoses, path: Path) -> None:
-        """Write denseflow's files from flow.h5, or else from parts that are deleted afterwards."""
-        if self._results.is_current("flow.h5"):
-            with self._open_flow("flow.h5", people) as stored:
-                return stored.save(path, "denseflow", bound=self._keys.bound)
-        flows = self._make_flow("flow.h5", people)
-        kept = self._keep_flows("denseflow", flows)
-        export_flow(path, kept, flows.header, "denseflow", self._keys.bound)
-
-    def _link(self) -> list[str]:
-        """List the exports for the page. A folder stands for its files, if each frame has one."""
-        entries = self._results.entries
-        files = [file for name in self._asked if name in entries for file in entries[name].files]
-        paths = {re.sub(r"\b(flo|kitti|denseflow|openpose)/.*", r"\1/", file) for file in files}
-        paths |= {f"{name}/" for name in ("flo", "kitti", "denseflow") if name in self._asked}
-        return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))
-
-    def _keep_flows(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
-        """Compute the parts of a flow that are missing. Then yield all its pairs."""
-        folder = self._results.open_parts(name, **self._hardware)
-        lossless = self._plan.flow.inference == "exact"
-        files = {start: folder / f"{start}.h5" for start in range(0, len(lazy), _PART_PAIRS)}
-        if missing := list(dropwhile(lambda start: files[start].exists(), files)):
-            # All parts come from one loop, so that no core waits at the end of a part.
-            with closing(lazy.source.read(lazy.pairs[missing[0] :])) as results:
-                for start in missing:
-                    flows = (forward for (forward,) in islice(results, _PART_PAIRS))
-                    write_flows(draft := folder / "draft", flows, _NO_PROVENANCE, lossless=lossless)
-                    self._check_unchanged()
-                    draft.replace(files[start])
-                # This completes the progress bar.
-                next(results, None)
-        for file in files.values():
-            with open_flows(file) as part:
-                yield from (part[t] for t in range(len(part)))
-
     @contextmanager
     def _open_flow(self, name: str, people: VideoPoses) -> Iterator[OpticalFlow]:
         """Do what `video_flow` does, and keep the flows in a file."""
@@ -363,15 +309,61 @@ class Extraction:
         settings, step = self._plan.flow, 1
         header = self._select_frames(name).with_cuts(people.header.video.cuts)
         if name == "preview.h5":
-            area_px, step = (
-                settings.crop_area_px or _PREVIEW_CROP_AREA_PX,
-                _choose_preview_step(header),
-            )
+            area_px = settings.crop_area_px or _PREVIEW_CROP_AREA_PX
+            step = _choose_preview_step(header)
             settings = settings.model_copy(update={"crop_area_px": area_px, "fusion": "preview"})
         device, jobs = self._keys.device, self._keys.jobs
-        return OpticalFlow(make_lazy_flow(self._video, header, people, settings, device, jobs))[
-            ::step
-        ]
+        return make_lazy_flow(self._video, header, people, settings, device, jobs)[::step]
+
+    def _keep_flows(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
+        """Compute the parts of a flow that are missing. Then yield all its pairs."""
+        folder = self._results.open_parts(name, **self._hardware)
+        lossless = self._plan.flow.inference == "exact"
+        files = {start: folder / f"{start}.h5" for start in range(0, len(lazy), _PART_PAIRS)}
+        if missing := list(dropwhile(lambda start: files[start].exists(), files)):
+            # All parts come from one loop, so that no core waits at the end of a part.
+            with closing(lazy.source.read(lazy.pairs[missing[0] :])) as results:
+                for start in missing:
+                    flows = (forward for (forward,) in islice(results, _PART_PAIRS))
+                    write_flows(draft := folder / "draft", flows, _NO_PROVENANCE, lossless=lossless)
+                    self._check_unchanged()
+                    draft.replace(files[start])
+                # This completes the progress bar.
+                next(results, None)
+        for file in files.values():
+            with open_flows(file) as part:
+                yield from (part[t] for t in range(len(part)))
+
+    def _link(self) -> list[str]:
+        """List the exports for the page. A folder stands for its files, if each frame has one."""
+        entries = self._results.entries
+        files = [file for name in self._asked if name in entries for file in entries[name].files]
+        paths = {re.sub(r"\b(flo|kitti|denseflow|openpose)/.*", r"\1/", file) for file in files}
+        paths |= {f"{name}/" for name in ("flo", "kitti", "denseflow") if name in self._asked}
+        return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))
+
+    def _write_jpegs(self, people: VideoPoses, path: Path) -> None:
+        """Write denseflow's files from flow.h5, or else from parts that are deleted afterwards."""
+        if self._results.is_current("flow.h5"):
+            with self._open_flow("flow.h5", people) as stored:
+                return stored.save(path, "denseflow", bound=self._keys.bound)
+        flows = self._make_flow("flow.h5", people)
+        kept = self._keep_flows("denseflow", flows)
+        export_flow(path, kept, flows.header, "denseflow", self._keys.bound)
+
+    def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
+        """Describe the whole folder, as a later run may ask for a result that is only kept now."""
+        entries = self._results.entries
+        kept = [message for name in self._results.list_kept() for message in entries[name].warnings]
+        row = {
+            "frames": len(self._select_frames("flow.h5").index),
+            "shots": len(people.shots),
+            "people": len(people),
+            "warnings": "; ".join(dict.fromkeys(warnings + kept)),
+        }
+        if "denseflow" in entries and self._results.has("denseflow", entries["denseflow"].record):
+            row["clipped_percent"] = round(read_clipped_percent(self._task.folder / "denseflow"), 4)
+        return row
 
     def _summarise(self, digests: dict[Digest, str], row: ClipRow) -> Summary:
         """Make the summary of a finished clip, with the present states of its input files."""
@@ -380,6 +372,23 @@ class Extraction:
         self._video.check_unchanged()
         self._check_unchanged()
         return Summary(video_state, self._states, digests, row)
+
+    def renew_summary(self) -> bool:
+        """Note the new states of a finished clip's files, such as after a move of the data set.
+
+        Returns:
+            Whether the clip is finished. It may be of any version.
+        """
+        if not (self._task.folder / HIDDEN).is_dir():
+            return False
+        with exclusive(self._task.folder / HIDDEN / "lock"):
+            if not (summary := read_summary(self._task.folder)):
+                return False
+            digests: dict[Digest, str] = {**self.digests, "version": summary.digests["version"]}
+            results = ClipFolder(self._task, digests)
+            if is_finished := results.is_finished():
+                results.finish(self._summarise(digests, summary.row))
+        return is_finished
 
     def _update(self, name: str, write: Callable[[Path], None]) -> Path:
         """Make a result unless it is current. It is thrown away if its inputs change meanwhile."""
@@ -397,35 +406,9 @@ class Extraction:
         check(read_version() == VERSION, "flowpose", "it has been updated during the run", remedy)
         for path, earlier in self._hashes.items():
             if (state := read_user_state(path)) != self._states[path]:
-                check(
-                    hash_user_files(path) == earlier, path, "it has changed during the run", remedy
-                )
+                is_same = hash_user_files(path) == earlier
+                check(is_same, path, "it has changed during the run", remedy)
                 self._states[path] = state
-
-    def _estimate_bytes(self) -> float:
-        preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))
-        for_page = _BYTES_AT_FLOW_SIZE["flow.h5"] * math.prod(preview.crop.size)
-        for_page *= ("preview.h5" in self._asked) / _choose_preview_step(preview)
-        for_flow = sum(
-            _BYTES_AT_FULL_SIZE.get(name, 0) * math.prod(flow.video.size)
-            + _BYTES_AT_FLOW_SIZE.get(name, 0) * math.prod(flow.crop.size)
-            for name in self._asked
-        )
-        return len(preview.index) * (_FRAME_BYTES + for_page) + len(flow.index) * for_flow
-
-    def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
-        """Describe the whole folder, as a later run may ask for a result that is only kept now."""
-        entries = self._results.entries
-        kept = [message for name in self._results.list_kept() for message in entries[name].warnings]
-        row = {
-            "frames": len(self._select_frames("flow.h5").index),
-            "shots": len(people.shots),
-            "people": len(people),
-            "warnings": "; ".join(dict.fromkeys(warnings + kept)),
-        }
-        if "denseflow" in entries and self._results.has("denseflow", entries["denseflow"].record):
-            row["clipped_percent"] = round(read_clipped_percent(self._task.folder / "denseflow"), 4)
-        return row
 
     def _select_frames(self, name: str) -> FramesHeader:
         """Select the frames of flow.h5, or of preview.h5, which has those of the poses."""
@@ -441,16 +424,16 @@ class Extraction:
         inputs, versions = {str(self._video.source): self._video.digest}, get_software_versions()
         return Provenance("flowpose", record, count_threads(), VERSION, inputs, versions)
 
-
-def _choose_preview_step(header: FramesHeader) -> int:
-    """Choose the distance between the pairs of a preview. Slow motion is played slowly."""
-    return max(1, round(header.fps / compute_slowdown(header.video.fps) / _PREVIEW_RATE_HZ))
-
-
-def _save_coco(people: VideoPoses, rgb: FramesHeader | None, path: Path) -> None:
-    """Write everybody's keypoints with `write_coco`. A video without people gets no file."""
-    if people:
-        write_coco(path, *people.values(), rgb=rgb)
+    def _estimate_bytes(self) -> float:
+        preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))
+        for_page = _BYTES_AT_FLOW_SIZE["flow.h5"] * math.prod(preview.crop.size)
+        for_page *= ("preview.h5" in self._asked) / _choose_preview_step(preview)
+        for_flow = sum(
+            _BYTES_AT_FULL_SIZE.get(name, 0) * math.prod(flow.video.size)
+            + _BYTES_AT_FLOW_SIZE.get(name, 0) * math.prod(flow.crop.size)
+            for name in self._asked
+        )
+        return len(preview.index) * (_FRAME_BYTES + for_page) + len(flow.index) * for_flow
 
 
 def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
@@ -461,3 +444,14 @@ def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
             person.save(file)
         except InputError as error:
             _log.warning("person %d: %s", number, str(error).replace(str(file), f"no {name}"))
+
+
+def _save_coco(people: VideoPoses, rgb: FramesHeader | None, path: Path) -> None:
+    """Write everybody's keypoints with `write_coco`. A video without people gets no file."""
+    if people:
+        write_coco(path, *people.values(), rgb=rgb)
+
+
+def _choose_preview_step(header: FramesHeader) -> int:
+    """Choose the distance between the pairs of a preview. Slow motion is played slowly."""
+    return max(1, round(header.fps / compute_slowdown(header.video.fps) / _PREVIEW_RATE_HZ))
