@@ -429,7 +429,7 @@ def test_a_space_in_a_name_costs_only_the_lists_of_flows(project, caplog):
     shutil.rmtree("clips/golf")
     Path("clips/high_jump").rename("clips/high jump")
     assert not project.run(BASE)["error"].any()
-    assert re.search(r"flows\.txt.*space.*high jump/b", caplog.text)
+    assert len(re.findall(r"flows\.txt.*space.*high jump/b", caplog.text)) == 1
     files = {path.name for path in Path("out").iterdir() if path.is_file()}
     assert files == {"videos.csv", "classes.txt", "skeletons.pkl"}
     # The warning's advice costs no new flow.

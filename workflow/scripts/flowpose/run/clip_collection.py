@@ -107,7 +107,6 @@ class ClipCollection:
             for name in "videos.csv", *names:
                 lists.check_free(name)
             lists.check_closed(lists.entries)
-        self.warn_of_spaces()
 
     def warn_of_spaces(self) -> None:
         """Log a warning if the lists of flows are left out because of spaces in clips' names."""
