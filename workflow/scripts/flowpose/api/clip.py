@@ -23,7 +23,7 @@ from flowpose.api.arrays import (
     to_floats,
 )
 from flowpose.api.networks import check_device, count_threads, locate_file
-from flowpose.api.settings import EstimatorPart, Keys, parse_part, parse_video, select_video_keys
+from flowpose.api.settings import EstimatorLike, Keys, parse_part, parse_video, select_video_keys
 from flowpose.arrays import File, Frames, Points3D
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device
@@ -90,7 +90,7 @@ class Clip(InitialEstimate):
         intrinsics: ArrayLike | None = None,
         detector: str | Detector = "mediapipe",
         landmarks: File | None = None,
-        estimator: EstimatorPart = "mediapipe",
+        estimator: EstimatorLike = "mediapipe",
         device: Device = "auto",
     ) -> "Clip":
         """Make the initial estimate of one person, as a study does.
@@ -117,8 +117,8 @@ class Clip(InitialEstimate):
         """
         settings = parse_video(**select_video_keys(locals()))
         source = parse_source(video, settings.fps, settings.rotate)
-        part = parse_part("estimator", estimator, EstimateSettings)
-        return _make_clip(source, {}, part, settings, device)
+        sources = parse_part("estimator", estimator, EstimateSettings)
+        return _make_clip(source, {}, sources, settings, device)
 
     @staticmethod
     def from_arrays(
@@ -139,7 +139,7 @@ class Clip(InitialEstimate):
         cuts: Sequence[int] | Literal["auto"] = "auto",
         focal_length: str | None = None,
         intrinsics: ArrayLike | None = None,
-        estimator: EstimatorPart = "mediapipe",
+        estimator: EstimatorLike = "mediapipe",
     ) -> "Clip":
         """Make the initial estimate from NumPy arrays or tensors. Nothing is written to disk.
 
@@ -177,9 +177,9 @@ class Clip(InitialEstimate):
         """
         problem = f"expected camera, crop or world, found {axes!r}"
         check(axes in (None, *get_args(PoseAxes)), "axes", problem)
-        part = parse_part("estimator", estimator, EstimateSettings)
+        sources = parse_part("estimator", estimator, EstimateSettings)
         if error_mm is not None:
-            part = EstimateSettings.parse(dict(part) | {"error_mm": error_mm})
+            sources = EstimateSettings.parse(dict(sources) | {"error_mm": error_mm})
         all_frames = {"first": 0, "step": 1, "max_side": max_side}
         settings = parse_video(**select_video_keys(locals() | {"frames": all_frames}))
         video = Snapshot(parse_frames(frames, settings.fps, rotate), settings.fps, rotate)
@@ -195,7 +195,7 @@ class Clip(InitialEstimate):
                 names = parse_skeleton(keypoint_skeleton, "keypoint_skeleton")
             arrays = parse_keypoints(keypoints, names, n_frames)
             given["keypoints"] = convert_arrays("keypoints", timeline, names, arrays, None)
-        return _make_clip(video, given, part, settings, "auto")
+        return _make_clip(video, given, sources, settings, "auto")
 
     def to_skeleton(self, pose: Pose) -> Points3D:
         """Convert a refined pose to the skeleton and the order in which the joints were given.

@@ -31,7 +31,7 @@ from flowpose.viz.flow_panels import draw_flow, write_flow_video
 # Up to this distance between two pairs, it is faster to decode the frames between them.
 _MAX_STEP_WITHOUT_SEEKING = 30
 # The longer side of the picture in a notebook.
-_PICTURE_SIDE_PX = 480
+_IMAGE_SIDE_PX = 480
 
 
 class FlowPair(NamedTuple):
@@ -174,7 +174,7 @@ class OpticalFlow:
 
     def _repr_png_(self) -> bytes | None:
         """A notebook shows the flow of the middle pair, in the colours of the page."""
-        return draw_flow(self[len(self) // 2], _PICTURE_SIDE_PX) if self.pairs else None
+        return draw_flow(self[len(self) // 2], _IMAGE_SIDE_PX) if self.pairs else None
 
     def __len__(self) -> int:
         return self.shape[0]

@@ -5,7 +5,7 @@ from numpy.typing import ArrayLike
 from flowpose.api.clip import Clip
 from flowpose.api.flows import OpticalFlow, collect_flows, find_initial_flows, parse_flows
 from flowpose.api.networks import load_estimator, load_network
-from flowpose.api.settings import FlowPart, Keys, parse_flow, parse_part
+from flowpose.api.settings import FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import Frames
 from flowpose.errors import check
 from flowpose.evaluation.baselines.filter_pose import filter_pose as filter_pose_stage
@@ -24,7 +24,7 @@ def estimate_flow(
     clip: Clip,
     network: Module | None = None,
     *,
-    flow: FlowPart = OWN_VIDEO_METHOD["flow"],
+    flow: FlowLike = OWN_VIDEO_METHOD["flow"],
     device: Device = "auto",
 ) -> OpticalFlow:
     """Estimate the optical flow from each frame of a clip to the next.
@@ -58,12 +58,12 @@ def run_flow(
     flow: FlowSettings,
     network: Module | None,
     device: Device,
-    kept_frames: Frames | None = None,
+    cached_frames: Frames | None = None,
 ) -> OpticalFlow:
     """Run `estimate_flow` with validated settings.
 
     Args:
-        kept_frames: The frames whose encodings RAFT should keep for a finetuning.
+        cached_frames: The frames whose encodings RAFT should keep for a finetuning.
     """
     if flow.folder:
         given = import_flow(flow.folder, clip.header, clip.frames)
@@ -71,7 +71,7 @@ def run_flow(
     if flow.inference == "exact":
         with load_network(flow, network, device, clip.frames) as loaded:
             return collect_flows(clip, map(FlowResult, loaded.estimate_exactly(clip.frames)))
-    with load_estimator(flow, network, device, kept_frames) as estimator:
+    with load_estimator(flow, network, device, cached_frames) as estimator:
         results = estimate_flow_stage(clip.frames, estimator)
         return collect_flows(clip, results, is_dis=not flow.is_network)
 
@@ -123,7 +123,7 @@ def adapt_flow(
     pose: Pose,
     network: Module | None = None,
     *,
-    crop_flow: FlowPart = OWN_VIDEO_METHOD["flow"],
+    crop_flow: FlowLike = OWN_VIDEO_METHOD["flow"],
     device: Device = "auto",
 ) -> OpticalFlow:
     """Estimate the flow again on zoomed crops of the person, with the pose as a guide.

@@ -8,7 +8,7 @@ from flowpose.api.clip import Clip, make_progress_bar
 from flowpose.api.flows import OpticalFlow, collect_flows, find_initial_flows, parse_fields
 from flowpose.api.guided import run_flow
 from flowpose.api.networks import count_threads, load_network
-from flowpose.api.settings import FinetuningPart, FlowPart, Keys, parse_flow, parse_part
+from flowpose.api.settings import FinetuningLike, FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
@@ -38,8 +38,8 @@ def bootstrap(
     network: Module | None = None,
     *,
     cycles: int = PAPER_METHOD["cycles"],
-    flow: FlowPart = PAPER_METHOD["flow"],
-    finetuning: FinetuningPart = PAPER_METHOD["finetuning"],
+    flow: FlowLike = PAPER_METHOD["flow"],
+    finetuning: FinetuningLike = PAPER_METHOD["finetuning"],
     refinement: str | PaperSettings | Keys = PAPER_METHOD["refinement"],
     device: Device = "auto",
 ) -> Cycles:
@@ -99,8 +99,8 @@ def finetune(
     network: Module | None = None,
     flows: ArrayLike | None = None,
     *,
-    flow: FlowPart = PAPER_METHOD["flow"],
-    finetuning: FinetuningPart = PAPER_METHOD["finetuning"],
+    flow: FlowLike = PAPER_METHOD["flow"],
+    finetuning: FinetuningLike = PAPER_METHOD["finetuning"],
     device: Device = "auto",
 ) -> Module:
     """Train a flow network toward its own flow, with the motion of a pose drawn over it.
@@ -149,8 +149,8 @@ def estimate_finetuned_flow(
     network: Module,
     flows: ArrayLike,
     *,
-    flow: FlowPart = PAPER_METHOD["flow"],
-    finetuning: FinetuningPart = PAPER_METHOD["finetuning"],
+    flow: FlowLike = PAPER_METHOD["flow"],
+    finetuning: FinetuningLike = PAPER_METHOD["finetuning"],
     device: Device = "auto",
 ) -> OpticalFlow:
     """Estimate the flow with the result of `finetune`.
@@ -222,9 +222,9 @@ def load_raft(path: File, model: str = "raft_large") -> Module:
     return load(path, model)
 
 
-def _parse_network(part: FlowPart, network: Module | None) -> FlowSettings:
+def _parse_network(value: FlowLike, network: Module | None) -> FlowSettings:
     """Validate a flow that is to be finetuned."""
-    flow = parse_flow("flow", part, network)
+    flow = parse_flow("flow", value, network)
     problem = f"{flow.model} is no network, so it cannot be finetuned"
     check(flow.is_network, "flow", problem, "refine_pose_paper takes any flow")
     return flow

@@ -24,9 +24,9 @@ from flowpose.settings import (
 from flowpose.settings.parts import ESTIMATORS, FINETUNINGS, FLOWS, OWN_VIDEO, REFINEMENTS
 
 Keys = Mapping[str, Any]
-EstimatorPart = str | EstimateSettings | Keys
-FlowPart = str | FlowSettings | Keys
-FinetuningPart = str | FinetuningSettings | Keys
+EstimatorLike = str | EstimateSettings | Keys
+FlowLike = str | FlowSettings | Keys
+FinetuningLike = str | FinetuningSettings | Keys
 
 _BUILT_IN: dict[type[Model], Mapping[str, Keys]] = {
     EstimateSettings: ESTIMATORS,
@@ -72,7 +72,7 @@ def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:
     return keys
 
 
-def parse_part(name: str, part: str | Model | Keys, kind: type[_ModelT]) -> _ModelT:
+def parse_part(name: str, value: str | Model | Keys, kind: type[_ModelT]) -> _ModelT:
     """Validate a part, and fill in its defaults.
 
     Args:
@@ -80,12 +80,12 @@ def parse_part(name: str, part: str | Model | Keys, kind: type[_ModelT]) -> _Mod
         kind: The class of its settings.
 
     Raises:
-        InputError: The part or one of its keys is unknown, or a value is not allowed.
+        InputError: The value or one of its keys is unknown, or a value is not allowed.
     """
-    return kind.parse(list_keys(name, part, kind), prefix=f"{name}.")
+    return kind.parse(list_keys(name, value, kind), prefix=f"{name}.")
 
 
-def parse_flow(name: str, part: FlowPart, network: Module | None = None) -> FlowSettings:
+def parse_flow(name: str, value: FlowLike, network: Module | None = None) -> FlowSettings:
     """Validate a flow. A module replaces its `model` and `weights`, and gets its other keys.
 
     Args:
@@ -94,9 +94,9 @@ def parse_flow(name: str, part: FlowPart, network: Module | None = None) -> Flow
     Raises:
         InputError: A key is not valid or does not fit the model, or the module is none of PyTorch.
     """
-    flow = parse_part(name, part, FlowSettings)
+    flow = parse_part(name, value, FlowSettings)
     if network is not None:
-        keys = {**list_keys(name, part, FlowSettings), "model": _name_model(network, flow)}
+        keys = {**list_keys(name, value, FlowSettings), "model": _name_model(network, flow)}
         # The module has its weights, so this name is never opened.
         flow = parse_part(name, keys | {"weights": "network"}, FlowSettings)
         if flow.model == _OWN_MODULE:
@@ -106,17 +106,17 @@ def parse_flow(name: str, part: FlowPart, network: Module | None = None) -> Flow
     return flow
 
 
-def list_keys(name: str, part: str | Model | Keys, kind: type[Model]) -> Keys:
+def list_keys(name: str, value: str | Model | Keys, kind: type[Model]) -> Keys:
     """List the keys that a part sets itself."""
-    if isinstance(part, kind):
-        return {key: getattr(part, key) for key in part.model_fields_set}
-    if isinstance(part, Mapping):
-        return part
+    if isinstance(value, kind):
+        return {key: getattr(value, key) for key in value.model_fields_set}
+    if isinstance(value, Mapping):
+        return value
     names = _BUILT_IN[kind]
     problem = f"expected {kind.__name__}, a dictionary or one of {', '.join(names)}"
-    found = repr(part) if isinstance(part, str) else type(part).__name__
-    check(isinstance(part, str) and part in names, name, f"{problem}, found {found}")
-    return names[str(part)]
+    found = repr(value) if isinstance(value, str) else type(value).__name__
+    check(isinstance(value, str) and value in names, name, f"{problem}, found {found}")
+    return names[str(value)]
 
 
 def _name_model(network: Module, flow: FlowSettings) -> str:

@@ -18,7 +18,7 @@ from flowpose.api.networks import check_device, count_threads, list_network_file
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import estimate_poses, plan_poses
 from flowpose.api.settings import (
-    FlowPart,
+    FlowLike,
     Keys,
     list_keys,
     parse_flow,
@@ -53,7 +53,7 @@ def video_flow(
     fps: float | None = None,
     rotate: int = 0,
     max_side: int | None = WORKING_SIDE_PX,
-    flow: FlowPart = "dis",
+    flow: FlowLike = "dis",
     network: Module | None = None,
     device: Device = "auto",
     jobs: int | None = None,
@@ -144,7 +144,7 @@ def _count_jobs(header: FramesHeader, backward: bool) -> int:
 
 
 def parse_video_flow(
-    flow: FlowPart, network: Module | None = None, jobs: int | None = None
+    flow: FlowLike, network: Module | None = None, jobs: int | None = None
 ) -> FlowSettings:
     """Validate the keyword `flow` and its files, or raise an InputError."""
     keys = list_keys("flow", flow, FlowSettings)

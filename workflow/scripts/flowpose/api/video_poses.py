@@ -9,7 +9,7 @@ from flowpose.api.arrays import parse_source
 from flowpose.api.networks import check_device
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import estimate_poses, plan_poses
-from flowpose.api.settings import EstimatorPart, Keys
+from flowpose.api.settings import EstimatorLike, Keys
 from flowpose.arrays import File
 from flowpose.flow.networks.opening import Device
 from flowpose.settings import FrameSettings, PoseSettings
@@ -32,7 +32,7 @@ def video_poses(
     intrinsics: ArrayLike | None = None,
     detector: str | Detector = "mediapipe",
     landmarks: File | None = None,
-    estimator: EstimatorPart = "mediapipe",
+    estimator: EstimatorLike = "mediapipe",
     refinement: str | PoseSettings | Keys = "guided-sparse",
     device: Device = "auto",
 ) -> VideoPoses:

@@ -94,7 +94,7 @@ class ClipCollection:
                 if is_same and all(read_once(file) == old for file, old in summary.states.items()):
                     results = ClipFolder(task, summary.digests)
                     if results.is_finished():
-                        rows[task.name] = summary.row | results.sum_up()
+                        rows[task.name] = summary.row | results.describe_results()
         return rows
 
     def check_folder(self) -> None:

@@ -109,7 +109,7 @@ class ClipFolder(ResultFolder):
             inputs["pose files"] = digest_value({file: sha for file, (*_, sha) in files.items()})
         return {key: inputs[key] for key in MADE_FROM[name] if key in inputs}
 
-    def list_kept(self) -> list[str]:
+    def list_retained(self) -> list[str]:
         """Name the results of earlier runs that this one does not ask for."""
         return [name for name in MADE_FROM if name in self.entries and name not in self._asked]
 
@@ -161,7 +161,7 @@ class ClipFolder(ResultFolder):
 
     def is_finished(self) -> bool:
         """Tell whether all results are current that the settings ask for, and none is outdated."""
-        has_outdated = any(map(self._must_go, self.list_kept()))
+        has_outdated = any(map(self._must_delete, self.list_retained()))
         return not has_outdated and all(map(self.is_current, self._asked))
 
     def update(self, name: str, write: Callable[[Path], None]) -> Path:
@@ -183,7 +183,7 @@ class ClipFolder(ResultFolder):
             self._delete_outdated()
         return self.path / name
 
-    def open_parts(self, name: str, **more: str) -> Path:
+    def open_checkpoints(self, name: str, **more: str) -> Path:
         """Name the folder in which an interrupted run keeps the finished parts of a result.
 
         Parts with another record, or with other values in `more`, are deleted.
@@ -210,13 +210,13 @@ class ClipFolder(ResultFolder):
         self._delete_outdated()
         write_text(self.path / _SUMMARY, json.dumps(summary._asdict()))
 
-    def sum_up(self) -> ClipRow:
+    def describe_results(self) -> ClipRow:
         """Give the columns of videos.csv that follow from the entries, and a digest of these."""
         files = [item for entry in self.entries.values() for item in entry.files.values()]
         return {
             "disk_mb": self.measure_mb(),
             "version": self._inputs["version"],
-            "kept": " ".join(self.list_kept()),
+            "kept": " ".join(self.list_retained()),
             "old flows": " ".join(self.list_old_flows()),
             "digest": digest_value(sorted(sha for *_, sha in files)),
         }
@@ -241,9 +241,9 @@ class ClipFolder(ResultFolder):
         """Tell whether this run may delete an earlier result, or write it again."""
         gets_new_poses = "pose files" in MADE_FROM[name] and not self.is_current("poses")
         is_redone = name in self._asked and not self.is_current(name)
-        return gets_new_poses or is_redone or self._must_go(name)
+        return gets_new_poses or is_redone or self._must_delete(name)
 
-    def _must_go(self, name: str) -> bool:
+    def _must_delete(self, name: str) -> bool:
         """Tell whether there is an earlier result with this name that must be deleted."""
         if name not in self.entries:
             return False
@@ -251,13 +251,13 @@ class ClipFolder(ResultFolder):
         is_deleted = bool(files) and not any((self.path / file).exists() for file in files)
         if "the images of rgb" in self.entries[name].record and name not in self._asked:
             # A COCO file of an earlier run stays only as long as the images that it names.
-            is_deleted |= "rgb" not in self.entries or self._must_go("rgb")
+            is_deleted |= "rgb" not in self.entries or self._must_delete("rgb")
         return self._overwrites or is_deleted or bool(self._list_changes(name))
 
     def _delete_outdated(self) -> None:
-        self.check_closed(filter(self._must_go, MADE_FROM))
+        self.check_closed(filter(self._must_delete, MADE_FROM))
         for name in MADE_FROM:
-            if self._must_go(name):
+            if self._must_delete(name):
                 self._begin_change()
                 self.delete(name)
 

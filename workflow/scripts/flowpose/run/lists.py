@@ -71,7 +71,7 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
         _log.warning("%s: %s", name_some(changed), _CHANGED)
     data.warn_of_spaces()
     _warn_of_differences(data, table)
-    _sum_up(data, table[table["error"] == ""], len(table))
+    _log_totals(data, table[table["error"] == ""], len(table))
     return table
 
 
@@ -131,7 +131,7 @@ def _find_other_clips(data: ClipCollection) -> Iterator[str]:
                 yield name
 
 
-def _sum_up(data: ClipCollection, finished: pd.DataFrame, n_videos: int) -> None:
+def _log_totals(data: ClipCollection, finished: pd.DataFrame, n_videos: int) -> None:
     n_empty, n_warned = (finished["people"] == 0).sum(), (finished["warnings"] != "").sum()
     message = (
         "Videos: %d finished, %d failed, %d without people, %d with warnings (see videos.csv)."

@@ -71,7 +71,7 @@ _BYTES_AT_FLOW_SIZE = {"flow.h5": 1.3, "denseflow": 0.1, "rgb": 0.3}
 # The pose files and the page take about this for each frame.
 _FRAME_BYTES = 20_000
 # An interruption loses at most this many flows.
-_PART_PAIRS = 16
+_CHUNK_PAIRS = 16
 _NO_PROVENANCE = Provenance("part", {}, 0, "", {})
 
 _log = logging.getLogger(__name__)
@@ -152,8 +152,8 @@ class Extraction:
             finally:
                 if deleted := sorted(earlier - results.entries.keys()):
                     results.note(f"Deleted, as they were outdated: {', '.join(deleted)}.")
-        if kept := results.list_kept():
-            status.info("Kept from an earlier run with other exports: %s", ", ".join(kept))
+        if retained := results.list_retained():
+            status.info("Kept from an earlier run with other exports: %s", ", ".join(retained))
         if old := results.list_old_flows():
             message = (
                 "%s: another version of flowpose has computed the flow in %s. That flow is kept, "
@@ -212,13 +212,13 @@ class Extraction:
             with blame_model(), sum_up_warnings():
                 tracks = self._track_missing_shots(settings)
                 log_people(tracks)
-            write_people(path, {"tracks": tracks}, self._describe("tracks.h5"))
+            write_people(path, {"tracks": tracks}, self._make_provenance("tracks.h5"))
 
         return read_people(self._update("tracks.h5", write))
 
     def _track_missing_shots(self, settings: VideoSettings) -> People:
         """Track the shots that no interrupted run has saved, and join the tracks of all shots."""
-        video, folder = self._video.source, self._results.open_parts("tracks.h5")
+        video, folder = self._video.source, self._results.open_checkpoints("tracks.h5")
         networks, plan = load_mediapipe(settings.landmarks), plan_tracking(video, settings)
         files = {shot: folder / f"{shot.start}.h5" for shot in plan.shots}
         missing = plan._replace(shots=[shot for shot in files if not files[shot].exists()])
@@ -246,7 +246,7 @@ class Extraction:
         def write(path: Path) -> None:
             with blame_model():
                 outputs = run_pose_models(self._video, header, self._plan.poses, tracks, chosen)
-            write_people(path, outputs, self._describe("model.h5"))
+            write_people(path, outputs, self._make_provenance("model.h5"))
 
         return read_groups(self._update("model.h5", write))
 
@@ -274,7 +274,8 @@ class Extraction:
         if stored in self._asked:
             with self._open_flow(stored, people) as flows:
                 if self._keys.page:
-                    self._update("page.html", partial(people.save, flows=flows, links=self._link()))
+                    links = self._list_links()
+                    self._update("page.html", partial(people.save, flows=flows, links=links))
                 for name in "flo", "kitti":
                     if name in self._asked:
                         self._update(name, partial(flows.save, format=name))
@@ -298,8 +299,8 @@ class Extraction:
             options = {"lossless": self._plan.flow.inference == "exact", **self._hardware}
             # The header would describe more pairs than a preview has.
             header = source.header if name == "flow.h5" else None
-            flows = self._keep_flows(name, lazy)
-            write_flows(path, flows, self._describe(name), header=header, **options)
+            flows = self._compute_in_chunks(name, lazy)
+            write_flows(path, flows, self._make_provenance(name), header=header, **options)
 
         with open_flows(self._update(name, write)) as stored:
             results = LazyStream(lambda t: stored.results[t // pairs.step], range(pairs.stop))
@@ -315,26 +316,26 @@ class Extraction:
         device, jobs = self._keys.device, self._keys.jobs
         return make_lazy_flow(self._video, header, people, settings, device, jobs)[::step]
 
-    def _keep_flows(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
+    def _compute_in_chunks(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
         """Compute the parts of a flow that are missing. Then yield all its pairs."""
-        folder = self._results.open_parts(name, **self._hardware)
+        folder = self._results.open_checkpoints(name, **self._hardware)
         lossless = self._plan.flow.inference == "exact"
-        files = {start: folder / f"{start}.h5" for start in range(0, len(lazy), _PART_PAIRS)}
+        files = {start: folder / f"{start}.h5" for start in range(0, len(lazy), _CHUNK_PAIRS)}
         if missing := list(dropwhile(lambda start: files[start].exists(), files)):
             # All parts come from one loop, so that no core waits at the end of a part.
             with closing(lazy.source.read(lazy.pairs[missing[0] :])) as results:
                 for start in missing:
-                    flows = (forward for (forward,) in islice(results, _PART_PAIRS))
+                    flows = (forward for (forward,) in islice(results, _CHUNK_PAIRS))
                     write_flows(draft := folder / "draft", flows, _NO_PROVENANCE, lossless=lossless)
                     self._check_unchanged()
                     draft.replace(files[start])
                 # This completes the progress bar.
                 next(results, None)
         for file in files.values():
-            with open_flows(file) as part:
-                yield from (part[t] for t in range(len(part)))
+            with open_flows(file) as chunk:
+                yield from (chunk[t] for t in range(len(chunk)))
 
-    def _link(self) -> list[str]:
+    def _list_links(self) -> list[str]:
         """List the exports for the page. A folder stands for its files, if each frame has one."""
         entries = self._results.entries
         files = [file for name in self._asked if name in entries for file in entries[name].files]
@@ -348,18 +349,18 @@ class Extraction:
             with self._open_flow("flow.h5", people) as stored:
                 return stored.save(path, "denseflow", bound=self._keys.bound)
         flows = self._make_flow("flow.h5", people)
-        kept = self._keep_flows("denseflow", flows)
-        export_flow(path, kept, flows.header, "denseflow", self._keys.bound)
+        computed = self._compute_in_chunks("denseflow", flows)
+        export_flow(path, computed, flows.header, "denseflow", self._keys.bound)
 
     def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
         """Describe the whole folder, as a later run may ask for a result that is only kept now."""
-        entries = self._results.entries
-        kept = [message for name in self._results.list_kept() for message in entries[name].warnings]
+        entries, retained = self._results.entries, self._results.list_retained()
+        earlier = [message for name in retained for message in entries[name].warnings]
         row = {
             "frames": len(self._select_frames("flow.h5").index),
             "shots": len(people.shots),
             "people": len(people),
-            "warnings": "; ".join(dict.fromkeys(warnings + kept)),
+            "warnings": "; ".join(dict.fromkeys(warnings + earlier)),
         }
         if "denseflow" in entries and self._results.has("denseflow", entries["denseflow"].record):
             row["clipped_percent"] = round(read_clipped_percent(self._task.folder / "denseflow"), 4)
@@ -417,7 +418,7 @@ class Extraction:
         frames = self._settings.frames.model_dump(exclude={"max_side", "jpeg"})
         return select_flow_frames(self._video, frames, _PREVIEW_SIDE_PX)
 
-    def _describe(self, name: str) -> Provenance:
+    def _make_provenance(self, name: str) -> Provenance:
         """Make the attributes of an HDF5 file."""
         settings = self._keys.model_dump(mode="json", include=set(map(str, MADE_FROM[name])))
         record = self._results.make_record(name) | settings
