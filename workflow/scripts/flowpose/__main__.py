@@ -11,6 +11,7 @@ from typing import Any, get_args
 
 import click
 import yaml
+from click import option
 
 import flowpose
 from flowpose.errors import FlowposeError, InputError, check, describe_error
@@ -23,40 +24,51 @@ _FRAME_KEYS = ("start", "end", "step")
 
 @click.command(context_settings={"help_option_names": ["-h", "--help"]})
 @click.argument("videos", nargs=-1, required=True, metavar="VIDEO...")
-@click.option("-o", "--out", default="results", metavar="OUT", help="The default is results.")
-@click.option(
+@option("-o", "--out", default="results", metavar="OUT", help="Output folder (default: results).")
+@option(
     "--export",
     "exports",
     multiple=True,
     type=click.Choice(get_args(Export)),
     metavar="FORMAT",
-    help=f"Also write {', '.join(get_args(Export))}. Repeat it for more.",
+    help=f"Also write one of {', '.join(get_args(Export))}. Repeat the option for several formats.",
 )
-@click.option("--page/--no-page", default=None, help="Without the page, it is much faster.")
-@click.option("--start", type=float, metavar="S", help="Begin at this time, in seconds.")
-@click.option("--end", type=float, metavar="S", help="End at this time.")
-@click.option("--step", type=int, metavar="N", help="Use every n-th frame.")
-@click.option("--cuts", help="First frames of shots, such as 120,345; a CSV file; or none.")
-@click.option("--fps", type=float, metavar="HZ", help="The rate of images, or of a slow motion.")
-@click.option("--rotate", type=int, metavar="DEG", help="Clockwise, by 90, 180 or 270 degrees.")
-@click.option("--height", "heights", multiple=True, type=float, help="Of person 1, 2 and so on, m.")
-@click.option("--focal-length", help="Such as 26mm, or 1500px.")
-@click.option("--people", type=int, metavar="N", help="Take N of each moment, also spectators.")
-@click.option("--person", type=int, metavar="N", help="Take only this one of people.png.")
-@click.option("--detector", metavar="NAME", help="Such as facebook/detr-resnet-50.")
-@click.option("--landmarks", metavar="FILE", help="Such as pose_landmark_heavy.tflite.")
-@click.option("--max-side", type=int, metavar="PX", help="Compute an exported flow at this size.")
-@click.option("--bound", type=float, metavar="PX", help="Clip denseflow's values to this (20).")
-@click.option("--labels", metavar="FILE", help="A CSV file with the columns name,class,split.")
-@click.option("--jobs", type=int, metavar="N", help="Do N videos, or N flows of one, at a time.")
-@click.option("--config", type=click.File("rb"), metavar="FILE", help="Further settings, in YAML.")
-@click.option("--overwrite", is_flag=True, help="Reuse no earlier result.")
+@option("--page/--no-page", default=None, help="Write the web page, or skip it to save much time.")
+@option("--start", type=float, metavar="S", help="Skip the video before this time, in seconds.")
+@option("--end", type=float, metavar="S", help="Skip the video after this time, in seconds.")
+@option("--step", type=int, metavar="N", help="Use every N-th frame (default for poses: 30 Hz).")
+@option("--cuts", help="First frames of shots (120,345), a CSV file, none, or auto (default).")
+@option("--fps", type=float, metavar="HZ", help="True frame rate of images, or of a slow motion.")
+@option("--rotate", type=int, metavar="DEG", help="Rotate the video clockwise: 90, 180 or 270.")
+@option("--height", "heights", multiple=True, type=float, help="Body height in m, once per person.")
+@option("--focal-length", help="The camera's focal length: 26mm (35 mm equivalent), or 1500px.")
+@option("--people", type=int, metavar="N", help="Take up to N people at a time, even spectators.")
+@option("--person", type=int, metavar="N", help="Take only the person with number N in people.png.")
+@option("--detector", metavar="NAME", help="Another person detector, e.g. facebook/detr-resnet-50.")
+@option("--landmarks", metavar="FILE", help="MediaPipe's network, e.g. pose_landmark_heavy.tflite.")
+@option("--max-side", type=int, metavar="PX", help="Working size of exported flow (default 1024).")
+@option("--bound", type=float, metavar="PX", help="Largest flow in denseflow's JPEGs (default 20).")
+@option("--labels", metavar="FILE", help="For mmaction: CSV file with columns name,class,split.")
+@option("--jobs", type=int, metavar="N", help="Process N videos, or N frame pairs, in parallel.")
+@option("--config", type=click.File("rb"), metavar="FILE", help="YAML file with further settings.")
+@option("--overwrite", is_flag=True, help="Compute everything again, and reuse no earlier result.")
 @click.version_option(flowpose.__version__)
 def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **options: Any) -> int:
-    """Write the poses and a web page of each video into OUT/<name>/.
+    """Estimate the 3D poses of the people in videos, and the optical flow.
 
-    VIDEO is a video, a folder of images, or a folder with videos at any depth. Several videos
-    also get the table OUT/videos.csv. With an export, they get pages only with --page.
+    VIDEO is a video file, a folder with the images of one video (which needs --fps), or a folder
+    with videos at any depth. The results of each video go into OUT/<name>/: each person's joints
+    and joint angles, and a web page that shows the poses and the flow. A second run reuses the
+    results that are still up to date, and an interrupted run continues where it has stopped.
+
+    People are numbered from 1, and the image people.png shows their numbers. By default, up to five
+    people at a time get a pose, and spectators are left out. The first --height is the height of
+    person 1, the second one that of person 2, and so on.
+
+    For an exported flow, a larger video is scaled down until its longer side is --max-side.
+
+    A run on several videos also writes the table OUT/videos.csv, with a row for each video. If such
+    a run has an --export, it writes the web pages only with --page.
     """
     given = {name: value for name, value in options.items() if value not in (None, ())}
     if frames := {name: given.pop(name) for name in _FRAME_KEYS if name in given}:
@@ -142,10 +154,10 @@ def _read_config(file: Any) -> dict[str, Any]:
 
 def _name_options(message: str, options: dict[str, Any]) -> str:
     """Replace a key in the message of an error with the option that has set it."""
-    for option in command.params:
-        if options.get(str(option.name)) not in (None, ()):
-            key = rf"(?m)^(frames\.)?{option.name}(\.\d+)?:"
-            message = re.sub(key, f"{option.opts[0]}:", message)
+    for parameter in command.params:
+        if options.get(str(parameter.name)) not in (None, ()):
+            key = rf"(?m)^(frames\.)?{parameter.name}(\.\d+)?:"
+            message = re.sub(key, f"{parameter.opts[0]}:", message)
     return message
 
 

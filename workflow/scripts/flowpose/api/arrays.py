@@ -58,7 +58,7 @@ def parse_frames(frames: ArrayLike, fps: float | None, rotate: int = 0) -> Image
     check(not isinstance(frames, Iterator), "frames", "an iterator can be read only once", remedy)
     if isinstance(frames, list | tuple):
         shapes = sorted({tuple(np.shape(image)) for image in frames})
-        problem = f"expected items of one shape, found {' and '.join(map(str, shapes[:2]))}"
+        problem = f"expected images of one shape, found {' and '.join(map(str, shapes[:2]))}"
         check(len(shapes) < 2, "frames", problem, "scale them to one size")
     images = to_numpy(frames, "frames")
     shape = images.shape
@@ -72,7 +72,7 @@ def parse_frames(frames: ArrayLike, fps: float | None, rotate: int = 0) -> Image
     problem = f"expected values from 0 to 255, or floats from 0 to 1, found {low:g} to {high:g}"
     is_in_range = low / white >= -_OVERSHOOT and high / white <= 1 + _OVERSHOOT
     check(is_in_range, "frames", problem, "undo any normalisation")
-    check(fps, "fps", "frames in memory have no frame rate", "pass it, for example: fps=30")
+    check(fps, "fps", "an array of frames has no frame rate", "pass one, for example fps=30")
     rgb = np.empty((*images.shape[:3], 3), np.uint8)
     for t, image in enumerate(images):
         rgb[t] = image if image.dtype == np.uint8 else np.rint(image * (255 / white)).clip(0, 255)

@@ -214,8 +214,8 @@ class Clip(InitialEstimate):
         """
         self.check_owns(pose)
         joints = self.joints
-        problem, remedy = "its pose was not given by another tool", "use pose.joints_camera"
-        check(joints, "clip", problem, remedy)
+        problem = "the clip has no 3D joints from another tool, so there is no skeleton to restore"
+        check(joints, "clip", problem, "use pose.joints_camera")
         assert joints is not None
         given = np.full((len(self.frames), len(joints.skeleton), 3), np.nan)
         is_used = np.isin(joints.frames, self.header.index)
@@ -230,7 +230,8 @@ class Clip(InitialEstimate):
         """
         problem = f"expected a Pose, found {type(pose).__name__}"
         check(isinstance(pose, Pose), "pose", problem, "use the result of refine_pose")
-        check(len(pose.joints_2d) == len(self.frames), "pose", "it does not belong to this clip")
+        problem = f"the pose has {len(pose.joints_2d)} frames, but the clip has {len(self.frames)}"
+        check(len(pose.joints_2d) == len(self.frames), "pose", problem, "use a pose of this clip")
 
 
 def _make_clip(

@@ -67,7 +67,7 @@ def evaluate(
         [True, False]
     """
     clip.check_owns(pose)
-    check(flows is not None or true_flows is None, "true_flows", "no flows to compare with them")
+    check(flows is not None or true_flows is None, "true_flows", "no effect without flows")
     if initial_flows is None and isinstance(flows, OpticalFlow):
         initial_flows = flows.source.initial
     labels = _assemble_labels(clip, truth, truth_2d, skeleton)

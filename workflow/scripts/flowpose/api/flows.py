@@ -13,7 +13,7 @@ from flowpose._utils.streams import Stream
 from flowpose.api.arrays import to_floats
 from flowpose.api.clip import Clip
 from flowpose.arrays import File, Flow, Indices, Mask
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.consistency import find_occlusions
 from flowpose.flow.import_flow import check_flow_size, convert_given_flows
@@ -79,7 +79,7 @@ class FlowSource:
     ) -> Generator[list[FlowResult], None, None]:
         """Yield the forward flow of each pair, and perhaps the backward one."""
         if not callable(self.results):
-            check(not backward, "flows", "only video_flow can compute the backward flow")
+            check(not backward, "flows", "the backward flow is available only from video_flow")
             yield from ([self.results[t]] for t in pairs)
         elif pairs and 0 < pairs.step <= _MAX_STEP_WITHOUT_SEEKING:
             yield from self.results(pairs, backward)
@@ -156,9 +156,10 @@ class OpticalFlow:
         kind = format or path.suffix.lower()
         remedy = 'use .h5 or .mp4, or a folder with format="flo", "kitti" or "denseflow"'
         check(kind in (*get_args(FlowExport), ".h5", ".mp4"), path, "unknown format", remedy)
-        check(kind == ".h5" or not backward, path, "only .h5 can have the backward flow")
+        check(kind == ".h5" or not backward, path, "only an .h5 file can store backward flows")
         bound = ExtractionSettings.parse({"bound": bound}).bound
-        check(kind == "denseflow" or bound == DENSEFLOW_BOUND_PX, "bound", "only denseflow has one")
+        problem = 'no effect without format="denseflow"'
+        check(kind == "denseflow" or bound == DENSEFLOW_BOUND_PX, "bound", problem)
         if kind == ".h5":
             self._write_hdf5(path, backward)
         elif kind == ".mp4":
@@ -170,7 +171,8 @@ class OpticalFlow:
 
     def __repr__(self) -> str:
         n_pairs, height, width, _ = self.shape
-        return f"OpticalFlow of {n_pairs} pairs of frames, each {width} x {height} px"
+        pairs = format_count(n_pairs, "pair")
+        return f"OpticalFlow of {pairs} of frames, each {width} x {height} px"
 
     def _repr_png_(self) -> bytes | None:
         """A notebook shows the flow of the middle pair, in the colours of the page."""
@@ -199,7 +201,7 @@ class OpticalFlow:
     @property
     def header(self) -> FramesHeader:
         """The frames of these pairs, at the size of the source. The pairs must be consecutive."""
-        problem, remedy = "this needs consecutive pairs", "take a slice without a step"
+        problem, remedy = "the slice is empty, or has a step", "use consecutive flows"
         check(self.pairs and self.pairs.step == 1, "flows", problem, remedy)
         return self.source.header.select(range(self.pairs.start, self.pairs.stop + 1))
 
@@ -242,16 +244,16 @@ def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
     n_pairs, header = len(clip.frames) - 1, clip.header
     if isinstance(flows, OpticalFlow):
         own, given = header.frame_range, flows.header.frame_range
-        problem = f"they are of the frames {given}, but the clip has {own}"
+        problem = f"the flows cover the frames {given}, but the clip has the frames {own}"
         check(given == own or not flows.source.is_whole, "flows", problem, "use the same frames")
         if not flows.source.is_whole:
             expected = (n_pairs, *header.crop.size[::-1], 2)
             problem = f"expected the shape {expected}, found {flows.shape}"
-            check(flows.shape == expected, "flows", problem, "are they of another clip?")
+            check(flows.shape == expected, "flows", problem, "use the flows of this clip")
             return [result for (result,) in flows.source.read(flows.pairs)]
     fields = to_floats(flows, "flows", n_pairs, "H", "W", 2).astype(np.float32, copy=False)
     check_flow_size(fields[0], header, "flows")
-    check(np.isfinite(fields).all(), "flows", "values that are not finite", "give a dense flow")
+    check(np.isfinite(fields).all(), "flows", "some values are not finite", "give a dense flow")
     converted = convert_given_flows(fields, header, clip.frames, "flows")
     return [FlowResult(converted[t]) for t in range(n_pairs)]
 

@@ -148,7 +148,7 @@ def adapt_flow(
         True
     """
     flow = parse_flow("crop_flow", crop_flow, network)
-    check(not flow.folder, "crop_flow", "cannot be a folder, as flowpose chooses the crops")
+    check(not flow.folder, "crop_flow", "a folder of flows cannot provide the flow of new crops")
     clip.check_owns(pose)
     clip.video.check_unchanged()
     earlier = parse_flows(clip, flows)

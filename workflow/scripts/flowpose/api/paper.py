@@ -225,6 +225,6 @@ def load_raft(path: File, model: str = "raft_large") -> Module:
 def _parse_network(value: FlowLike, network: Module | None) -> FlowSettings:
     """Validate a flow that is to be finetuned."""
     flow = parse_flow("flow", value, network)
-    problem = f"{flow.model} is no network, so it cannot be finetuned"
-    check(flow.is_network, "flow", problem, "refine_pose_paper takes any flow")
+    problem = f"{flow.model} is not a neural network, so it cannot be finetuned"
+    check(flow.is_network, "flow", problem, "choose a network, or call refine_pose_paper alone")
     return flow

@@ -84,8 +84,8 @@ class VideoPoses(dict[int, Person]):
         """
         path = Path(path)
         if path.name.endswith(".coco.json"):
-            check(flows is None, path, "it cannot have flows")
-            check(self, path, "nobody has a pose")
+            check(flows is None, path, "a COCO file cannot store flows", "leave out the flows")
+            check(self, path, "there is nothing to write, as no person has a pose")
             return write_coco(path, *self.values())
         remedy = "use .html, .mp4 or .coco.json, or save one person"
         check(path.suffix in (".html", ".mp4"), path, "unknown format", remedy)
@@ -113,13 +113,14 @@ class VideoPoses(dict[int, Person]):
     def _open_panels(self, flows: OpticalFlow, stack: ExitStack) -> FlowPanels:
         """The panels read some pairs twice, so lazy flows go into a temporary file."""
         source, pairs, index = flows.source, flows.pairs, self.header.index
-        check(pairs and pairs.step > 0, "flows", "they are empty, or in reverse order")
+        check(pairs and pairs.step > 0, "flows", "the slice is empty, or in reverse order")
         header = source.header.select(range(len(source.header.index))[pairs.start : pairs.stop + 1])
         frames = header.frame_range
         covers = frames[0] <= index[0] and index[-1] < frames[-1] + frames.step
         is_same = source.video.digest == self.video.digest
-        check(source.video.rotate == self.video.rotate, "flows", "they have another key rotate")
-        check(covers and is_same, "flows", "they are of other frames than these people")
+        problem = "the flows were computed with another value of rotate than the poses"
+        check(source.video.rotate == self.video.rotate, "flows", problem)
+        check(covers and is_same, "flows", "the flows do not cover the frames of these poses")
         if not callable(results := source.results):
             stored: Flows = LazyStream(lambda t: results[t].flow, pairs)
         else:

@@ -75,19 +75,20 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
     refinement = parse_part("refinement", keys.refinement, PoseSettings)
 
     names_flow = keys.refinement == "guided" or "flow" in refinement.model_fields_set
-    problem = "only a Clip or a study can follow a dense flow"
-    check(refinement.flow == "sparse" or not names_flow, "refinement", problem, "leave it out")
+    problem = "a dense flow is available only for a Clip or in a study"
+    remedy = "use guided-sparse, which fits the pose to the flow at the keypoints"
+    check(refinement.flow == "sparse" or not names_flow, "refinement", problem, remedy)
     for name in refinement.model_fields_set & {"sigma_flow_m", "sigma_flow_per_speed"}:
         check(refinement.follow_flow, f"refinement.{name}", "no effect without follow_flow")
     if keys.person:
-        check(not keys.people, "people", "no effect if one person is chosen")
-        check(len(keys.heights) < 2, "heights", "give only that of the chosen person")
+        check(not keys.people, "people", "no effect together with person", "set only one of them")
+        check(len(keys.heights) < 2, "heights", "with person, give only that person's height")
     problem = "no effect, as the estimator finds the people itself"
     check(estimator.needs_tracks or keys.detector == "mediapipe", "detector", problem)
     for name in "crop", "landmarks":
         check(estimator.needs_tracks or not getattr(keys, name), name, problem)
     for kind, model in estimator.models.items():
-        check(not model.conda, f"estimator.{kind}.conda", "only a study has this key")
+        check(not model.conda, f"estimator.{kind}.conda", "only a Snakemake study can use this key")
     return PosePlan(keys, video, estimator, refinement)
 
 
@@ -199,9 +200,9 @@ def refine_poses(
                 # Degenerate poses can also fail in the numerics.
                 except (InputError, ArithmeticError, ValueError) as error:
                     _log.info("person %d has failed", number, exc_info=error)
-                    _log.warning("left out, because the pose has failed: %s", error)
+                    _log.warning("left out, because the pose estimation has failed: %s", error)
     for number in sorted(plan.heights.keys() - people.keys()):
-        _log.warning("the height of person %d is not used, as they have no pose", number)
+        _log.warning("the height of person %d is not used, as this person has no pose", number)
     video.check_unchanged()
     return people
 
@@ -226,7 +227,7 @@ def _refine_one(
 def _warn_of_nobody(people: People, settings: VideoSettings) -> None:
     if settings.detector == "mediapipe" and people.shots:
         advice = advise_key("detector", "facebook/detr-resnet-50")
-        message = "nobody was found (for another detector, %s; if the video is upside down, %s)"
+        message = "nobody was found (to try another detector, %s; if the video is upside down, %s)"
         _log.warning(message, advice, advise_key("rotate", (settings.rotate + 180) % 360))
     else:
-        _log.warning("nobody was found")
+        _log.warning("nobody was found in the video")

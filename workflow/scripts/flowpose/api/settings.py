@@ -52,7 +52,7 @@ def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettin
     keys["frames"] = {} if frames is None else frames
     settings = VideoSettings.parse(fill_in_step(merge(OWN_VIDEO, keys)))
     has_both = settings.focal_length and settings.intrinsics
-    check(not has_both, "focal_length", "no effect with intrinsics")
+    check(not has_both, "focal_length", "no effect together with intrinsics", "set only one")
     return settings
 
 
@@ -67,8 +67,8 @@ def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:
         frames = VideoSettings.parse({"frames": frames or {}}).frames
     keys = frames.model_dump(exclude_unset=True, exclude_none=True)
     for name in sorted(keys.keys() & {"count", "width", "max_side", "jpeg"}):
-        remedy = "use frames.end" if name == "count" else "a max_side outside frames sets the size"
-        check(False, f"frames.{name}", "only a Clip or a study has this key", remedy)
+        remedy = "use frames.end" if name == "count" else "use max_side, outside frames"
+        check(False, f"frames.{name}", "only a Clip or a study can use this key", remedy)
     return keys
 
 

@@ -26,7 +26,7 @@ from flowpose.api.settings import (
     parse_video,
 )
 from flowpose.arrays import File
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
@@ -98,14 +98,14 @@ def video_flow(
     max_side, fps, poses = keys.max_side, video_settings.fps, None
     if isinstance(people, VideoPoses):
         snapshot, poses = people.video, people
-        check(fps in (None, snapshot.fps), "fps", "video_poses has got another value")
-        check(rotate in (0, snapshot.rotate), "rotate", "video_poses has got another value")
-        has_same_cuts = video_settings.cuts in ("auto", people.settings.cuts)
-        check(has_same_cuts, "cuts", "video_poses has got another value")
+        problem, remedy = "video_poses was called with another value", "leave this argument out"
+        check(fps in (None, snapshot.fps), "fps", problem, remedy)
+        check(rotate in (0, snapshot.rotate), "rotate", problem, remedy)
+        check(video_settings.cuts in ("auto", people.settings.cuts), "cuts", problem, remedy)
         video_settings = people.settings
         snapshot.check_unchanged()
         is_same = parse_source(video, snapshot.fps, snapshot.rotate).digest == snapshot.digest
-        check(is_same, "people", "they are of another video", "call video_poses with this one")
+        check(is_same, "people", "found in another video", "call video_poses with this video")
     else:
         problem = f"expected the result of video_poses or a number from 0, found {people!r:.60}"
         check(people is None or (isinstance(people, Integral) and people >= 0), "people", problem)
@@ -152,13 +152,13 @@ def parse_video_flow(
     if only_guides(keys):
         keys = {"model": "dis", **keys}
     settings = parse_flow("flow", keys, network)
-    remedy = "OMP_NUM_THREADS limits its cores"
+    remedy = "to limit the cores of a network, set OMP_NUM_THREADS"
     check(not (jobs and settings.is_network), "jobs", "no effect with a network", remedy)
     check(not settings.folder, "flow", "only a Clip or a study can start from a folder of flows")
     if network is None:
         list_network_files(settings)
     else:
-        check(not keys.get("weights"), "flow.weights", "no effect, as the network has its own")
+        check(not keys.get("weights"), "flow.weights", "no effect, as network has its own weights")
         check(settings.precision != "int8", "flow.precision", "int8 needs weights from a file")
     return settings
 
@@ -173,8 +173,9 @@ def select_flow_frames(
     """
     selection, whole = FrameSettings.parse({"first": 0} | parse_selection(frames)), video.header
     numbers, info = select_indices(selection, whole.time), whole.video
-    problem = f"{info.n_frames} frames in {whole.time[-1]:.1f} s, of which {len(numbers)} are used"
-    remedy = "a flow needs at least two: check the start, the end and the step"
+    length = f"{format_count(info.n_frames, 'frame')} in {whole.time[-1]:.1f} s"
+    problem = f"the video has {length}, and the settings select {len(numbers)} of them"
+    remedy = "a flow needs at least two frames: check the start, the end and the step"
     check(len(numbers) >= 2, video.source, problem, remedy)
     transform = CropTransform.from_video_size(info.size, None, None, max_side, info.aspect)
     check_crop(video.source, info.size, transform)
@@ -204,7 +205,7 @@ def make_lazy_flow(
     def compute(pairs: range, backward: bool) -> Iterator[list[FlowResult]]:
         video.check_unchanged(header.frame_range[pairs.start : pairs.start + 2])
         for file, earlier in hashes.items():
-            check(hash_file(file) == earlier, file, "it has changed or moved", "start again")
+            check(hash_file(file) == earlier, file, "the file has changed or moved", "start again")
         with load_estimator(settings, network, device, is_lazy=True) as estimator:
             if not settings.is_network:
                 estimator.threads = jobs or _count_jobs(header, backward)

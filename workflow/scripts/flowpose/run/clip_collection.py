@@ -42,7 +42,7 @@ class ClipCollection:
     """
 
     def __init__(self, videos: Mapping[str, str], out: Path, keys: ExtractionSettings) -> None:
-        check(videos, "videos", "there are none")
+        check(videos, "videos", "no video was given")
         self.out, self.keys, own = out, keys, keys.for_clips()
         self.tasks = {
             name: Task(name, Path(file), out / name, own) for name, file in videos.items()
@@ -114,7 +114,7 @@ class ClipCollection:
             message = (
                 "%s is not written, because MMAction2 cannot read a name with a space from that "
                 "list: %s. All other files are written (to get the list, replace the spaces with _ "
-                "in the names of these videos and of their folders of results, and run it again)"
+                "in the names of these videos and of their result folders, and repeat the run)"
             )
             names = list(filter(_has_space, self.tasks))
             _log.warning(message, self.out / "flows.txt", name_some(names))
@@ -128,7 +128,8 @@ def _check_one_kind(videos: list[Path]) -> None:
     """Refuse a mixture of video files and folders of images, which would share the key `fps`."""
     examples = {video.is_dir(): video for video in videos}
     if len(examples) > 1:
-        problem = f"the images in {examples[True]} need it, but it would retime {examples[False]}"
+        images, file = examples[True], examples[False]
+        problem = f"the images in {images} need this key, but it would change the timing of {file}"
         check(False, "fps", problem, "process the images and the video files in separate runs")
 
 

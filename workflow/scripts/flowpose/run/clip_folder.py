@@ -139,19 +139,19 @@ class ClipFolder(ResultFolder):
         self.check_closed(filter(self._may_be_replaced, self.entries.keys() & MADE_FROM))
         names = [name for name in MADE_FROM if name in self.entries and self.entries[name].record]
         if self._overwrites and names:
-            return self.note("The earlier results are replaced, as a run has asked to overwrite.")
+            return self.note("The earlier results are replaced, because overwriting was requested.")
         summary = read_summary(self.path)
-        remedy = f"delete them, use another folder, or {advise_key('overwrite', True)}"
+        remedy = f"delete these results, use another folder, or {advise_key('overwrite', True)}"
         for entry in (self.entries[name] for name in names):
             # A video may be edited or moved. But if both have happened, it is another one.
             is_same = entry.record.get("video") == self._inputs["video"]
             is_same |= self.video == (summary.video[0] if summary else entry.video)
-            check(is_same, self.path, f"it has the results of {entry.video}", remedy)
+            check(is_same, self.path, f"holds the results of another video, {entry.video}", remedy)
         changes = set().union(*map(self._list_changes, names))
         if "version" in changes:
             self.note("The earlier results are outdated, because flowpose has been updated.")
         elif changes:
-            self.note(f"Changed since the earlier results: {', '.join(sorted(changes))}.")
+            self.note(f"Inputs that have changed since the last run: {', '.join(sorted(changes))}.")
 
     def is_current(self, name: str) -> bool:
         """Tell whether a result can be reused."""
@@ -190,7 +190,7 @@ class ClipFolder(ResultFolder):
         """
         folder = self.hidden / "parts" / name / digest_value(self.make_record(name) | more)
         if folder.exists():
-            status.info("Continuing: %s", self.path / name)
+            status.info("Continuing the interrupted work on %s", self.path / name)
         else:
             shutil.rmtree(folder.parent, ignore_errors=True)
         return folder
@@ -278,7 +278,7 @@ class ClipFolder(ResultFolder):
                     names = [n for n, entry in lists.entries.items() if _names_clip(entry, clip)]
                     lists.check_closed(names)
                     for name in names:
-                        self.note(f"Withdrawn: {lists.describe(name)}.")
+                        self.note(f"Deleted, as a listed clip changes: {lists.describe(name)}.")
                         lists.delete(name)
 
 

@@ -27,7 +27,7 @@ _COLUMNS: dict[str, Any] = {
     **dict.fromkeys(["clipped_percent", "disk_mb"], float),
     **dict.fromkeys(["version", "differs", "warnings", "error"], object),
 }
-_CHANGED = "the video, a model or a result has changed during the run (run it again)"
+_CHANGED = "the video, a model or a result has changed during the run (repeat the run)"
 
 _log = logging.getLogger(__name__)
 
@@ -60,7 +60,7 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
         for name, entry in list(lists.entries.items()):
             is_wanted = name == "videos.csv" or (name == "lists" and keeps_lists)
             if entry.video == DATA_SET and not is_wanted:
-                status.info("Deleted, as this run does not write it: %s", lists.describe(name))
+                status.info("Deleted, as this run no longer writes it: %s", lists.describe(name))
                 lists.delete(name)
         text = table.to_csv(index=False, lineterminator="\n")
         update("videos.csv", text, partial(write_text, text=text))
@@ -83,8 +83,8 @@ def _tabulate(
         row = {"name": name, "video": str(task.video), "differs": "", "warnings": "", "error": ""}
         if name in rows:
             row |= rows[name]
-            differences = ["is of another version of flowpose"] if row["version"] != VERSION else []
-            differences += [f"also has {row['kept']}"] if row["kept"] else []
+            differences = ["is from another flowpose version"] if row["version"] != VERSION else []
+            differences += [f"still has the earlier export {row['kept']}"] if row["kept"] else []
             if row["old flows"]:
                 differences.append(f"has a flow of another version in {row['old flows']}")
             row["differs"] = ", and ".join(differences)
@@ -113,11 +113,11 @@ def _write_lists(
 def _warn_of_differences(data: ClipCollection, table: pd.DataFrame) -> None:
     """Say in what the folder differs from that of a fresh run."""
     for difference, names in table[table["differs"] != ""].groupby("differs")["name"]:
-        message = "unlike in a fresh run, each of these clips %s: %s (%s)"
-        remedy = "to redo a clip, delete its folder of results"
+        message = "each of these clips %s, so its results differ from those of a fresh run: %s (%s)"
+        remedy = "to compute a clip again, delete its folder of results"
         _log.warning(message, difference, name_some(names.tolist()), remedy)
     if names := sorted(_find_other_clips(data)):
-        message = "%s also has the results of videos that are not in this run: %s"
+        message = "%s also contains the results of videos that are not part of this run: %s"
         _log.warning(message, data.out, name_some(names))
 
 

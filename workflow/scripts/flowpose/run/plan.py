@@ -45,11 +45,11 @@ class Plan:
         given = keys.model_fields_set
         for key, exports in _EXPORTS_OF_KEY.items():
             has_effect = key in list_used_inputs(keys)
-            check(has_effect or key not in given, key, "no effect", f"export {exports}")
+            check(has_effect or key not in given, key, f"no effect unless you export {exports}")
         needs_flows = "rgb" in keys.exports and "denseflow" not in keys.exports
-        check(not needs_flows, "exports", "rgb has the frames of denseflow", "export that, too")
+        check(not needs_flows, "exports", "rgb writes the frames for denseflow", "export both")
         has_lists = "mmaction" in keys.exports
-        check(has_lists or not keys.labels, "labels", "no effect", "export mmaction")
+        check(has_lists or not keys.labels, "labels", "no effect unless you export mmaction")
 
         self._files: dict[Digest, list[str]] = {"flow files": list_network_files(self.flow)}
         self.paths = [*self.flow.files, *self._files["flow files"]]
@@ -89,7 +89,7 @@ class Plan:
         return digests
 
     def _add(self, digest: Digest, key: str, model: object, paths: Iterable[str]) -> None:
-        problem = "a function cannot be compared with that of an earlier run"
+        problem = "a Python object cannot be checked for changes between runs"
         check(isinstance(model, str), key, problem, "give its name, such as my.py:build")
         files = list_user_files(key, str(model), paths := list(paths))
         self._files.setdefault(digest, []).extend(files)

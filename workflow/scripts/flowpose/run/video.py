@@ -137,7 +137,7 @@ class Extraction:
         with blame_model(), load_estimator(self._plan.flow, None, device, is_lazy=True) as network:
             self._hardware: Keys = {"precision": network.precision, "device": network.device}
         sizes = map(format_size, (self._estimate_bytes(), measure_free(folder)))
-        status.info("%s: the results take about %s of disk, and %s are free.", folder, *sizes)
+        status.info("%s: the results will need about %s, and the disk has %s free.", folder, *sizes)
         with exclusive(folder / HIDDEN / "lock") as is_locked:
             if not is_locked:
                 warn_of_missing_locks(folder)
@@ -151,9 +151,9 @@ class Extraction:
                 results.finish(self._summarise(self.digests, row))
             finally:
                 if deleted := sorted(earlier - results.entries.keys()):
-                    results.note(f"Deleted, as they were outdated: {', '.join(deleted)}.")
+                    results.note(f"Deleted these outdated results: {', '.join(deleted)}.")
         if retained := results.list_retained():
-            status.info("Kept from an earlier run with other exports: %s", ", ".join(retained))
+            status.info("Still valid from an earlier run: %s", ", ".join(retained))
         if old := results.list_old_flows():
             message = (
                 "%s: another version of flowpose has computed the flow in %s. That flow is kept, "
@@ -257,7 +257,7 @@ class Extraction:
             writers[file.removeprefix("pose.")] = partial(_save_each, people, [file])
         header = self._select_frames("flow.h5")
         if "pose.coco.json" in self._asked and self._settings.rotate and self._task.video.is_dir():
-            message = "pose.coco.json has the px of the rotated frames, so rotate the images in %s"
+            message = "pose.coco.json refers to the rotated frames, so also rotate the images in %s"
             _log.warning(message, self._task.video)
         others: dict[str, Callable[[Path], None]] = {
             "pose.coco.json": partial(_save_coco, people, header if "rgb" in self._asked else None),
@@ -404,11 +404,11 @@ class Extraction:
     def _check_unchanged(self) -> None:
         """Code and weights are loaded when they are needed, so a later edit would reach them."""
         remedy = "run the same command again"
-        check(read_version() == VERSION, "flowpose", "it has been updated during the run", remedy)
+        check(read_version() == VERSION, "flowpose", "updated while it was running", remedy)
         for path, earlier in self._hashes.items():
             if (state := read_user_state(path)) != self._states[path]:
                 is_same = hash_user_files(path) == earlier
-                check(is_same, path, "it has changed during the run", remedy)
+                check(is_same, path, "changed while flowpose was running", remedy)
                 self._states[path] = state
 
     def _select_frames(self, name: str) -> FramesHeader:

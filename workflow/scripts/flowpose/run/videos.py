@@ -17,7 +17,7 @@ from flowpose._utils.workers import Death, map_in_workers
 from flowpose.api.clip import locate_mediapipe, make_progress_bar
 from flowpose.api.settings import Keys
 from flowpose.arrays import File
-from flowpose.errors import ModelError, describe_error
+from flowpose.errors import ModelError, describe_error, format_count
 from flowpose.io.storage.atomic import format_size, write_text
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
 from flowpose.run.clip_collection import ClipCollection
@@ -93,21 +93,21 @@ def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[st
     """Extract those of some clips that are not finished, and say how each of these has ended."""
     # After an update, a data set keeps its finished clips, because they may have taken days.
     rows = data.read_finished(names)
-    status.info("%d of %d videos are finished.", len(rows), len(names))
+    status.info("Already finished: %d of %s.", len(rows), format_count(len(names), "video"))
     # Clips for which a model has failed come last, so that they cannot stop every run.
     tasks = sorted((data.tasks[name] for name in names if name not in rows), key=_has_failed)
     if not tasks:
         return {}
     summaries = filter(None, (read_summary(task.folder) for task in tasks))
     if n_old := sum(summary.digests["version"] != VERSION for summary in summaries):
-        message = "%d clips are of another version. Those that need more work get new poses."
-        status.info(message, n_old)
+        message = "Another version of flowpose made %s. Where work remains, poses are recomputed."
+        status.info(message, format_count(n_old, "clip"))
     # The workers must not all download these at once.
     locate_mediapipe()
     n_workers = min(data.keys.jobs or _count_workers(data.keys, cores), len(tasks))
     variables = _WORKER_VARIABLES | choose_thread_variables(os.environ)
     variables["OMP_NUM_THREADS"] = str(max(1, cores // n_workers))
-    outcomes = {task.name: Outcome(f"{task.video}: not tried, as {_STOPPED}") for task in tasks}
+    outcomes = {task.name: Outcome(f"{task.video}: skipped, as {_STOPPED}") for task in tasks}
     has_worked, n_failures = False, 0
     with closing(map_in_workers(_extract_clip, tasks, n_workers, variables)) as results:
         for task, outcome in _show_progress(results, len(tasks)):
@@ -130,7 +130,7 @@ def _show_progress(
     with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
         for n_done, (task, outcome) in enumerate(results, 1):
             if isinstance(outcome, Death):
-                error = f"{task.video}: its worker has died: {outcome.cause}"
+                error = f"{task.video}: the worker process has died: {outcome.cause}"
                 outcome = Outcome(error, may_be_the_model=True, has_died=True)
             if outcome.error and (n_errors := n_errors + 1) <= _MAX_SHOWN:
                 tqdm.write(f"Error: {outcome.error}", sys.stderr)
@@ -138,7 +138,7 @@ def _show_progress(
                 tqdm.write(f"{task.name}: {outcome.notes}", sys.stderr)
             disk_mb += outcome.disk_mb
             disk = format_size(1e6 * disk_mb / n_done * n_tasks)
-            bar.set_postfix_str(f"{n_errors} failed, about {disk} in all", refresh=False)
+            bar.set_postfix_str(f"{n_errors} failed, about {disk} of disk in all", refresh=False)
             bar.update()
             yield task, outcome
 
