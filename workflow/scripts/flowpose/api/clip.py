@@ -184,14 +184,12 @@ class Clip(InitialEstimate):
         settings = parse_video(**select_video_keys(locals() | {"frames": all_frames}))
         video = Snapshot(parse_frames(frames, settings.fps, rotate), settings.fps, rotate)
         timeline, n_frames, given = Timeline(video.header), len(video.header.index), {}
+        names = parse_skeleton(skeleton, "skeleton")
         if joints_3d is not None:
-            names = parse_skeleton(skeleton, "skeleton")
             arrays = {"joints_3d": to_floats(joints_3d, "joints_3d", n_frames, len(names), 3)}
             given["pose"] = convert_arrays("joints_3d", timeline, names, arrays, axes)
         if keypoints is not None:
-            if keypoint_skeleton is None:
-                names = parse_skeleton(skeleton, "skeleton")
-            else:
+            if keypoint_skeleton is not None:
                 names = parse_skeleton(keypoint_skeleton, "keypoint_skeleton")
             arrays = parse_keypoints(keypoints, names, n_frames)
             given["keypoints"] = convert_arrays("keypoints", timeline, names, arrays, None)

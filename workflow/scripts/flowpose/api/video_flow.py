@@ -17,14 +17,7 @@ from flowpose.api.flows import FlowSource, OpticalFlow
 from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import estimate_poses, plan_poses
-from flowpose.api.settings import (
-    FlowLike,
-    Keys,
-    list_keys,
-    parse_flow,
-    parse_selection,
-    parse_video,
-)
+from flowpose.api.settings import FlowLike, Keys, list_keys, parse_flow, parse_selection
 from flowpose.arrays import File
 from flowpose.errors import check, format_count
 from flowpose.flow.networks.opening import Device, Module
@@ -94,7 +87,7 @@ def video_flow(
     settings = parse_video_flow(flow, network, jobs)
     check_device(device, is_used=settings.is_network)
     keys = ExtractionSettings.parse({"max_side": max_side, "jobs": jobs})
-    video_settings = parse_video(None, fps=fps, rotate=rotate, cuts=cuts)
+    video_settings = VideoSettings.parse({"fps": fps, "rotate": rotate, "cuts": cuts})
     max_side, fps, poses = keys.max_side, video_settings.fps, None
     if isinstance(people, VideoPoses):
         snapshot, poses = people.video, people
