@@ -1,4 +1,7 @@
-"""The reference of the Python API, API.md, from the docstrings."""
+"""Generate API.md, the reference of the Python API, from the docstrings of the public names.
+
+`make docs` calls `describe_api`. The docstrings are parsed with griffe, in Google's style.
+"""
 
 import inspect
 import textwrap
@@ -16,11 +19,21 @@ _INTRODUCTION = """\
 <!-- `make docs` writes this page from the docstrings. -->
 
 After `pip install .`, `import flowpose` provides these names. For a flow network, install
-`.[torch]`. [The example](docs/example.md) shows how they work together. In the examples below,
-`video` is `flowpose.steps.fetch_demo_video()`, and `weights` is a RAFT checkpoint.
+`.[torch]`. [The example](docs/example.md) shows how they work together. The examples below use
+the following variables. Some also need `weights`, the path of a checkpoint of `raft_small`.
 
-The API leaves the settings of your process alone. If other programs use the same cores, set
-[four environment variables](docs/cluster.md#a-busy-machine) first, or PyTorch becomes very slow.
+```python
+import flowpose
+
+video = flowpose.steps.fetch_demo_video()
+clip = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.5})
+flows = flowpose.steps.estimate_flow(clip)
+pose = flowpose.refine_pose(clip, flows)
+```
+
+The API does not change the thread settings of your process. If other programs use the same cores,
+set [four environment variables](docs/cluster.md#a-busy-machine) first, or PyTorch becomes very
+slow.
 
 The classes in `flowpose.settings` have the keys of [a config](config/README.md): `FrameSettings`
 (`frames`), `EstimateSettings` (`estimators`), `FlowSettings` (`flows`), `FinetuningSettings`
@@ -40,7 +53,7 @@ SECTIONS = {
     ],
     "Single steps": [f"steps.{name}" for name in _STEPS.split()],
 }
-# The other members of these classes serve the library itself.
+# Of these classes, the page shows only the listed members. The others are for internal use.
 _MEMBERS = {
     "Person": [
         *("joints_world", "seen", "frames", "shot", "score", "sure"),
@@ -53,7 +66,7 @@ _TITLES = {"parameters": "Arguments", "returns": "Returns", "yields": "Yields"}
 
 
 def describe_api() -> str:
-    """Write the page in Markdown."""
+    """Return the text of API.md in Markdown, with a section for each public function and class."""
     package = griffe.load("flowpose", search_paths=[ROOT / "workflow/scripts"])
     contents = (
         f"* **{title}:** "
@@ -71,6 +84,7 @@ def describe_api() -> str:
 
 
 def _describe_members(name: str, item: griffe.Class) -> Iterator[str]:
+    """Yield the Markdown blocks for the documented public methods and properties of a class."""
     for key, member in item.members.items():
         is_shown = key in _MEMBERS[name] if name in _MEMBERS else not key.startswith("_")
         if is_shown and member.docstring:
@@ -79,7 +93,11 @@ def _describe_members(name: str, item: griffe.Class) -> Iterator[str]:
 
 
 def _describe(name: str, item: griffe.Object) -> Iterator[str]:
-    """Yield the signature of a function, and the paragraphs of any docstring."""
+    """Yield the Markdown blocks for one function, class or property.
+
+    A function begins with its signature. Each section of the docstring then becomes a paragraph, a
+    list or a code block. `name` is the item's name below the package `flowpose`.
+    """
     if item.is_function:
         yield f"```text\n{_format_signature(name)}\n```"
     options = dict.fromkeys(["returns_multiple_items", "returns_named_value"], False)
@@ -100,11 +118,16 @@ def _describe(name: str, item: griffe.Object) -> Iterator[str]:
 
 
 def _format_signature(name: str) -> str:
-    """Write the parameters with their defaults. The docstring has their types and shapes."""
+    """Format the signature of a public function, with its defaults but without type annotations.
+
+    `name` is the function's name below the package `flowpose`, such as "steps.finetune". The
+    docstring explains the types and shapes.
+    """
     parameters = inspect.signature(attrgetter(name)(flowpose)).parameters.values()
     plain = [item.replace(annotation=item.empty) for item in parameters if item.name != "self"]
     return textwrap.fill(f"{name}{inspect.Signature(plain)}", 90, subsequent_indent="    ")
 
 
 def _join_lines(text: str) -> str:
+    """Join the lines of a text into one line, with single spaces between the words."""
     return " ".join(text.split())

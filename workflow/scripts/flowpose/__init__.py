@@ -1,8 +1,20 @@
-"""flowpose: optical flow and 3D human pose from one video, each improved by the other.
+"""Estimate optical flow and 3D human pose from a video, and use each to improve the other.
 
-`video_poses` gives everybody's pose, and `video_flow` the flow. Both need little memory. A `Clip`
-is one person, for experiments with the methods. Its frames and flows take about 2 GB a minute.
-`flowpose.steps` has the single steps, and `flowpose.settings` the classes of the settings.
+Two functions process a whole video, and need little memory:
+
+* `video_poses` estimates the 3D pose of every person.
+* `video_flow` estimates the optical flow, guided by these poses.
+
+For experiments with the methods, a `Clip` holds one person's frames and initial pose estimate. Its
+frames and flows stay in memory, which takes about 2 GB per minute of video.
+
+* `refine_pose` refines the pose with flowpose's guided method, which trains nothing.
+* `bootstrap` runs the method of the paper "Bootstrapping Human Optical Flow and Pose" (Arko et al.,
+  2022), which finetunes a flow network on the clip.
+* `evaluate` compares the results with ground truth.
+
+`flowpose.steps` offers the single processing steps of both methods, and `flowpose.settings` the
+classes of the settings. API.md is the reference.
 """
 
 from importlib import import_module
@@ -26,7 +38,8 @@ if TYPE_CHECKING:
     from flowpose.people.person import Person as Person
     from flowpose.types.pose import Pose as Pose
 
-# Names are imported on first use, because Snakemake plans without NumPy.
+# The module that defines each public name. A module is imported only when its name is first used,
+# because Snakemake imports this package in an environment that may lack NumPy.
 _MODULES = {
     "video_poses": "api.video_poses",
     "VideoPoses": "api.pose_result",
@@ -45,6 +58,7 @@ __all__ = list(_MODULES)
 
 
 def __getattr__(name: str) -> Any:
+    """Import a public name or a public submodule when it is first used."""
     if name in ("settings", "steps"):
         return import_module(f"flowpose.{name}")
     if name not in _MODULES:

@@ -1,4 +1,8 @@
-"""The command `flowpose` (docs/own-video.md)."""
+"""The command `flowpose`, which writes the poses and the optical flow of videos into folders.
+
+This module turns the options into settings, and errors into one-line messages. The work is done by
+`extract_video` and `extract_videos` in `flowpose.run`. docs/own-video.md is the user's guide.
+"""
 
 import io
 import logging
@@ -18,7 +22,7 @@ from flowpose.errors import FlowposeError, InputError, check, describe_error
 from flowpose.settings import Export, ExtractionSettings, merge
 from flowpose.threads import choose_thread_variables
 
-# These options are keys of the section `frames`.
+# The values of these options go into the section `frames` of the settings.
 _FRAME_KEYS = ("start", "end", "step")
 
 
@@ -89,6 +93,7 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
 
 
 def _extract_one(video: str, folder: Path, settings: dict[str, Any], overwrite: bool) -> int:
+    """Process one video, print the address of its web page, and return the exit status 0."""
     flowpose.steps.extract_video(video, folder, settings, overwrite=overwrite)
     if ExtractionSettings.parse(settings).page:
         click.echo(f"Open in a browser: {(folder / 'page.html').resolve().as_uri()}")
@@ -98,6 +103,10 @@ def _extract_one(video: str, folder: Path, settings: dict[str, Any], overwrite: 
 def _extract_many(
     videos: dict[str, str], out: Path, settings: dict[str, Any], overwrite: bool
 ) -> int:
+    """Process several videos, and return the exit status: 0 if all have succeeded, and else 1.
+
+    If web pages were written, the address of the first one is printed.
+    """
     table = flowpose.steps.extract_videos(videos, out, settings, overwrite=overwrite)
     finished = table["name"][table["error"] == ""].tolist()
     if finished and ExtractionSettings.parse(settings).for_clips().page:
@@ -107,7 +116,12 @@ def _extract_many(
 
 
 def main() -> None:
-    """Run the command. An error is one line, and gives a status other than 0."""
+    """Set up logging, threads and signals for a terminal, run the command, and exit.
+
+    An error is printed as one line, without a traceback. The exit status is 0 on success, 1 if a
+    setting is not valid or a video has failed, 2 if the command line or the config file is wrong or
+    names no video, and 130 after an interruption.
+    """
     os.environ["FLOWPOSE_COMMAND"] = "flowpose"
     # NumPy, OpenCV and PyTorch are imported only later, so they still read these variables.
     os.environ.update(choose_thread_variables(os.environ))
@@ -134,7 +148,11 @@ def main() -> None:
 
 
 def _parse_cuts(text: str) -> list[int] | str:
-    """Convert the option to the key `cuts`."""
+    """Convert the text of the option `--cuts` into the value of the setting `cuts`.
+
+    The result is "auto", or the list of the frames at which shots begin. These are read from a text
+    such as "120,345" or from a CSV file, and "none" gives an empty list.
+    """
     if text.lower().endswith(".csv"):
         return flowpose.steps.read_first_frames(text)
     problem = f"expected frame numbers such as 120,345, a CSV file, auto or none, found {text!r}"
@@ -143,6 +161,7 @@ def _parse_cuts(text: str) -> list[int] | str:
 
 
 def _read_config(file: Any) -> dict[str, Any]:
+    """Read and validate the settings in the open YAML file of the option `--config`."""
     try:
         values = yaml.safe_load(file) or {}
     except yaml.YAMLError as error:
@@ -153,7 +172,11 @@ def _read_config(file: Any) -> dict[str, Any]:
 
 
 def _name_options(message: str, options: dict[str, Any]) -> str:
-    """Replace a key in the message of an error with the option that has set it."""
+    """Rewrite an error message so that it names command-line options instead of config keys.
+
+    For example, "frames.step: ..." becomes "--step: ...". Only the keys that the user has set with
+    an option are replaced. `options` holds the values of all options, by their names.
+    """
     for parameter in command.params:
         if options.get(str(parameter.name)) not in (None, ()):
             key = rf"(?m)^(frames\.)?{parameter.name}(\.\d+)?:"
@@ -162,6 +185,7 @@ def _name_options(message: str, options: dict[str, Any]) -> str:
 
 
 def _print_error(message: str) -> None:
+    """Print a message to the standard error stream, as one line that begins with "Error:"."""
     click.echo(f"Error: {'; '.join(map(str.strip, message.splitlines()))}", err=True)
 
 

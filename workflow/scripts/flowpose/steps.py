@@ -1,4 +1,14 @@
-"""The single steps of both methods, two metrics, the command's functions, and the demo's video."""
+"""The single processing steps of both methods, and further public functions.
+
+* The guided method: `estimate_flow` computes an initial optical flow, `flowpose.refine_pose`
+  refines the pose, and `adapt_flow` improves the flow with that pose.
+* The paper's method: `load_raft` loads the flow network, `finetune` trains it on a clip,
+  `estimate_finetuned_flow` runs the trained network, and `refine_pose_paper` optimises the pose.
+* Comparisons: `filter_pose` is a smoothing baseline, and `mpjpe` and `pa_mpjpe` are pose errors.
+* The work of the command `flowpose`: `list_videos` finds videos, `read_first_frames` reads a table
+  of shots, and `extract_video` and `extract_videos` write the results into folders.
+* `fetch_demo_video` downloads a video on which to try all this.
+"""
 
 from flowpose.api.guided import adapt_flow, estimate_flow, filter_pose
 from flowpose.api.networks import fetch_demo_video

@@ -1,4 +1,8 @@
-"""Checking the arrays and tensors that users give. Their content gets the checks of files."""
+"""Validation of the arrays and tensors that users pass to the Python API.
+
+These functions check types and shapes, and convert the values to NumPy arrays. Whether the values
+are plausible is checked later, by the same code that checks estimates from files.
+"""
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -17,42 +21,79 @@ from flowpose.io.video.snapshot import Snapshot
 
 # The name of a known skeleton, or the names of the joints.
 SkeletonLike = str | Sequence[str]
-# A bicubic resizing leaves the range of the colours by up to this fraction.
+# Colour values may lie outside their valid range by this fraction of it, because bicubic resizing
+# overshoots at edges.
 _OVERSHOOT = 0.2
 
 
 def to_floats(value: ArrayLike, name: str, *shape: int | str) -> np.ndarray:
-    """Convert numbers of this shape. A text stands for an axis of any length.
+    """Convert an array, a tensor or a nested list to a float array, and check its shape.
+
+    Args:
+        value: The numbers that the user has passed.
+        name: The name of the user's argument, for error messages.
+        *shape: The expected length of each axis. A string, such as "H", allows any length.
+
+    Returns:
+        The values as a NumPy array of floats.
 
     Raises:
-        InputError: They are no numbers, or have another shape.
+        InputError: The values are not numbers, or have another shape.
     """
     return as_float_array(to_numpy(value, name), name, *shape)
 
 
 def parse_skeleton(skeleton: SkeletonLike, name: str) -> Skeleton:
-    """Look up a skeleton by its name, or make one from the names of its joints.
+    """Look up a skeleton (an ordered set of joints) by its name, or build one from joint names.
+
+    Args:
+        skeleton: The name of a known skeleton, such as "coco17", or the name of each joint.
+        name: The name of the user's argument, for error messages.
+
+    Returns:
+        The skeleton, with its joints in the given order.
 
     Raises:
-        InputError: The name is unknown, or so are all joints.
+        InputError: The skeleton's name is unknown, or none of the joint names is known.
     """
     names = [skeleton] if isinstance(skeleton, str) else to_numpy(skeleton, name).ravel().tolist()
     return find_skeleton([str(joint) for joint in names], name)
 
 
 def parse_source(video: File | ArrayLike, fps: float | None, rotate: int = 0) -> Snapshot:
-    """Take the path of a video or a folder as it is, and anything else as `parse_frames` does."""
+    """Open the argument `video` of an API function, which is a path or an array of frames.
+
+    Args:
+        video: The path of a video file or of a folder of images, or RGB or grey frames. Frames are
+            validated and copied.
+        fps: The frame rate in Hz. With None, a video file keeps its own rate.
+        rotate: The clockwise rotation to apply to the video, in degrees.
+
+    Returns:
+        The video with a hash of its content, so that a later change of the file is noticed.
+
+    Raises:
+        InputError: The frames have a wrong shape or range of values, or their rate is missing.
+    """
     source = video if isinstance(video, str | Path) else parse_frames(video, fps, rotate)
     return Snapshot(source, fps, rotate)
 
 
 def parse_frames(frames: ArrayLike, fps: float | None, rotate: int = 0) -> ImageArray:
-    """Copy RGB or grey images into a video with this rate, Hz, and rotate them clockwise, degrees.
+    """Validate an array of frames, and copy it into an in-memory video of 8-bit RGB images.
 
-    Floats are from 0 to 1. If any is above 2, they are from 0 to 255, like integers.
+    Args:
+        frames: RGB images of shape (T, H, W, 3), or grey ones of shape (T, H, W) or (T, H, W, 1).
+            Integers range from 0 to 255. Floats range from 0 to 1, unless any value is above 2, in
+            which case they range from 0 to 255.
+        fps: The frame rate in Hz. None is refused with a message that asks for the rate.
+        rotate: The clockwise rotation to apply to each image, in degrees.
+
+    Returns:
+        The rotated frames, which the library can read like a video file.
 
     Raises:
-        InputError: They have another shape or range, or the rate is missing.
+        InputError: The frames have another shape or range of values, or the rate is missing.
     """
     remedy = "pass a list, or the path of the video"
     check(not isinstance(frames, Iterator), "frames", "an iterator can be read only once", remedy)
@@ -80,10 +121,19 @@ def parse_frames(frames: ArrayLike, fps: float | None, rotate: int = 0) -> Image
 
 
 def parse_keypoints(keypoints: ArrayLike, skeleton: Skeleton, n_frames: int) -> Arrays:
-    """Split keypoints with x, y and perhaps a confidence in their last axis, as an npz has them.
+    """Validate an array of 2D keypoints, and split it into positions and confidences.
+
+    Args:
+        keypoints: x and y in pixels, shape (T, K, 2), or x, y and a confidence, shape (T, K, 3).
+        skeleton: The K joints to which the keypoints belong.
+        n_frames: The expected number of frames, T.
+
+    Returns:
+        The array "joints_2d" of shape (T, K, 2) and, if confidences were given, the array
+        "confidence" of shape (T, K). These are the names that flowpose's npz format uses.
 
     Raises:
-        InputError: They have another shape.
+        InputError: The keypoints are not numbers, or have another shape.
     """
     values = to_numpy(keypoints, "keypoints")
     has_confidence = values.shape[-1:] == (3,)

@@ -1,4 +1,8 @@
-"""The first step: finding the person in a video, and the initial estimate of their pose."""
+"""The class `Clip`: one person's frames and initial pose estimate, where both methods start.
+
+This module also loads MediaPipe, runs the tracker and makes the progress bars for the rest of the
+Python API and for the command.
+"""
 
 import os
 import sys
@@ -56,17 +60,31 @@ from flowpose.types.pose import Pose
 
 @dataclass(frozen=True, kw_only=True)
 class Clip(InitialEstimate):
-    """One person in a video, with the initial estimate of their pose.
+    """The frames of one person in a video, with the initial estimate of the person's pose.
+
+    A clip is the input of `refine_pose`, `bootstrap`, `evaluate` and the single steps. Create one
+    with `Clip.from_video` or `Clip.from_arrays`. Its T frames are usually a subset of the video's
+    frames, cropped around the person and scaled down, so pixels of the clip's frames differ from
+    pixels of the original video.
 
     Attributes:
-        header: The numbers and times of the T frames that are used, and where they are.
-        pose: The estimated 3D pose.
-        keypoints: The detected 2D joints, in px of the frames.
-        video: The video file, the folder of images, or the images in memory.
-        settings: The keys of the video, such as `height`.
-        frames: T images (H, W, 3) in RGB. They are decoded when they are first needed.
-        joints: The 3D joints as another tool has given them. None if they are MediaPipe's.
-        error_mm: The usual MPJPE of the estimator, if it was stated.
+        header: The frames' numbers in the video (`header.index`), their times in s (`header.time`),
+            and the crop that maps between pixels of the video and of the frames (`header.crop`).
+        pose: The initial estimate of the 3D pose, before any refinement.
+        keypoints: The detected 2D joints in pixels of the clip's frames, with their confidences.
+        video: The source of the frames: a video file, a folder of images, or images in memory.
+        settings: The validated arguments that describe the video and the person, such as `height`.
+        frames: The T RGB images, each of shape (H, W, 3). They are decoded when they are first
+            needed, and then stay in memory.
+        joints: The 3D joints in the skeleton in which you or another tool have provided them. None
+            if the pose comes from flowpose's own run of MediaPipe, or from 2D keypoints alone.
+        error_mm: The typical mean per-joint position error (MPJPE) of the pose estimator in mm, or
+            None if you have not stated it.
+
+    Examples:
+        >>> clip = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.5})
+        >>> len(clip.frames), clip.pose.joints_3d.shape
+        (5, (5, 14, 3))
     """
 
     video: Snapshot
@@ -93,22 +111,62 @@ class Clip(InitialEstimate):
         estimator: EstimatorLike = "mediapipe",
         device: Device = "auto",
     ) -> "Clip":
-        """Make the initial estimate of one person, as a study does.
+        """Find one person in a video, crop the frames around them, and estimate their initial pose.
 
-        `video_poses` explains the other arguments.
+        The result is the same as that of the first steps of the Snakemake workflow. Unless you
+        provide the estimates of another tool, the clip spans only the frames from the person's
+        entry to their exit, and the first call downloads MediaPipe's networks.
 
         Args:
-            height: The person's height in m. `refine_pose` scales the pose to it.
-            person: The main person, or the number of another one.
-            crop: x, y, width and height in px of the video. "person" follows the person, and None
-                is the whole image.
-            frames: Which are used, and their size. The default is about 30 Hz and at most 320 px.
+            video: The path of a video file or of a folder of images, or the frames as an array or a
+                tensor. Frames have the shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey.
+                Their values are from 0 to 255, or are floats from 0 to 1.
+            height: The person's body height in m, to which `refine_pose` scales the pose. With
+                None, the pose keeps the size of the initial estimate.
+            person: The person to follow. "largest" is the main person, chosen by size, closeness to
+                the centre and motion. A number from 1 selects a person by the numbering of
+                `video_poses`.
+            crop: The region that the clip's frames show. "person" is a crop that follows the
+                person, and None is the whole image. A fixed region is x, y, width and height in
+                pixels of the video.
+            frames: Which frames to process and at which size, as a dictionary or `FrameSettings`.
+                `start` and `end` are times in s, `first` skips some frames after the start, `step`
+                takes every n-th frame, `rate` takes about this many frames per second, and `count`
+                limits their number. `width` or `max_side` sets the size in pixels. The default is
+                about 30 frames per second, with a longer side of at most 320 pixels.
+            cuts: The frames at which a new shot (an uninterrupted take) begins, counted from 0.
+                "auto" detects the cuts, and `[]` treats the video as one shot. A clip should be one
+                shot, so a cut gives a warning.
+            fps: The frame rate in Hz. A folder of images and an array of frames need this argument.
+                For a video file, it replaces the file's own rate, which gives a slow motion its
+                true times.
+            rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
+                shows it. All pixel coordinates in the other arguments and in the results then refer
+                to the rotated video.
+            focal_length: The camera's focal length with its unit: "1500 px" in pixels of the video,
+                or "26 mm" as the 35 mm equivalent. By default, it is read from the video file, or
+                is assumed to be 0.85 times the longer side of the image.
+            intrinsics: fx, fy, cx and cy of a calibrated camera, in pixels of the video. Give
+                either these or `focal_length`.
+            detector: The person detector: "mediapipe", the name of a model on Hugging Face, a
+                function in a file such as "my.py:build", or a callable that maps an image to
+                bounding boxes (docs/detectors.md).
+            landmarks: The file of another of MediaPipe's landmark networks, such as
+                pose_landmark_heavy.tflite. The default is the network of medium size,
+                pose_landmark_full.tflite.
+            estimator: The source of the initial 2D keypoints and 3D poses. "mediapipe" runs
+                MediaPipe Pose. A dictionary or `EstimateSettings` names the files of another tool
+                (docs/own-estimates.md) or your own pose model (docs/own-model.md), whose key
+                `model` may also be the loaded model as a callable.
+            device: Where a pose model or a detector runs that is given by its name: "cpu", "cuda",
+                or "auto" for a GPU if there is one. MediaPipe always runs on the CPU.
 
         Returns:
-            The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
+            The person's frames, with the 3D pose, the 2D keypoints and the optical flow at the
+            keypoints.
 
         Raises:
-            InputError: A setting or a file is not valid, or the video has no such person.
+            InputError: A setting or a file is not valid, or the video does not show such a person.
 
         Examples:
             >>> short = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.3})
@@ -141,33 +199,63 @@ class Clip(InitialEstimate):
         intrinsics: ArrayLike | None = None,
         estimator: EstimatorLike = "mediapipe",
     ) -> "Clip":
-        """Make the initial estimate from NumPy arrays or tensors. Nothing is written to disk.
+        """Create a clip from frames, 3D joints and 2D keypoints that are NumPy arrays or tensors.
 
-        They pass the same checks as files. `from_video` explains the keywords that it has, too.
+        Use this function to refine the output of your own pose estimator. The arrays pass the same
+        plausibility checks as estimates from files, and no result is written to disk. No frame is
+        skipped.
 
         Args:
-            frames: RGB or grey images; see `video_poses`.
-            fps: Their rate, Hz.
-            joints_3d: The pose in m with any origin, shape (T, J, 3); NaN where it is missing.
-            keypoints: Positions in px, shape (T, K, 2); NaN where they are missing. With the shape
-                (T, K, 3), the last value is the confidence from 0 to 1.
-            skeleton: "coco17", "h36m17", "smpl24", "metro14" or "mediapipe33", or the names of the
-                J joints, such as "left_hip".
-            keypoint_skeleton: The same for the K keypoints, if they have another skeleton.
-            axes: Those of `joints_3d`. "camera" has x right, y down and z forward. "crop" is the
-                same for an estimator that saw only a crop of the person, as METRO does. "world"
-                is any fixed, right-handed axes. The default is "camera", and "crop" for MediaPipe.
-            error_mm: The usual MPJPE of their estimator. The smaller it is, the less `refine_pose`
-                changes them. The default is 60, and 110 for MediaPipe.
-            max_side: Scale the frames down to this, px, which makes a dense flow faster.
-            rotate: Rotates only the frames. The joints and keypoints must be of the rotated frames.
-            estimator: It provides the joints or the keypoints that are left out.
+            frames: The T images, of shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey. Their
+                values are from 0 to 255, or are floats from 0 to 1.
+            fps: The frame rate in Hz.
+            joints_3d: The person's 3D joints in m, shape (T, J, 3), with any origin. Missing joints
+                are NaN. With None, `estimator` provides the pose.
+            keypoints: The person's 2D joints in pixels of `frames`, shape (T, K, 2). Missing joints
+                are NaN. With the shape (T, K, 3), the last value is a confidence from 0 to 1. With
+                None, `estimator` provides the keypoints.
+            skeleton: The names and the order of the J joints: "coco17", "h36m17", "smpl24",
+                "metro14" or "mediapipe33", or a list with the name of each joint, such as
+                "left_hip".
+            keypoint_skeleton: The names and the order of the K keypoints, in the same form as
+                `skeleton`. With None, the keypoints have the same skeleton as the 3D joints.
+            axes: The coordinate axes of `joints_3d`. "camera" has x right, y down and z forward.
+                "crop" has these axes for a camera that points at the person, which fits an
+                estimator that sees only a crop, such as METRO. "world" is any fixed, right-handed
+                system. The default is "camera", but "crop" for MediaPipe's skeleton.
+            error_mm: The typical mean per-joint position error (MPJPE) of the estimator of
+                `joints_3d`, in mm. The smaller it is, the less `refine_pose` changes the pose. The
+                default is 60, but 110 for MediaPipe's pose.
+            height: The person's body height in m, to which `refine_pose` scales the pose. With
+                None, the pose keeps the size of the initial estimate.
+            person: The person to follow. "largest" is the main person, chosen by size, closeness to
+                the centre and motion. A number from 1 selects a person by the numbering of
+                `video_poses`. This argument matters only if `estimator` finds several people.
+            crop: The region that the clip's frames show. None is the whole image, and "person" is a
+                crop that follows the person. A fixed region is x, y, width and height in pixels.
+            max_side: Scale the frames down until their longer side has at most this many pixels,
+                which makes a dense flow faster.
+            rotate: Rotate the frames clockwise by 90, 180 or 270 degrees. The joints and the
+                keypoints are not rotated, so they must already refer to the rotated frames.
+            cuts: The frames at which a new shot (an uninterrupted take) begins, counted from 0.
+                "auto" detects the cuts, and `[]` treats the video as one shot. A clip should be one
+                shot, so a cut gives a warning.
+            focal_length: The camera's focal length with its unit: "1500 px" in pixels of `frames`,
+                or "26 mm" as the 35 mm equivalent. The default is 0.85 times the longer side of the
+                image.
+            intrinsics: fx, fy, cx and cy of a calibrated camera, in pixels of `frames`. Give either
+                these or `focal_length`.
+            estimator: The source of the 3D joints or the keypoints that you leave out. "mediapipe"
+                runs MediaPipe Pose. A dictionary or `EstimateSettings` names another tool's files
+                or your own pose model.
 
         Returns:
-            The clip, whose pose has the 14 joints of METRO. See `to_skeleton` for the way back.
+            The clip. Its pose is converted to flowpose's skeleton, the 14 joints of METRO.
+            `to_skeleton` converts a refined pose back to your skeleton.
 
         Raises:
-            InputError: A shape, dtype or unit is wrong, or the arrays do not fit each other.
+            InputError: A shape, a data type or a unit is wrong, or the arrays do not fit each
+                other.
 
         Examples:
             >>> joints, keypoints = clip.pose.joints_3d, clip.keypoints.joints_2d
@@ -196,19 +284,22 @@ class Clip(InitialEstimate):
         return _make_clip(video, given, sources, settings, "auto")
 
     def to_skeleton(self, pose: Pose) -> Points3D:
-        """Convert a refined pose to the skeleton and the order in which the joints were given.
+        """Convert a refined pose back to the skeleton in which the clip's 3D joints were provided.
 
-        Only 14 joints are refined. The others move with their nearest neighbours among these.
+        flowpose refines only 14 joints. Each further joint of your skeleton is moved along with the
+        refined joints that are nearest to it.
 
         Args:
-            pose: The result of `refine_pose` for this clip.
+            pose: A refined pose of this clip, such as the result of `refine_pose`.
 
         Returns:
-            The joints in m, shape (T, J, 3). The middle of the hips is where it was given, and the
-            axes are the given ones. But the guided method turns those of a crop into the camera's.
+            The J joints of your skeleton in m, shape (T, J, 3), in their original order. The
+            midpoint of the hips stays where it was, and the axes are the ones that you provided. As
+            an exception, `refine_pose` rotates joints with `axes="crop"` into the camera's axes.
 
         Raises:
-            InputError: The pose is of another clip, or no 3D joints were given.
+            InputError: The pose belongs to another clip, or the clip has no 3D joints from you or
+                from another tool.
         """
         self.check_owns(pose)
         joints = self.joints
@@ -221,10 +312,13 @@ class Clip(InitialEstimate):
         return retarget_pose(given, joints.skeleton, self.pose, pose, self.header.time)
 
     def check_owns(self, pose: Pose) -> None:
-        """Check that a pose can be of this clip.
+        """Check that an argument is a `Pose` with as many frames as this clip.
+
+        Args:
+            pose: The value that the user has passed as a pose of this clip.
 
         Raises:
-            InputError: It is no `Pose`, or has another number of frames.
+            InputError: The value is not a `Pose`, or has another number of frames.
         """
         problem = f"expected a Pose, found {type(pose).__name__}"
         check(isinstance(pose, Pose), "pose", problem, "use the result of refine_pose")
@@ -239,7 +333,18 @@ def _make_clip(
     settings: VideoSettings,
     device: Device,
 ) -> Clip:
-    """Make the initial estimate from arrays, or else with an estimator, or else with MediaPipe."""
+    """Collect one person's keypoints and 3D pose, crop the frames, and build a `Clip` of them.
+
+    The keypoints and the pose each come from the first source that has them: the user's arrays, the
+    files or models that the estimator names, or flowpose's own tracker.
+
+    Args:
+        snapshot: The opened video.
+        given: The estimates from the user's arrays, under the keys "pose" and "keypoints".
+        estimator: The sources of the estimates that are not in `given`.
+        settings: The choice of the person, the frames and the crop, and the camera's parameters.
+        device: Where a detector or a pose model runs.
+    """
     check_device(device)
     video, tracks = snapshot.source, None
     header = select_used(video, snapshot.header, settings.frames)
@@ -261,7 +366,8 @@ def _make_clip(
     keypoints, poses = complete_estimates(outputs | files | given, estimator, tracks)
     are_tracked = estimator.are_tracked and not given
     frames = extract_frames(video, keypoints, settings, only_with_person=are_tracked)
-    # Only decoding shows how many frames there are. They are not kept, as the pose needs none.
+    # Only decoding shows how many frames there are. The images are discarded, because the initial
+    # estimate does not need them.
     deque(frames, maxlen=0)
     initial = assemble_estimates(keypoints, poses, settings, header=frames.header, video=video)
     joints = None
@@ -285,15 +391,24 @@ def _make_clip(
 
 
 def locate_mediapipe() -> list[str]:
-    """Find the files of its two networks. The first call downloads them."""
+    """Return the paths of MediaPipe's person detector and of its default landmark network.
+
+    The first call downloads both files into the user's cache, unless the workflow has them already.
+    """
     return [str(locate_file(path)) for path in (DETECTOR, LANDMARKS)]
 
 
 def load_mediapipe(landmarks: str | None) -> MediaPipe:
-    """Load its detector, and a landmark network. None is the default one.
+    """Load MediaPipe's person detector and a landmark network, which estimates the joints.
+
+    Args:
+        landmarks: The `.tflite` file of the landmark network, or None for the default one.
+
+    Returns:
+        Both networks, ready to run. A worker process of a data set loads them only once.
 
     Raises:
-        InputError: The file is missing, or is not such a network.
+        InputError: The file is missing, or is not a landmark network of MediaPipe.
     """
     detector, default = locate_mediapipe()
     return load_once(MediaPipe, detector, landmarks or default, count_threads())
@@ -302,7 +417,23 @@ def load_mediapipe(landmarks: str | None) -> MediaPipe:
 def find_tracks(
     video: VideoInput, settings: VideoSettings, device: Device, *, allow_nobody: bool = False
 ) -> People:
-    """Run `find_people` with its options. The first call downloads MediaPipe."""
+    """Detect and track all people in a video with MediaPipe, and show a progress bar.
+
+    The first call downloads MediaPipe's networks.
+
+    Args:
+        video: A video file, a folder of images, or images in memory.
+        settings: The frames and the region to search, the cuts, and the networks to use.
+        device: Where the person detector runs, unless it is MediaPipe's, which runs on the CPU.
+        allow_nobody: Whether a video without people gives an empty result instead of an error.
+
+    Returns:
+        The 2D keypoints and the 3D joints of each person in each frame. People are numbered from 1,
+        beginning with the main person.
+
+    Raises:
+        InputError: The video is damaged or shows nobody, or a network cannot be loaded.
+    """
     networks, bar = load_mediapipe(settings.landmarks), make_progress_bar("Tracking")
     return find_people(
         video, networks, settings, allow_nobody=allow_nobody, device=device, progress=bar
@@ -310,7 +441,18 @@ def find_tracks(
 
 
 def make_progress_bar(stage: str) -> Callable[..., Any]:
-    """Make a progress bar. If the output is a file, only the command shows it, and seldom."""
+    """Return a `tqdm` constructor whose progress bar suits the place where the output goes.
+
+    In a terminal, the bar disappears when it is complete. If the output is redirected to a file,
+    the command `flowpose` updates the bar only every ten seconds, and the Python API shows none.
+    The environment variable TQDM_DISABLE switches all bars off.
+
+    Args:
+        stage: The label of the bar, such as "Tracking".
+
+    Returns:
+        A function that is called like `tqdm`, for example with the iterable of a loop.
+    """
     if os.environ.get("TQDM_DISABLE"):
         return partial(tqdm, disable=True)
     if os.environ.get("FLOWPOSE_COMMAND") and not sys.stderr.isatty():

@@ -1,4 +1,7 @@
-"""The errors of a pose and of a flow, as the workflow's table has them."""
+"""The function `evaluate`, which scores a clip's pose and flow against ground truth.
+
+The metrics are computed by the same code as those in the tables of the Snakemake workflow.
+"""
 
 import numpy as np
 import pandas as pd
@@ -35,28 +38,40 @@ def evaluate(
     initial_flows: ArrayLike | None = None,
     true_flows: ArrayLike | None = None,
 ) -> pd.DataFrame:
-    """Compute the errors of a pose and a flow, before and after a method (docs/results.md).
+    """Compute the pose and flow errors of a clip, for the initial estimate and for a refined one.
+
+    All ground truth is optional, and each metric is computed if its inputs are there. For example,
+    the mean per-joint position error (MPJPE) needs `truth`, and the flow's endpoint error (EPE) at
+    the joints needs `truth_2d` and `flows`. docs/results.md defines all metrics.
 
     Args:
-        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
-        pose: The result of `refine_pose`.
-        truth: The true joints in all F frames of the video, shape (F, J, 3); NaN where unknown.
-            They are in m from the camera's centre, with x right, y down and z forward. If the
-            camera moves, they have its axes in each frame.
-        truth_2d: The same joints in px of the video, shape (F, J, 2). The EPE needs them.
-        skeleton: The J joints; see `Clip.from_arrays`. By default, those that the clip was given.
-        flows: The flows that belong to the pose; see `refine_pose`.
-        initial_flows: Those of the initial estimate. By default, they are the flows from which
-            `bootstrap`, `estimate_finetuned_flow` or `adapt_flow` has made `flows`.
-        true_flows: Their ground truth, in px of the video or of the frames, shape (T-1, H, W, 2);
-            NaN where it is unknown.
+        clip: The T frames of one person with the initial estimate of the pose, from
+            `Clip.from_video` or `Clip.from_arrays`.
+        pose: The refined pose to score, such as the result of `refine_pose`.
+        truth: The true 3D joints in all F frames of the original video, shape (F, J, 3), with NaN
+            for unknown ones. The joints are in m from the camera's centre, with x right, y down and
+            z forward. If the camera moves, each frame has the axes of the camera at that time.
+        truth_2d: The true 2D joints in pixels of the original video, shape (F, J, 2).
+        skeleton: The names and the order of the J true joints: "coco17", "h36m17", "smpl24",
+            "metro14" or "mediapipe33", or a list with the name of each joint, such as "left_hip".
+            The default is the skeleton in which the clip's 3D joints were provided, or else
+            "metro14".
+        flows: The refined optical flow to score: an `OpticalFlow`, or an array of shape (T-1, H, W,
+            2) in pixels of either the original video or the clip's frames.
+        initial_flows: The flow to score as the initial estimate, in the same form as `flows`. If
+            `flows` is a result of `bootstrap`, `estimate_finetuned_flow` or `adapt_flow`, the
+            default is the flow from which that method has started.
+        true_flows: The true dense flow between the clip's frames, shape (T-1, H, W, 2), in pixels
+            of either the original video or the clip's frames. Unknown vectors are NaN.
 
     Returns:
-        The rows "initial estimate" and "refined", with the columns of `sequences.csv` that have
-        values. `n_joints` counts the joints in the MPJPE.
+        A table with the rows "initial estimate" and "refined", and a column for each metric that
+        could be computed, such as `mpjpe_mm`. The names are those of the workflow's
+        `sequences.csv`. The columns that begin with `n_` count frames, except that `n_joints`
+        counts the joints in the MPJPE, and that `n_mpjpe_mm` is the MPJPE after a scaling.
 
     Raises:
-        InputError: A shape or a unit is wrong, or the truth is not in the camera's coordinates.
+        InputError: A shape or a unit is wrong, or `truth` is not in the camera's coordinates.
 
     Examples:
         >>> import numpy as np
@@ -84,7 +99,11 @@ def evaluate(
 def _assemble_labels(
     clip: Clip, truth: ArrayLike | None, truth_2d: ArrayLike | None, skeleton: SkeletonLike | None
 ) -> GroundTruth:
-    """Check the true joints, and select the frames that are used."""
+    """Validate the true 3D and 2D joints of a whole video, and select the clip's frames from them.
+
+    `truth` has the shape (F, J, 3) in m, and `truth_2d` the shape (F, J, 2) in pixels of the video.
+    If both are None, the result has no labels.
+    """
     names = clip.joints.skeleton if clip.joints else METRO_14
     if skeleton is not None:
         names = parse_skeleton(skeleton, "skeleton")
@@ -99,7 +118,10 @@ def _assemble_labels(
 
 
 def _parse_true_flows(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow]:
-    """Check true flows like those of files, and convert them to px of the frames."""
+    """Validate the true dense flows of a clip, and convert them to pixels of the clip's frames.
+
+    `true_flows` has the shape (T-1, H, W, 2), at the size of the video or of the clip's frames.
+    """
     name, header = "true_flows", clip.header
     given = to_floats(true_flows, name, len(clip.frames) - 1, "H", "W", 2).astype(np.float32)
     check_flow_size(given[0], header, name)

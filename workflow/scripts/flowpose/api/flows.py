@@ -1,4 +1,8 @@
-"""The one form in which the API takes and returns flows."""
+"""The class `OpticalFlow`, in which the Python API returns optical flow, and its helpers.
+
+An `OpticalFlow` is a view of a `FlowSource`, which either stores the flows or computes them on
+demand. `parse_flows` validates the flows that users pass to the functions of the API.
+"""
 
 from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass, field, replace
@@ -28,18 +32,19 @@ from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 from flowpose.types.flow import FlowResult
 from flowpose.viz.flow_panels import draw_flow, write_flow_video
 
-# Up to this distance between two pairs, it is faster to decode the frames between them.
+# If the requested pairs of frames are at most this far apart, one pass through the video is faster
+# than a new start for each pair.
 _MAX_STEP_WITHOUT_SEEKING = 30
-# The longer side of the picture in a notebook.
+# The longer side of the image that a Jupyter notebook shows for a flow.
 _IMAGE_SIDE_PX = 480
 
 
 class FlowPair(NamedTuple):
-    """Both flows between two frames, in px of the video.
+    """The forward and the backward optical flow between two frames, in pixels of the video.
 
     Attributes:
-        forward: From the first frame to the second, shape (H, W, 2).
-        backward: From the second frame to the first.
+        forward: The flow from the first frame to the second, shape (H, W, 2).
+        backward: The flow from the second frame to the first, shape (H, W, 2).
     """
 
     forward: Flow
@@ -47,22 +52,32 @@ class FlowPair(NamedTuple):
 
     @property
     def occluded(self) -> Mask:
-        """The pixels of the first frame that the second one does not show, shape (H, W)."""
+        """A mask of the first frame's pixels that are hidden in the second frame, shape (H, W).
+
+        A pixel counts as hidden if it leaves the image, or if the backward flow does not undo its
+        forward flow.
+        """
         return find_occlusions(self.forward, self.backward)
 
 
 @dataclass(frozen=True, eq=False)
 class FlowSource:
-    """Where the values of an `OpticalFlow` come from.
+    """The data behind an `OpticalFlow`: stored flows, or a function that computes them on demand.
 
     Attributes:
-        header: The frames in whose px the results are.
-        results: Those of all pairs. Or a function that computes some pairs in one pass, and on
-            request their backward flows.
-        is_whole: Whether the frames show the whole image, so that users get px of the video.
-        is_dis: Whether this is plain dense inverse search, which `adapt_flow` improves everywhere.
-        settings: What a saved file says about its estimator.
-        initial: The first flows from which these were finetuned or adapted, for `evaluate`.
+        video: The video to which the flows belong.
+        header: The numbers, times and crop of the T frames. The results are in pixels of these
+            cropped and scaled frames.
+        results: The stored flows of all T-1 pairs of frames. Or a function that takes a range of
+            pairs and whether backward flows are wanted, and computes these pairs in one pass.
+        has_pose: For each pair, whether a person's pose has guided the flow, shape (T-1,).
+        is_whole: Whether the frames show the whole image. `OpticalFlow` then rescales the flows to
+            pixels of the original video.
+        is_dis: Whether the flows are plain results of dense inverse search (DIS). `adapt_flow` then
+            improves them in the whole frame, and not only around the person.
+        settings: The settings of the flow estimator, which are recorded in a saved HDF5 file.
+        initial: The flows from which these were derived by finetuning or adaptation, if any.
+            `evaluate` scores them as the initial estimate.
     """
 
     video: Snapshot
@@ -77,7 +92,20 @@ class FlowSource:
     def read(
         self, pairs: range, *, backward: bool = False
     ) -> Generator[list[FlowResult], None, None]:
-        """Yield the forward flow of each pair, and perhaps the backward one."""
+        """Read or compute the optical flow of some pairs of frames, one pair at a time.
+
+        Args:
+            pairs: The indices of the pairs. Pair t consists of the frames t and t + 1.
+            backward: Whether to compute the backward flow, too.
+
+        Yields:
+            For each pair, a list with the forward flow and, if requested, the backward flow. Both
+            are in pixels of the frames that `header` describes.
+
+        Raises:
+            InputError: Backward flows are requested from stored flows, which have none, or the
+                video has changed.
+        """
         if not callable(self.results):
             check(not backward, "flows", "the backward flow is available only from video_flow")
             yield from ([self.results[t]] for t in pairs)
@@ -89,20 +117,31 @@ class FlowSource:
 
 
 class OpticalFlow:
-    """The flow from each of T frames to the next. Each has the shape (H, W, 2).
+    """The dense optical flow of T frames, as a sequence of T-1 arrays of shape (H, W, 2).
 
-    `flows[t]` is one flow, `flows[2:5]` is a part, and `numpy.asarray(flows)` collects them all.
-    Every function that takes flows also takes such an array, or a tensor.
+    `flows[t]` holds the displacement in x and y of each pixel from frame t to frame t + 1.
+    `flows[2:5]` is a shorter `OpticalFlow`, and `numpy.asarray(flows)` stacks all flows into one
+    array. The functions that take the flows of a `Clip` also accept such an array, or a tensor.
 
-    Those of `video_flow` are in px of the video, and are computed whenever they are read. Those of
-    a `Clip` are in px of its frames, and are kept in memory.
+    The result of `video_flow` is in pixels of the original video. To save memory, its flows are
+    computed anew whenever they are read. The flows of a `Clip` are in pixels of its cropped and
+    scaled frames, and are stored in memory.
 
     Attributes:
-        has_pose: For each pair, whether the guided method has used anybody's pose.
-        is_cut: For each pair, whether its frames are of two shots. `video_flow` then gives zero.
-        shape: (T-1, H, W, 2).
-        source: What keeps or computes the flows. All slices share it.
-        pairs: Which of the source's pairs these are.
+        has_pose: For each pair of frames, whether a person's pose has guided the flow.
+        is_cut: For each pair of frames, whether a cut lies between them. `video_flow` gives such a
+            pair a flow of zero.
+        shape: The shape of all flows as one array, (T-1, H, W, 2).
+        source: The object that stores or computes the flows. All slices share it.
+        pairs: The indices of this sequence's pairs of frames within `source`.
+
+    Examples:
+        >>> import numpy as np
+        >>> flows = flowpose.video_flow(video, people=0, frames={"end": 0.1}, max_side=160)
+        >>> flows[1:3]
+        OpticalFlow of 2 pairs of frames, each 1080 x 1920 px
+        >>> np.asarray(flows[1:3]).shape, flows[1:3].frames.tolist()
+        ((2, 1920, 1080, 2), [1, 2, 3])
     """
 
     def __init__(self, source: FlowSource, pairs: range | None = None) -> None:
@@ -115,18 +154,33 @@ class OpticalFlow:
 
     @property
     def frames(self) -> Indices:
-        """The numbers of the T frames in the video."""
+        """The numbers of the T frames in the original video, counted from 0, shape (T,)."""
         return self.header.index.copy()
 
     @property
     def fb_error(self) -> Float[np.ndarray, "pairs rows columns"] | None:
-        """The forward-backward error in px, on a coarser grid. Only a clip's flows may have it."""
+        """The forward-backward error of each flow in pixels, or None if it was not computed.
+
+        This error is the distance by which a pixel misses its start if it follows the forward and
+        then the backward flow, so large values mark occlusions and unreliable flow. The shape is
+        (T-1, rows, columns), on a grid that is coarser than the frames. Only the flows of a `Clip`
+        can have this error.
+        """
         results = self.source.results
         errors = [None] if callable(results) else [results[t].fb_error for t in self.pairs]
         return None if any(error is None for error in errors) else np.array(errors)
 
     def with_backward(self) -> Iterator[FlowPair]:
-        """Yield `forward`, `backward` and `occluded` for each pair. It takes twice the time."""
+        """Iterate over the pairs of frames, with the flow in both directions and the occlusions.
+
+        This takes twice as long as the forward flow alone, and works only for a result of
+        `video_flow`.
+
+        Returns:
+            An iterator with an item for each pair. The item's `forward` and `backward` are flows of
+            shape (H, W, 2). Its `occluded`, of shape (H, W), marks the pixels of the first frame
+            that are hidden in the second.
+        """
         return (FlowPair(*flows) for flows in self._read(backward=True))
 
     def save(
@@ -137,17 +191,23 @@ class OpticalFlow:
         backward: bool = False,
         bound: float = DENSEFLOW_BOUND_PX,
     ) -> None:
-        """Write the flows (docs/flow.md).
+        """Write the flows as an HDF5 file, as a colour-coded video, or as a folder of flow files.
+
+        docs/flow.md describes the formats.
 
         Args:
-            path: An `.h5` file, or an `.mp4` with colours. With a `format`, it is a new folder.
-            format: Files for each pair: Middlebury's `.flo`, KITTI's PNG, or denseflow's JPEGs.
-                The JPEGs have the size of the computation, and their vectors are in px of it.
-            backward: Whether an `.h5` file also gets the backward flows and the occlusions.
-            bound: denseflow clips x and y to this, px.
+            path: An `.h5` file for the values, or an `.mp4` file for a colour-coded video. If
+                `format` is given, `path` is a new or empty folder instead.
+            format: The format of the files in a folder: "flo" for Middlebury's format, "kitti" for
+                KITTI's 16-bit PNGs, or "denseflow" for two grey JPEGs per pair. The JPEGs have the
+                size at which the flow was computed, and their vectors are in pixels of that size.
+            backward: Whether an `.h5` file also gets the backward flows and the occlusion masks.
+            bound: For "denseflow", the largest displacement in x and in y that the JPEGs can hold,
+                in pixels. Larger values are clipped.
 
         Raises:
-            InputError: The format is unknown, or the folder has other files.
+            InputError: The format is unknown, the folder is not empty, an argument does not apply
+                to the format, or the flows are a slice with a step.
         """
         path, header = Path(path), self.header
         if self.source.is_whole and format != "denseflow":
@@ -175,7 +235,7 @@ class OpticalFlow:
         return f"OpticalFlow of {pairs} of frames, each {width} x {height} px"
 
     def _repr_png_(self) -> bytes | None:
-        """A notebook shows the flow of the middle pair, in the colours of the page."""
+        """Draw the flow of the middle pair of frames as a colour-coded PNG, for Jupyter."""
         return draw_flow(self[len(self) // 2], _IMAGE_SIDE_PX) if self.pairs else None
 
     def __len__(self) -> int:
@@ -200,16 +260,21 @@ class OpticalFlow:
 
     @property
     def header(self) -> FramesHeader:
-        """The frames of these pairs, at the size of the source. The pairs must be consecutive."""
+        """The numbers, times and crop of the T frames, at the size at which the flow is computed.
+
+        A slice that is empty or has a step has no such description, and raises an InputError.
+        """
         problem, remedy = "the slice is empty, or has a step", "use consecutive flows"
         check(self.pairs and self.pairs.step == 1, "flows", problem, remedy)
         return self.source.header.select(range(self.pairs.start, self.pairs.stop + 1))
 
     def _read(self, *, backward: bool = False) -> Iterator[list[Flow]]:
+        """Yield each pair's forward flow, and optionally its backward flow, resized to `shape`."""
         for results in self.source.read(self.pairs, backward=backward):
             yield [resize_flow(result.flow, self.shape[1:3]) for result in results]
 
     def _write_hdf5(self, path: Path, backward: bool) -> None:
+        """Write the flows to an HDF5 file, optionally with backward flows and occlusion masks."""
         provenance = Provenance("save", self.source.settings, 0, "", {}, get_software_versions())
         with hdf5.create(path, provenance) as h5:
             hdf5.add(h5, "frames", self.frames, "frame")
@@ -223,23 +288,55 @@ class OpticalFlow:
 
 
 def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) -> OpticalFlow:
-    """Keep the results of a stage for a clip. The attributes are those of `FlowSource`."""
+    """Store the computed flows of a clip in memory, and wrap them in an `OpticalFlow`.
+
+    Args:
+        clip: The clip whose T frames the flows connect.
+        results: The T-1 flows in pixels of the clip's frames, with any forward-backward errors.
+        **attributes: Further fields of the `FlowSource`, such as `has_pose` or `initial`.
+
+    Returns:
+        The flows in the form in which the API returns them.
+    """
     unguided = np.zeros(len(clip.frames) - 1, bool)
     source = FlowSource(clip.video, clip.header, list(results), unguided)
     return OpticalFlow(replace(source, **attributes))
 
 
 def find_initial_flows(clip: Clip, flows: ArrayLike, fields: list[Flow]) -> OpticalFlow:
-    """Find the first flows from which these come. Others are their own start, once `parsed`."""
+    """Trace flows back to the initial estimate from which they were finetuned or adapted.
+
+    A step that improves a flow stores the result with its output, so that `evaluate` can compare
+    the last flow with the very first one.
+
+    Args:
+        clip: The clip to which the flows belong.
+        flows: The input of the step, as the user has passed it.
+        fields: The values of `flows` after validation, in pixels of the clip's frames.
+
+    Returns:
+        The initial flows that `flows` remembers. If it remembers none, `flows` is itself the
+        initial estimate, and the result holds `fields`.
+    """
     initial = flows.source.initial if isinstance(flows, OpticalFlow) else None
     return initial or collect_flows(clip, map(FlowResult, fields))
 
 
 def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
-    """Check the flows of a clip, and convert them to px of its frames.
+    """Validate the flows that a user has passed for a clip, and convert them to its frames.
+
+    Args:
+        clip: The clip whose T frames the flows should connect.
+        flows: The flows as an `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of
+            either the original video or the clip's frames.
+
+    Returns:
+        The T-1 flows in pixels of the clip's cropped and scaled frames. Flows that the API has
+        computed for this clip retain their forward-backward errors.
 
     Raises:
-        InputError: Their number or size does not fit the frames, or values are not finite.
+        InputError: The number or the size of the flows does not fit the clip, or a value is not
+            finite.
     """
     n_pairs, header = len(clip.frames) - 1, clip.header
     if isinstance(flows, OpticalFlow):
@@ -259,5 +356,19 @@ def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
 
 
 def parse_fields(clip: Clip, flows: ArrayLike) -> list[Flow]:
-    """Do the same, and leave out the forward-backward errors."""
+    """Validate the flows that a user has passed for a clip, and return them as plain arrays.
+
+    Args:
+        clip: The clip whose T frames the flows should connect.
+        flows: The flows as an `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of
+            either the original video or the clip's frames.
+
+    Returns:
+        T-1 arrays of shape (H, W, 2), in pixels of the clip's cropped and scaled frames. Unlike the
+        result of `parse_flows`, they come without forward-backward errors.
+
+    Raises:
+        InputError: The number or the size of the flows does not fit the clip, or a value is not
+            finite.
+    """
     return [result.flow for result in parse_flows(clip, flows)]

@@ -1,4 +1,9 @@
-"""The steps of the guided method (docs/method.md), and the filter that it is compared with."""
+"""The steps of the guided method for a `Clip`, and a smoothing baseline to compare it with.
+
+The guided method trains nothing. `estimate_flow` computes an initial optical flow, `refine_pose`
+fits the 3D pose to the keypoints and the flow, and `adapt_flow` uses that pose to improve the flow
+on the person. docs/method.md explains the method.
+"""
 
 from numpy.typing import ArrayLike
 
@@ -27,21 +32,28 @@ def estimate_flow(
     flow: FlowLike = OWN_VIDEO_METHOD["flow"],
     device: Device = "auto",
 ) -> OpticalFlow:
-    """Estimate the optical flow from each frame of a clip to the next.
+    """Estimate the dense optical flow from each frame of a clip to the next, without using a pose.
+
+    The result is the initial flow, which `adapt_flow` and the paper's finetuning then improve. For
+    the flow of a whole video instead of a clip, call `video_flow`.
 
     Args:
-        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
-        network: Any module that takes two images and returns their flow (docs/own-network.md). It
-            replaces the `model` and the `weights` of `flow`. It is copied. Only weights from a
-            file run in int8.
-        flow: "dis" (the default), "raft", "raft-int8", "raft-exact", or `FlowSettings`.
-        device: Where a network runs.
+        clip: The T frames of one person with the initial estimate of the pose, from
+            `Clip.from_video` or `Clip.from_arrays`.
+        network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
+            their flow (docs/own-network.md). The module replaces the keys `model` and `weights` of
+            `flow`. A copy of it is run, and never in int8, which needs weights from a file.
+        flow: The flow estimator: "dis" (OpenCV's dense inverse search, which needs no PyTorch),
+            "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and faster on a CPU),
+            "raft-exact" (run as by the paper's authors), or a dictionary or `FlowSettings`.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
-        The T-1 flows in px of the frames.
+        The T-1 flows between consecutive frames of the clip, in pixels of its cropped and scaled
+        frames.
 
     Raises:
-        InputError: A setting is not valid, or the weights cannot be loaded.
+        InputError: A setting is not valid, or the network's weights cannot be loaded.
 
     Examples:
         >>> flows = flowpose.steps.estimate_flow(clip)
@@ -60,10 +72,22 @@ def run_flow(
     device: Device,
     cached_frames: Frames | None = None,
 ) -> OpticalFlow:
-    """Run `estimate_flow` with validated settings.
+    """Compute the initial optical flow of a clip, or read it from files, with validated settings.
 
     Args:
-        cached_frames: The frames whose encodings RAFT should keep for a finetuning.
+        clip: The T frames of one person.
+        flow: The flow estimator, or the folder of flow files that another program has written.
+        network: The user's flow network, which replaces the weights that `flow` names, or None.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
+        cached_frames: The frames whose RAFT features are cached on disk, so that a later finetuning
+            need not compute them again. With None, the fast inference caches nothing.
+
+    Returns:
+        The T-1 flows between consecutive frames of the clip, in pixels of its cropped and scaled
+        frames.
+
+    Raises:
+        InputError: The network cannot be loaded, or the flow files do not fit the clip.
     """
     if flow.folder:
         given = import_flow(flow.folder, clip.header, clip.frames)
@@ -82,20 +106,29 @@ def refine_pose(
     *,
     refinement: str | PoseSettings | Keys = "guided",
 ) -> Pose:
-    """Repair a clip's pose, scale it to its `height`, and fit it to the keypoints and the flow.
+    """Refine a clip's 3D pose by fitting it to the 2D keypoints and the optical flow.
+
+    This is the pose step of the guided method (docs/method.md). It first repairs left/right swaps,
+    lost limbs and outliers. It then minimises an energy that keeps the joints close to the initial
+    estimate, to the keypoints and to the flow, with smooth motion and constant bone lengths. If the
+    clip has a `height`, the pose is scaled to that height.
 
     Args:
-        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
-        flows: The result of `estimate_flow` or `adapt_flow`. Or any flows in px of the video or of
-            the frames, shape (T-1, H, W, 2). None uses the clip's flow at the keypoints, which
-            serves the pose as well.
-        refinement: "guided", "guided-without-flow", or `PoseSettings`.
+        clip: The T frames of one person with the initial estimate of the pose, from
+            `Clip.from_video` or `Clip.from_arrays`.
+        flows: The dense flow to fit the pose to, such as the result of `estimate_flow` or
+            `adapt_flow`: an `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either
+            the original video or the clip's frames. With None, the clip's own sparse flow at the
+            keypoints is used, which gives an equally good pose.
+        refinement: The settings of the refinement: "guided", "guided-without-flow" (a control
+            without the repairs and the flow term), or a dictionary or `PoseSettings`.
 
     Returns:
-        The refined pose.
+        The refined pose in the T frames. `Person(clip, pose)` provides its joint angles and
+        exports.
 
     Raises:
-        InputError: A setting is not valid, or the flows are of another clip.
+        InputError: A setting is not valid, or the flows belong to another clip.
 
     Examples:
         >>> follow_closely = flowpose.settings.PoseSettings(sigma_flow_m=0.01)
@@ -126,22 +159,34 @@ def adapt_flow(
     crop_flow: FlowLike = OWN_VIDEO_METHOD["flow"],
     device: Device = "auto",
 ) -> OpticalFlow:
-    """Estimate the flow again on zoomed crops of the person, with the pose as a guide.
+    """Improve the optical flow on a person, with the person's pose as a guide.
+
+    This is the flow step of the guided method (docs/method.md). The flow is estimated again on
+    enlarged crops of the person, and is then fused with the given flow and with the motion of the
+    pose's limbs. The crops are cut from the original video, which is therefore read again.
 
     Args:
-        clip: The result of `Clip.from_video`. Its video is read again, for the crops.
-        flows: The flows to improve; see `refine_pose`.
-        pose: The result of `refine_pose`.
-        network: Any flow network for the crops; see `estimate_flow`.
-        crop_flow: The estimator for the crops, like `flow` in `estimate_flow`. Its keys
-            `crop_area_px` and `use_pose_motion` apply here.
-        device: Where a network runs.
+        clip: The T frames of one person with the initial estimate of the pose, from
+            `Clip.from_video` or `Clip.from_arrays`.
+        flows: The flow to improve, such as the result of `estimate_flow`: an `OpticalFlow`, or an
+            array of shape (T-1, H, W, 2) in pixels of either the original video or the clip's
+            frames.
+        pose: The pose that guides the flow, such as the result of `refine_pose`.
+        network: Your own flow network for the crops, as a `torch.nn.Module` that takes two images
+            and returns their flow (docs/own-network.md). The module replaces the keys `model` and
+            `weights` of `crop_flow`.
+        crop_flow: The flow estimator for the crops: "dis" (OpenCV's dense inverse search), "raft",
+            "raft-int8", "raft-exact", or a dictionary or `FlowSettings`. Its key `crop_area_px`
+            sets the size of the crops. With `use_pose_motion` set to False, the pose only locates
+            the person, and its motion is ignored.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
-        The T-1 adapted flows in px of the frames.
+        The T-1 improved flows, in pixels of the clip's cropped and scaled frames.
 
     Raises:
-        InputError: A setting is not valid, or the flows or the pose are of another clip.
+        InputError: A setting is not valid, the flows or the pose belong to another clip, or the
+            video has changed.
 
     Examples:
         >>> flowpose.steps.adapt_flow(clip, flows, pose).shape == flows.shape
@@ -168,14 +213,19 @@ def adapt_flow(
 
 
 def filter_pose(clip: Clip, *, refinement: str | FilterSettings | Keys = "gaussian") -> Pose:
-    """Only smooth a clip's pose over time. A refinement should be better than this.
+    """Smooth a clip's initial 3D pose over time, as a baseline for the refinement methods.
+
+    The filter does not fit the pose to keypoints or to optical flow, so a useful refinement should
+    beat it.
 
     Args:
-        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
-        refinement: "gaussian", "savitzky-golay", or `FilterSettings`.
+        clip: The T frames of one person with the initial estimate of the pose, from
+            `Clip.from_video` or `Clip.from_arrays`.
+        refinement: The temporal filter: "gaussian", "savitzky-golay", or a dictionary or
+            `FilterSettings`.
 
     Returns:
-        The smoothed pose.
+        The smoothed pose in the T frames.
 
     Raises:
         InputError: A setting is not valid.

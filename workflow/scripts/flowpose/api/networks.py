@@ -1,4 +1,8 @@
-"""Finding and loading the networks of the settings, as the rules of the workflow do for a job."""
+"""Downloading and loading the networks that the Python API and the command need.
+
+In the Snakemake workflow, rules download the weights and choose the threads of each job. The
+functions of this module do that work when there is no workflow.
+"""
 
 import atexit
 import os
@@ -24,14 +28,28 @@ from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
 from flowpose.settings.downloads import DEMO_VIDEO
 
-# The rules use at most this many threads, too.
+# The default limit of threads. The rules of the Snakemake workflow have the same limit.
 _MAX_THREADS = 4
 
 
 def load_network(
     flow: FlowSettings, network: Module | None, device: Device, frames: Frames
 ) -> AbstractContextManager[Any]:
-    """Load a `Network` in PyTorch for these frames, or a copy of the given one."""
+    """Load a flow network in PyTorch, for finetuning or for inference on the frames of one clip.
+
+    Args:
+        flow: The network's architecture, weights and precision.
+        network: The user's module, of which a copy is used instead of the weights that `flow`
+            names, or None.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
+        frames: The clip's frames. RAFT caches their features on disk for later calls.
+
+    Returns:
+        A context manager that provides the loaded `Network`.
+
+    Raises:
+        InputError: The device is unknown, or the network cannot be loaded.
+    """
     from flowpose.flow.networks.network import open_network
 
     check_device(device)
@@ -47,29 +65,58 @@ def load_estimator(
     *,
     is_lazy: bool = False,
 ) -> AbstractContextManager[Estimator]:
-    """Load an estimator, with the weights of the settings or of this network.
+    """Load an optical flow estimator for inference: dense inverse search or a network.
 
     Args:
-        frames: Those whose encodings RAFT should keep for a finetuning.
-        is_lazy: See `open_estimator`. Such a flow is of a whole video, and gets all cores.
+        flow: The estimator's model, weights and precision.
+        network: The user's module, of which a copy is used instead of the weights that `flow`
+            names, or None.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
+        frames: The frames whose RAFT features are cached on disk for a later finetuning, or None.
+        is_lazy: Whether the flows are computed on demand, with the caller's own code running in
+            between. Each flow must then be computed within the estimator's `activate`. Such an
+            estimator serves a whole video, and gets all cores.
+
+    Returns:
+        A context manager that provides the estimator. A worker process of a data set loads the
+        estimator only once, and reuses it for the next video.
+
+    Raises:
+        InputError: The device is unknown, or the network cannot be loaded.
     """
     check_device(device)
     weights = _choose_weights(flow, network)
     threads = count_cores() if is_lazy else count_threads()
     opening = open_estimator(flow, weights, device, threads, _get_cache(flow, frames), is_lazy)
-    # The page's flow has smaller crops, but the same network.
+    # The preview flow for the web page differs only in the size of its crops, so it can share the
+    # loaded network.
     return open_once(flow.model_dump_json(exclude={"crop_area_px"}), opening)
 
 
 def locate_file(path: str) -> File:
-    """Find a file of the settings. A default that the workflow has not downloaded is cached."""
+    """Resolve a path from the settings, and download the file if it is one of flowpose's defaults.
+
+    The default weights and the demo's video have paths below resources/downloads, where the
+    workflow puts them. If such a file is not there, it is downloaded once into the user's cache
+    folder.
+
+    Args:
+        path: The path that the settings name.
+
+    Returns:
+        The path of the cached file for a default that the workflow has not downloaded, and
+        otherwise `path` unchanged.
+
+    Raises:
+        FlowposeError: The download has failed.
+    """
     for name, download in DEFAULT_DOWNLOADS.items():
         if Path(path).is_relative_to(f"{DOWNLOADS}/{name}") and not Path(path).exists():
             member = str(Path(path).relative_to(f"{DOWNLOADS}/{name}"))
             # Another version of the download gets another folder.
             folder = Path(pooch.os_cache("flowpose"), f"{name}-{download['sha256'][:12]}")
             if not (folder / member).exists():
-                # Each worker would wait for this import.
+                # This import is slow, and most processes never download anything.
                 from flowpose.io.storage.download import fetch
 
                 manifest = folder / "fetched" / "VERIFIED.sha256"
@@ -80,28 +127,63 @@ def locate_file(path: str) -> File:
 
 
 def fetch_demo_video() -> str:
-    """Return the path of the demo's first video. The first call downloads 50 MB.
+    """Download a short demo video of one person, and return its path.
+
+    The video is part of the demo of Pose2Sim. The first call downloads 50 MB into the user's cache
+    folder, and later calls reuse the file.
+
+    Returns:
+        The path of an MP4 file of 1080 x 1920 pixels.
 
     Raises:
         FlowposeError: The download has failed.
+
+    Examples:
+        >>> flowpose.steps.fetch_demo_video()
+        '...cam01.mp4'
     """
     return str(locate_file(DEMO_VIDEO))
 
 
 def count_threads() -> int:
-    """Choose the threads of a decoder or a network. Only OMP_NUM_THREADS can ask for many."""
+    """Choose the number of CPU threads for a video decoder or a network.
+
+    Returns:
+        The number of available cores, but at most four unless the environment variable
+        OMP_NUM_THREADS is set.
+    """
     return count_cores() if os.environ.get("OMP_NUM_THREADS") else min(count_cores(), _MAX_THREADS)
 
 
 def check_device(device: str, *, is_used: bool = True) -> None:
-    """Raise an InputError unless this is "auto" or "cpu", or a "cuda" that is used."""
+    """Validate the argument `device`, which says whether networks run on the CPU or on a GPU.
+
+    Args:
+        device: The user's value, which must be "auto", "cpu" or "cuda".
+        is_used: Whether the settings include a network that can run on a GPU.
+
+    Raises:
+        InputError: The value is unknown, or is "cuda" although nothing would run on a GPU.
+    """
     check(is_used or device != "cuda", "device", "no effect, as these settings run only on a CPU")
     problem = f"expected auto, cpu or cuda, found {device!r}"
     check(device in get_args(Device), "device", problem, "CUDA_VISIBLE_DEVICES selects a GPU")
 
 
 def list_network_files(flow: FlowSettings) -> list[str]:
-    """List the user's own files of a flow network, or raise an InputError if it cannot run."""
+    """List the user's own files that a flow network needs, and check that the network can run.
+
+    Args:
+        flow: The settings of the flow estimator.
+
+    Returns:
+        The paths of the user's weights, of the network's Python code, and of the files in the key
+        `files`. The default weights are not listed, and an estimator without a network has no
+        files.
+
+    Raises:
+        InputError: PyTorch is not installed, a file is missing, or the code is not valid Python.
+    """
     if not flow.is_network:
         return []
     remedy = 'run make .venv/workflow, or pip install ".[torch]"'
@@ -111,20 +193,28 @@ def list_network_files(flow: FlowSettings) -> list[str]:
 
 
 def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module | None:
-    """The network that was given, or else the file of the settings, if their model needs one."""
+    """Choose where a flow network gets its weights: from the user's module, or else from a file.
+
+    The default file of weights is downloaded if necessary. The result is None if no module is given
+    and the estimator needs no file.
+    """
     return locate_file(flow.weights_file) if network is None and flow.weights_file else network
 
 
 def _get_cache(flow: FlowSettings, frames: Frames | None) -> Cache:
-    """The cache of this process. It needs no digest, as no other code will see it."""
-    # Only RAFT writes to it.
+    """Describe the temporary disk cache for RAFT's compiled networks and its features of `frames`.
+
+    The cache lasts only as long as this process, so it needs no hash of the code that has written
+    it.
+    """
+    # Only RAFT uses the cache, so other estimators need no folder.
     folder = _make_temporary_folder() if flow.kind.is_optimised else Path(os.devnull)
     return Cache(folder, code="", frames=frames)
 
 
 @cache
 def _make_temporary_folder() -> Path:
-    """Make a folder that is deleted when Python exits."""
+    """Create this process's temporary folder on the first call. It is deleted when Python exits."""
     folder = tempfile.mkdtemp(prefix="flowpose-")
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     return Path(folder)

@@ -1,4 +1,9 @@
-"""The paper's method (docs/paper.md): its cycles in one call, and their steps. It needs PyTorch."""
+"""The method of the paper "Bootstrapping Human Optical Flow and Pose" for a `Clip`.
+
+`bootstrap` runs the method's cycles in one call. Each cycle consists of `finetune`,
+`estimate_finetuned_flow` and `refine_pose_paper`. These functions need PyTorch, which is imported
+only when they are called. docs/paper.md explains the method.
+"""
 
 from typing import NamedTuple
 
@@ -19,13 +24,23 @@ from flowpose.types.pose import Pose
 
 
 class Cycles(NamedTuple):
-    """The result of the paper's cycles. The first item of each list is the initial estimate.
+    """The result of `bootstrap`: the optical flow and the 3D pose after each cycle of the method.
+
+    Both lists begin with the initial estimate, so item n is the result of cycle n.
 
     Attributes:
-        flows: The flows after each cycle.
-        poses: The pose after each cycle. The paper ends with a finetuning, so the last of several
-            cycles keeps the pose of the one before.
-        network: The network after the last finetuning.
+        flows: The initial flow, and the flow of the finetuned network after each cycle.
+        poses: The initial pose, and the pose after each cycle. As in the paper, the last of several
+            cycles only finetunes the network, so its pose is that of the cycle before.
+        network: The flow network after the last finetuning, as a `torch.nn.Module`.
+
+    Examples:
+        >>> small = {"model": "raft_small", "weights": str(weights), "iterations": 2}
+        >>> result = flowpose.bootstrap(
+        ...     clip, cycles=2, flow=small, finetuning={"epochs": 1}, refinement={"steps": 20}
+        ... )
+        >>> len(result.flows), result.poses[0] is clip.pose, result.poses[2] is result.poses[1]
+        (3, True, True)
     """
 
     flows: list[OpticalFlow]
@@ -43,21 +58,35 @@ def bootstrap(
     refinement: str | PaperSettings | Keys = PAPER_METHOD["refinement"],
     device: Device = "auto",
 ) -> Cycles:
-    """Run the paper's cycles: finetune the network toward the pose, and fit the pose to the flow.
+    """Improve a clip's optical flow and 3D pose in turns, with the method of Arko et al. (2022).
+
+    Each cycle finetunes the flow network so that its flow on the person agrees with the motion of
+    the pose, and then optimises the pose against the new flow. As in the paper, the last of several
+    cycles leaves out the pose optimisation. This function needs PyTorch. docs/paper.md explains the
+    method.
 
     Args:
-        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
-        network: Any `torch.nn.Module` that takes two images and returns their flow
-            (docs/own-network.md). It replaces the `model` and the `weights` of `flow`, and is not
-            changed.
-        cycles: Their number, by default 2.
-        flow: "raft" (the default), "raft-int8", "raft-exact", or `FlowSettings`.
-        finetuning: "fast" (the default), "exact", or `FinetuningSettings`.
-        refinement: "paper" (the default), "paper-without-flow", or `PaperSettings`.
-        device: Where the network runs.
+        clip: The T frames of one person with the initial estimate of the pose, from
+            `Clip.from_video` or `Clip.from_arrays`.
+        network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
+            their flow (docs/own-network.md). The module replaces the keys `model` and `weights` of
+            `flow`. A copy is trained, so your module does not change.
+        cycles: The number of cycles, at least 1.
+        flow: The flow network, and how it is run: "raft" (RAFT with the weights for Sintel),
+            "raft-int8" (quantised, and faster on a CPU), "raft-exact" (run as by the paper's
+            authors), or a dictionary or `FlowSettings` with keys such as `model`, `weights` and
+            `iterations`.
+        finetuning: How the network is trained: "fast" (a short training of a part of the network,
+            feasible on a CPU), "exact" (the authors' recipe), or a dictionary or
+            `FinetuningSettings` with keys such as `epochs`.
+        refinement: The settings of the pose optimisation: "paper", "paper-without-flow" (a control
+            in which the flow term has the weight 0), or a dictionary or `PaperSettings` with keys
+            such as `steps` and `weights`.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
-        The flows and the poses of all cycles, and the finetuned network.
+        The flows and the poses before the first cycle and after each cycle, and the finetuned
+        network.
 
     Raises:
         InputError: A setting is not valid, or the network does not return a flow.
@@ -70,7 +99,7 @@ def bootstrap(
         >>> len(flows), len(poses), type(finetuned).__name__
         (2, 2, 'RAFT')
     """
-    # A wrong setting should not wait for the first training.
+    # All settings are validated now, so that an error does not appear only after a long training.
     check(cycles >= 1, "cycles", f"expected an integer of at least 1, found {cycles}")
     finetuning = parse_part("finetuning", finetuning, FinetuningSettings)
     refinement = parse_part("refinement", refinement, PaperSettings)
@@ -103,22 +132,36 @@ def finetune(
     finetuning: FinetuningLike = PAPER_METHOD["finetuning"],
     device: Device = "auto",
 ) -> Module:
-    """Train a flow network toward its own flow, with the motion of a pose drawn over it.
+    """Finetune a flow network on a clip, so that its flow on the person follows a given pose.
+
+    This is the first step of each cycle of the paper's method. The training target is the network's
+    own flow, in which the pixels on the skeleton's limbs are replaced by the 2D motion of these
+    limbs. No ground truth is needed.
 
     Args:
-        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
-        pose: `clip.pose`, or a refined pose.
-        network: The module to start from; see `bootstrap`. It is not changed.
-        flows: The result of `estimate_flow` for this network, if you have it.
-        flow: How the network runs; see `bootstrap`.
-        finetuning: How it is trained; see `bootstrap`.
-        device: Where it runs.
+        clip: The T frames of one person with the initial estimate of the pose, from
+            `Clip.from_video` or `Clip.from_arrays`.
+        pose: The pose whose motion is drawn into the target: `clip.pose`, or a refined pose.
+        network: The network to start from, as a `torch.nn.Module` that takes two images and returns
+            their flow (docs/own-network.md). A copy is trained, so your module does not change.
+            With None, the network that `flow` names is loaded.
+        flows: This network's flow for the clip before the training, such as the result of
+            `estimate_flow`. Passing it only saves time. With None, the flow is computed.
+        flow: The flow network, and how it is run: "raft" (RAFT with the weights for Sintel),
+            "raft-int8" (quantised, and faster on a CPU), "raft-exact" (run as by the paper's
+            authors), or a dictionary or `FlowSettings` with keys such as `model`, `weights` and
+            `iterations`.
+        finetuning: How the network is trained: "fast" (a short training of a part of the network,
+            feasible on a CPU), "exact" (the authors' recipe), or a dictionary or
+            `FinetuningSettings` with keys such as `epochs`.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
-        The finetuned network. `torch.save` of its `state_dict()` is a file for `flow.weights`.
+        The finetuned network. To use it later, write its `state_dict()` to a file with
+        `torch.save`, and name that file in the key `weights` of `flow`.
 
     Raises:
-        InputError: A setting is not valid, or the pose has nobody or is of another clip.
+        InputError: A setting is not valid, or the pose is empty or belongs to another clip.
         FlowposeError: The training has diverged.
 
     Examples:
@@ -153,24 +196,39 @@ def estimate_finetuned_flow(
     finetuning: FinetuningLike = PAPER_METHOD["finetuning"],
     device: Device = "auto",
 ) -> OpticalFlow:
-    """Estimate the flow with the result of `finetune`.
+    """Estimate the optical flow of a clip with a network that was finetuned on this clip.
 
-    After a fast finetuning, RAFT continues the earlier flows near the person. That is faster and
-    more accurate than a new start with `estimate_flow`.
+    This is the second step of each cycle of the paper's method. After a finetuning in the fast
+    mode, RAFT starts from the earlier flow, and updates it near the person. That is faster and more
+    accurate than starting from zero with `estimate_flow`.
 
     Args:
         clip: The clip on which the network was finetuned.
-        network: The result of `finetune`.
-        flows: The flows from before the finetuning.
-        flow: The same as for `finetune`.
-        finetuning: The same as for `finetune`.
-        device: Where the network runs.
+        network: The finetuned network, which `finetune` has returned.
+        flows: The clip's flow from before the finetuning: an `OpticalFlow`, or an array of shape
+            (T-1, H, W, 2) in pixels of either the original video or the clip's frames.
+        flow: How the network is run: "raft", "raft-int8", "raft-exact", or a dictionary or
+            `FlowSettings`. Pass the value that you passed to `finetune`.
+        finetuning: How the network was trained: "fast", "exact", or a dictionary or
+            `FinetuningSettings`. Pass the value that you passed to `finetune`.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
-        The T-1 flows in px of the frames.
+        The T-1 flows between consecutive frames of the clip, in pixels of its cropped and scaled
+        frames.
 
     Raises:
-        InputError: A setting is not valid, or the flows are of another clip.
+        InputError: A setting is not valid, or the flows belong to another clip.
+
+    Examples:
+        >>> from flowpose.steps import estimate_finetuned_flow, estimate_flow, finetune
+        >>> small = {"model": "raft_small", "weights": str(weights), "iterations": 2}
+        >>> before = estimate_flow(clip, flow=small)
+        >>> short = {"epochs": 1}
+        >>> raft = finetune(clip, pose, flows=before, flow=small, finetuning=short)
+        >>> after = estimate_finetuned_flow(clip, raft, before, flow=small, finetuning=short)
+        >>> after.shape == before.shape
+        True
     """
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
@@ -188,18 +246,28 @@ def refine_pose_paper(
     *,
     refinement: str | PaperSettings | Keys = PAPER_METHOD["refinement"],
 ) -> Pose:
-    """Refine a clip's pose against any flow by minimising the paper's energy.
+    """Optimise a clip's 3D pose so that the motion of its joints agrees with an optical flow.
+
+    This is the last step of each cycle of the paper's method. Starting from the clip's initial
+    pose, Adam minimises the paper's energy. Its terms keep the joints close to the initial
+    estimate, to the 2D keypoints and to the flow, and penalise fast motion and changes of bone
+    length.
 
     Args:
-        clip: The result of `Clip.from_video` or `Clip.from_arrays`.
-        flows: The flows in px of the video or of the frames, shape (T-1, H, W, 2).
-        refinement: "paper" (the default), "paper-without-flow", or `PaperSettings`.
+        clip: The T frames of one person with the initial estimate of the pose, from
+            `Clip.from_video` or `Clip.from_arrays`.
+        flows: The dense flow from any estimator: an `OpticalFlow`, or an array of shape (T-1, H, W,
+            2) in pixels of either the original video or the clip's frames.
+        refinement: The settings of the pose optimisation: "paper", "paper-without-flow" (a control
+            in which the flow term has the weight 0), or a dictionary or `PaperSettings` with keys
+            such as `steps` and `weights`.
 
     Returns:
-        The refined pose.
+        The optimised pose in the T frames.
 
     Raises:
-        InputError: A setting is not valid, the flows are of another clip, or the energy diverges.
+        InputError: A setting is not valid, the flows belong to another clip, or the optimisation
+            diverges.
 
     Examples:
         >>> flowpose.steps.refine_pose_paper(clip, flows, refinement={"steps": 20}).joints_3d.shape
@@ -212,10 +280,24 @@ def refine_pose_paper(
 
 
 def load_raft(path: File, model: str = "raft_large") -> Module:
-    """Load a checkpoint into torchvision's "raft_large" or "raft_small". No code in it is run.
+    """Load the optical flow network RAFT from a checkpoint, as a torchvision module.
+
+    Args:
+        path: A checkpoint from RAFT's authors, from torchvision or from flowpose. Only weights are
+            read, and no code in the file is run.
+        model: The architecture to which the weights belong: "raft_large" or "raft_small".
+
+    Returns:
+        The network on the CPU, in evaluation mode. The functions with an argument `network` accept
+        it.
 
     Raises:
-        InputError: The file is no checkpoint of this model.
+        InputError: The file is missing or damaged, or holds the weights of another architecture.
+
+    Examples:
+        >>> raft = flowpose.steps.load_raft(weights, "raft_small")
+        >>> type(raft).__name__, raft.training
+        ('RAFT', False)
     """
     from flowpose.flow.networks.raft.weights import load_raft as load
 
@@ -223,7 +305,7 @@ def load_raft(path: File, model: str = "raft_large") -> Module:
 
 
 def _parse_network(value: FlowLike, network: Module | None) -> FlowSettings:
-    """Validate a flow that is to be finetuned."""
+    """Validate the argument `flow` for a finetuning, which needs a neural network."""
     flow = parse_flow("flow", value, network)
     problem = f"{flow.model} is not a neural network, so it cannot be finetuned"
     check(flow.is_network, "flow", problem, "choose a network, or call refine_pose_paper alone")

@@ -1,4 +1,4 @@
-"""The result of `video_poses`: everybody in a video."""
+"""The class `VideoPoses`, which `video_poses` returns, and which draws all people of a video."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
@@ -29,15 +29,27 @@ from flowpose.viz.summary import summarise_people
 
 
 class VideoPoses(dict[int, Person]):
-    """The people of a video by their numbers, from 1. `del people[2]` leaves one out.
+    """The people of a video with their 3D poses, as a dictionary from their numbers to `Person`s.
+
+    `video_poses` returns this class. The numbers start at 1, which is the main person. To leave a
+    person out of the saved files and of `video_flow`, delete the entry, as in `del people[2]`. A
+    Jupyter notebook shows a few frames with the skeletons.
 
     Attributes:
-        shots: A table with the first and the last frame of each shot, and their times in s.
-        warnings: Those of the call.
-        video: The video as it was in the call. It tells whether the file has changed since.
-        settings: The call's keys for the video, such as `frames` and `cuts`.
-        span: The numbers of all frames from the start to the end.
-        header: Those of these frames that are used, and the cuts.
+        shots: A pandas table with a row for each shot (uninterrupted take) of the video. The
+            columns are the shot's first and last frame, and their times in s.
+        warnings: The warnings that were logged while the poses were estimated.
+        video: The opened video, with a hash that tells whether the file has changed since.
+        settings: The validated arguments that describe the video, such as `frames` and `cuts`.
+        span: The numbers of all frames between the chosen start and end, including skipped ones.
+        header: The numbers and the times of the frames that were processed, and the cuts.
+
+    Examples:
+        >>> people = flowpose.video_poses(video, person=1, frames={"end": 0.1})
+        >>> list(people), people[1].frames.tolist()
+        ([1], [0, 2, 4])
+        >>> people.shots["first_frame"].tolist()
+        [0]
     """
 
     def __init__(
@@ -62,25 +74,30 @@ class VideoPoses(dict[int, Person]):
         return "\n".join([summarise_people(self, self.header), *first_lines])
 
     def _repr_png_(self) -> bytes:
-        """A notebook shows a few frames of the overlay."""
+        """Draw the skeletons over a few frames of the video, as a PNG for Jupyter."""
         self.video.check_unchanged()
         return draw_moments(VideoSource(self.video.source, fps=self.video.fps), self, self.header)
 
     def save(
         self, path: File, flows: OpticalFlow | None = None, *, links: Sequence[str] = ()
     ) -> None:
-        """Write one file with everybody.
+        """Write all people into one file: a web page, a video with skeletons, or COCO keypoints.
+
+        For the files of a single person, such as BVH, call `people[1].save`.
 
         Args:
-            path: An `.html` page, an `.mp4` with the skeletons, or a `.coco.json`. A page also
-                writes its video beside it, with the suffix `.html.mp4`.
-            flows: A result of `video_flow` for the same frames, which the first two then show.
-                `flows[::3]` takes a third of the time, and is moved along in the other frames.
-            links: Paths from a page's folder to which it links. One in `people/2/` is shown beside
-                the angles of person 2.
+            path: The file to write, whose suffix chooses the format: `.html` for an interactive
+                page, `.mp4` for the video with the skeletons drawn over it, or `.coco.json` for the
+                2D keypoints. A page also writes its video beside it, with the suffix `.html.mp4`.
+            flows: An optical flow to show in the page or the video, from `video_flow` for the same
+                frames. A slice such as `flows[::3]` takes a third of the time. The frames in
+                between then show the last computed flow, moved along with the image.
+            links: Files that a page links to, as paths relative to the page's folder. A link into
+                `people/2/` appears beside the joint angles of person 2.
 
         Raises:
-            InputError: The suffix is unknown, or the video has changed.
+            InputError: The suffix is unknown, the flows do not fit the poses or the format, or the
+                video has changed.
         """
         path = Path(path)
         if path.name.endswith(".coco.json"):
@@ -111,7 +128,11 @@ class VideoPoses(dict[int, Person]):
                 write_overlay(path, images, self, self.header, title=title, flows=panels)
 
     def _open_panels(self, flows: OpticalFlow, stack: ExitStack) -> FlowPanels:
-        """The panels read some pairs twice, so lazy flows go into a temporary file."""
+        """Check that flows cover the frames of these people, and prepare the flows for drawing.
+
+        The drawing reads some flows twice. Flows that are computed on demand are therefore written
+        to a temporary file first, which is deleted when `stack` is closed.
+        """
         source, pairs, index = flows.source, flows.pairs, self.header.index
         check(pairs and pairs.step > 0, "flows", "the slice is empty, or in reverse order")
         header = source.header.select(range(len(source.header.index))[pairs.start : pairs.stop + 1])

@@ -1,4 +1,8 @@
-"""From a video to everybody's pose: their sources, the join, and the refinement."""
+"""The processing steps behind `video_poses`, from a video to the 3D pose of every person.
+
+`plan_poses` validates the arguments, and `estimate_poses` runs the steps in their order. The
+command `flowpose` calls the same steps from `run/video.py`, where it saves each step's result.
+"""
 
 import logging
 from collections import deque
@@ -41,7 +45,14 @@ _log = logging.getLogger(__name__)
 
 
 class PosePlan(NamedTuple):
-    """The keywords of `video_poses`, and three groups of them after their validation."""
+    """The validated arguments of `video_poses`, grouped by the processing steps that need them.
+
+    Attributes:
+        keys: All arguments, including those that choose the people and the device.
+        video: The settings that describe the video: frames, cuts, crop, camera and detector.
+        estimator: The sources of the initial 2D keypoints and 3D poses.
+        refinement: The settings of the pose refinement.
+    """
 
     keys: PeopleSettings
     video: VideoSettings
@@ -50,22 +61,32 @@ class PosePlan(NamedTuple):
 
     @property
     def heights(self) -> dict[int, float]:
-        """Those that are given in m, by the numbers of their people."""
+        """The body heights that the user has given, in m, by the number of each person."""
         return dict(enumerate(self.keys.heights, self.keys.person or 1))
 
     @property
     def uses_device(self) -> bool:
-        """Whether a model or a detector is built from its name."""
+        """Whether the argument `device` has an effect on the pose estimation.
+
+        That is so if flowpose itself loads a detector other than MediaPipe's, or a pose model that
+        may run on a GPU. A model that the user passes as a callable is already on its device.
+        """
         models = [item.model for item in self.estimator.models.values() if item.gpu]
         names = [self.keys.detector, *models]
         return any(isinstance(name, str) and name != "mediapipe" for name in names)
 
 
 def plan_poses(keys: PeopleSettings) -> PosePlan:
-    """Validate the keywords of `video_poses`.
+    """Validate the arguments of `video_poses`, and refuse combinations that would have no effect.
+
+    Args:
+        keys: The arguments of `video_poses`, or the same settings of the command `flowpose`.
+
+    Returns:
+        The settings of each processing step, with their defaults filled in.
 
     Raises:
-        InputError: A setting is not valid, or has no effect.
+        InputError: A setting is not valid, or has no effect together with the others.
     """
     video_keys = select_video_keys(dict(keys))
     video_keys |= {"frames": parse_selection(keys.frames), "crop": keys.crop or "person"}
@@ -93,10 +114,18 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
 
 
 def check_span(video: Snapshot, settings: VideoSettings) -> range:
-    """Select all frames from the start to the end.
+    """Check that the chosen frames and crop fit a video, and return the chosen range of frames.
+
+    Args:
+        video: The opened video, which can tell whether its file has changed since.
+        settings: The user's settings, of which `frames` and `crop` are checked.
+
+    Returns:
+        The numbers of all frames between the chosen start and end, including those that the frame
+        step skips.
 
     Raises:
-        InputError: Too few of them are used, or the crop does not fit.
+        InputError: Fewer than three frames are selected, or the crop does not fit into the image.
     """
     select_used(video.source, video.header, settings.frames)
     if isinstance(settings.crop, tuple):
@@ -105,20 +134,34 @@ def check_span(video: Snapshot, settings: VideoSettings) -> range:
 
 
 def find_shots(video: Snapshot, settings: VideoSettings) -> list[int]:
-    """Find the first frame of each shot but the first."""
+    """Split the chosen part of a video into shots, by detecting cuts or by taking the user's cuts.
+
+    Args:
+        video: The opened video, which can tell whether its file has changed since.
+        settings: The user's settings. `frames` chooses the part of the video, and `cuts` is "auto"
+            or a list of frames.
+
+    Returns:
+        The number of the first frame after each cut, in ascending order. A video of one shot gives
+        an empty list.
+
+    Raises:
+        InputError: The video is damaged, or the frames, the crop or the cuts do not fit it.
+    """
     span, bar = check_span(video, settings), make_progress_bar("Finding the shots")
     return find_cuts(video.source, span, settings, threads=count_threads(), progress=bar)
 
 
 def estimate_poses(video: Snapshot, plan: PosePlan) -> VideoPoses:
-    """Estimate the 3D pose of everybody in a video, without writing any file.
+    """Estimate the 3D pose of every person in a video, without writing any file.
 
-    The steps are: shots, tracks, choice of people, the user's models, and poses. The command
-    `flowpose` takes the same steps in `run/video.py`, where it saves the result of each step.
+    The function splits the video into shots, tracks the people, chooses who gets a pose, runs any
+    pose models of the user, and refines each pose. The command `flowpose` takes the same steps in
+    `run/video.py`, where it saves the result of each step.
 
     Args:
-        video: The video.
-        plan: The validated keywords of `video_poses`.
+        video: The opened video, which can tell whether its file has changed since.
+        plan: The validated arguments of `video_poses`.
 
     Returns:
         The people by their numbers. A person whose pose fails is left out, with a warning.
@@ -147,17 +190,19 @@ def estimate_poses(video: Snapshot, plan: PosePlan) -> VideoPoses:
 def run_pose_models(
     video: Snapshot, header: FramesHeader, plan: PosePlan, tracks: People | None, chosen: list[int]
 ) -> Estimates:
-    """Run the user's pose models on a video, with a progress bar.
+    """Run the user's own pose models on a video, with a progress bar.
 
     Args:
-        video: The video.
-        header: The frames that are used, and the cuts between the shots.
-        plan: The validated keywords of `video_poses`, which name the models.
-        tracks: The people whom the tracker has found, or None if the tracker was not needed.
-        chosen: The numbers of the people whose boxes a model with the key `boxes` gets.
+        video: The opened video, which can tell whether its file has changed since.
+        header: The frames selected for processing, and the cuts between the shots.
+        plan: The validated arguments of `video_poses`, which name the models.
+        tracks: The people that flowpose's tracker has found, or None if the tracker was not needed.
+        chosen: The numbers of the tracked people whose bounding boxes are passed to a model with
+            the key `boxes`.
 
     Returns:
-        The output of the models, under "keypoints" and "pose". Without models, it is empty.
+        The output of the models, under the keys "keypoints" and "pose". The result is empty if the
+        settings name no model.
 
     Raises:
         InputError: A model cannot be loaded, or its output is not valid.
@@ -170,13 +215,17 @@ def run_pose_models(
 def refine_poses(
     video: Snapshot, plan: PosePlan, keypoints: People, poses: People | None, chosen: list[int]
 ) -> dict[int, Person]:
-    """Refine the 3D pose of each chosen person with the guided method.
+    """Refine the 3D pose of each chosen person by fitting it to the keypoints and their flow.
+
+    If the initial poses have no bounding boxes that tell whose they are, only the main person of
+    each shot is refined.
 
     Args:
-        video: The video.
-        plan: The validated keywords of `video_poses`.
-        keypoints: Everybody's 2D keypoints.
-        poses: Everybody's initial 3D poses. If None, the poses are lifted from the keypoints.
+        video: The opened video, which can tell whether its file has changed since.
+        plan: The validated arguments of `video_poses`.
+        keypoints: The 2D keypoints of all people.
+        poses: The initial 3D poses of all people. With None, a network estimates the 3D poses from
+            the keypoints.
         chosen: The numbers of the people to refine.
 
     Returns:
@@ -210,12 +259,18 @@ def refine_poses(
 def _refine_one(
     video: Snapshot, plan: PosePlan, keypoints: People, poses: People | None, number: int
 ) -> Person:
+    """Refine the 3D pose of the person with a given number, in the frames that show this person.
+
+    `keypoints` and `poses` hold the estimates of all people. This person's keypoints and initial
+    pose are selected from them, checked, and passed to the guided method's refinement.
+    """
     height, track = plan.heights.get(number), keypoints.select_person(number)
     settings = plan.video.model_copy(update={"person": number, "height": height})
     whole = replace(video.header, video=track.header.video)
     header = choose_frames(video.source, whole, track, settings, only_with_person=True)
     if not track.shots:
-        # The focal length depends on the black bars, which only decoding shows.
+        # The default focal length depends on the size of the image without any black bars. The
+        # tracker has not measured these bars, so the frames must be decoded here.
         deque(frames := FrameExtraction(video.source, header, video.fps), maxlen=0)
         header = frames.header
     initial = assemble_estimates(keypoints, poses, settings, header=header, video=video.source)
@@ -225,6 +280,7 @@ def _refine_one(
 
 
 def _warn_of_nobody(people: People, settings: VideoSettings) -> None:
+    """Warn that no person was found, with advice if the default detector did the search."""
     if settings.detector == "mediapipe" and people.shots:
         advice = advise_key("detector", "facebook/detr-resnet-50")
         message = "nobody was found (to try another detector, %s; if the video is upside down, %s)"

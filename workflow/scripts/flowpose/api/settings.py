@@ -1,6 +1,8 @@
-"""The arguments of the Python API that are keys or parts of a config (config/README.md).
+"""Validation of the settings that users pass as arguments to the Python API.
 
-A part is the name of a built-in one, an object of its settings, or a dictionary as in a config.
+The arguments mirror the keys of the workflow's config (config/README.md). A group of settings, such
+as `flow` or `refinement`, can be given in three forms: as the name of a built-in preset like
+"raft", as a dictionary like the one in a config file, or as an object of its settings class.
 """
 
 from collections.abc import Mapping
@@ -28,6 +30,7 @@ EstimatorLike = str | EstimateSettings | Keys
 FlowLike = str | FlowSettings | Keys
 FinetuningLike = str | FinetuningSettings | Keys
 
+# The built-in presets of each settings class, by their names.
 _BUILT_IN: dict[type[Model], Mapping[str, Keys]] = {
     EstimateSettings: ESTIMATORS,
     FlowSettings: FLOWS,
@@ -36,16 +39,29 @@ _BUILT_IN: dict[type[Model], Mapping[str, Keys]] = {
     PaperSettings: REFINEMENTS["paper"],
     PoseSettings: REFINEMENTS["guided"],
 }
-# The key `model` for any module that is neither torchvision's RAFT nor of ptlflow.
+# A placeholder for the setting `model`, for a user's module that is neither torchvision's RAFT nor
+# a model of ptlflow. No such file is opened.
 _OWN_MODULE = "network.py:build"
 _ModelT = TypeVar("_ModelT", bound=Model)
 
 
 def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettings:
-    """Validate the keys of a video. Those of `frames` change the defaults for an own video.
+    """Validate the settings that describe a video, and fill in the defaults of the Python API.
+
+    By default, the crop follows the person, and about 30 frames per second are scaled to at most
+    320 pixels.
+
+    Args:
+        frames: The settings that select and scale the frames. Each one replaces only its own
+            default.
+        **keys: Further fields of `VideoSettings`, such as `fps`, `crop` and `focal_length`.
+
+    Returns:
+        The complete settings.
 
     Raises:
-        InputError: A key is unknown, or a value is not allowed.
+        InputError: A key is unknown, a value is not allowed, or both `focal_length` and
+            `intrinsics` are given.
     """
     if isinstance(frames, Model):
         frames = frames.model_dump(exclude_unset=True)
@@ -57,12 +73,30 @@ def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettin
 
 
 def select_video_keys(arguments: Keys) -> dict[str, Any]:
-    """Pick those arguments of a call that are fields of `VideoSettings`, such as `fps`."""
+    """Pick those arguments of a call that describe the video, such as `fps` and `crop`.
+
+    Args:
+        arguments: All arguments of the call, by their names.
+
+    Returns:
+        The arguments whose names are fields of `VideoSettings`, ready for `parse_video`.
+    """
     return {name: value for name, value in arguments.items() if name in VideoSettings.model_fields}
 
 
 def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:
-    """List the keys of `frames` that are set. Raise an InputError for those that need a `Clip`."""
+    """Validate the argument `frames` of `video_poses` or `video_flow`, which selects the frames.
+
+    Args:
+        frames: The user's settings, such as `{"start": 2, "step": 3}`, or None.
+
+    Returns:
+        The keys that the user has set to a value other than None, without any defaults.
+
+    Raises:
+        InputError: A value is not valid, or a key applies only to a `Clip` or to the workflow, as
+            `count`, `width`, `max_side` and `jpeg` do.
+    """
     if not isinstance(frames, Model):
         frames = VideoSettings.parse({"frames": frames or {}}).frames
     keys = frames.model_dump(exclude_unset=True, exclude_none=True)
@@ -73,41 +107,64 @@ def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:
 
 
 def parse_part(name: str, value: str | Model | Keys, kind: type[_ModelT]) -> _ModelT:
-    """Validate a part, and fill in its defaults.
+    """Convert a preset's name, a dictionary or a settings object into validated settings.
 
     Args:
-        name: The name of the argument, for messages.
-        kind: The class of its settings.
+        name: The name of the user's argument, such as "refinement", for error messages.
+        value: The user's argument, such as "guided" or `{"repair": False}`.
+        kind: The settings class to create, such as `PoseSettings`.
+
+    Returns:
+        An object of that class, with defaults for all keys that `value` does not set.
 
     Raises:
-        InputError: The value or one of its keys is unknown, or a value is not allowed.
+        InputError: The preset or a key is unknown, or a value is not allowed.
     """
     return kind.parse(list_keys(name, value, kind), prefix=f"{name}.")
 
 
 def parse_flow(name: str, value: FlowLike, network: Module | None = None) -> FlowSettings:
-    """Validate a flow. A module replaces its `model` and `weights`, and gets its other keys.
+    """Validate the settings of an optical flow estimator, which may be the user's own module.
 
     Args:
-        name: The name of the argument, for messages.
+        name: The name of the user's argument, such as "flow", for error messages.
+        value: The name of a preset such as "raft", a dictionary, or `FlowSettings`.
+        network: The user's PyTorch module, or None. A module replaces the keys `model` and
+            `weights`, and the other keys apply to it.
+
+    Returns:
+        The complete settings of the estimator.
 
     Raises:
-        InputError: A key is not valid or does not fit the model, or the module is none of PyTorch.
+        InputError: A key is not valid or does not fit the model, or `network` is not a PyTorch
+            module.
     """
     flow = parse_part(name, value, FlowSettings)
     if network is not None:
         keys = {**list_keys(name, value, FlowSettings), "model": _name_model(network, flow)}
-        # The module has its weights, so this name is never opened.
+        # The settings require a file of weights. The module has its own, so a placeholder will do.
         flow = parse_part(name, keys | {"weights": "network"}, FlowSettings)
         if flow.model == _OWN_MODULE:
-            # Messages should name its class, and not a file that does not exist.
+            # Messages should name the module's class, and not the placeholder.
             flow = flow.model_copy(update={"model": type(network).__name__})
     flow.check_keys(name)
     return flow
 
 
 def list_keys(name: str, value: str | Model | Keys, kind: type[Model]) -> Keys:
-    """List the keys that a part sets itself."""
+    """Return the settings that a preset, a dictionary or a settings object sets explicitly.
+
+    Args:
+        name: The name of the user's argument, for error messages.
+        value: The name of a built-in preset, a dictionary, or an object of the class `kind`.
+        kind: The settings class, which determines the available presets.
+
+    Returns:
+        The keys with their values, without defaults. A dictionary is returned unvalidated.
+
+    Raises:
+        InputError: The value has none of the three forms, or names an unknown preset.
+    """
     if isinstance(value, kind):
         return {key: getattr(value, key) for key in value.model_fields_set}
     if isinstance(value, Mapping):
@@ -120,7 +177,12 @@ def list_keys(name: str, value: str | Model | Keys, kind: type[Model]) -> Keys:
 
 
 def _name_model(network: Module, flow: FlowSettings) -> str:
-    """Choose the key `model` that runs a module. It stays if it names a network of that kind."""
+    """Choose the value of the setting `model` that fits a PyTorch module from the user.
+
+    That value decides which wrapper runs the module: the one for torchvision's RAFT, for ptlflow's
+    models, or for any other network. If `flow` already names a ptlflow model or a custom network,
+    its value is retained.
+    """
     name = type(network).__name__
     problem = f"expected a torch.nn.Module, found {name}"
     check(hasattr(network, "state_dict") and not isinstance(network, type), "network", problem)

@@ -1,4 +1,8 @@
-"""The optical flow of a whole video, in one call."""
+"""The function `video_flow`, which estimates the optical flow of a whole video.
+
+The command `flowpose` shares this module's functions that validate the settings, select the frames
+and set up the computation.
+"""
 
 import logging
 import math
@@ -32,8 +36,8 @@ from flowpose.settings.extraction import PeopleSettings, only_guides
 from flowpose.settings.parts import WORKING_SIDE_PX
 from flowpose.types.flow import FlowResult
 
-# The memory of a pair while it is computed: for the crops, and for each px of a frame. The pairs
-# get this fraction of the free memory.
+# The memory that the flow of one pair of frames needs: a fixed amount for the crops of the people,
+# and an amount for each pixel of a frame. Parallel pairs may fill this fraction of the free memory.
 _PAIR_BYTES, _PAIR_BYTES_PER_PX, _MEMORY_FRACTION = 100e6, 300, 0.5
 
 
@@ -51,33 +55,56 @@ def video_flow(
     device: Device = "auto",
     jobs: int | None = None,
 ) -> OpticalFlow:
-    """Estimate the optical flow from each frame of a video to the next, in px of the video.
+    """Estimate the dense optical flow from each frame of a video to the next.
 
-    The flows are computed when you read them. Frames in memory and a `network` are copied now.
-    If a file changes later, reading raises an InputError.
+    The function first estimates the poses of the people, and uses them to improve the flow on their
+    bodies (docs/flow.md). The flows themselves are computed only when you read them, so a long
+    video needs little memory. An array of frames and a `network` are copied during the call. If the
+    video file changes later, reading a flow raises an InputError.
 
     Args:
-        video: A video file, a folder of images, or frames; see `video_poses`.
-        people: The result of `video_poses`, whose poses guide the flow. Otherwise, that
-            function is called with this `people`. 0 looks for nobody, which is faster.
-        frames: Which are used, such as `{"start": 2.5, "end": 7, "step": 2}`. By default, all are.
-        cuts: See `video_poses`. If `people` is its result, the flow has the cuts of that call.
-        fps: The frame rate of images or of a slow motion, Hz. By default, it is that of `people`.
-        rotate: See `video_poses`. If `people` is its result, the flow has its rotation.
-        max_side: A larger video is scaled down to this for the computation, px. None never does.
-        flow: The initial flow; see `estimate_flow`. That of a network changes only around people.
-        network: Any flow network in its place; see `estimate_flow`.
-        device: Where a network runs.
-        jobs: How many pairs are computed at the same time. By default, this follows from the
-            cores and the free memory. A network shares each pair among the cores instead.
+        video: The path of a video file or of a folder of images, or the frames as an array or a
+            tensor. Frames have the shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey. Their
+            values are from 0 to 255, or are floats from 0 to 1.
+        people: The people whose poses guide the flow. Pass the result of `video_poses` for this
+            video if you have it. With None, `video_poses` is called with its defaults. A number is
+            the maximum number of people per frame, and 0 skips the pose estimation, which is
+            faster.
+        frames: Which frames to process, as a dictionary or `FrameSettings`. For example, `{"start":
+            2.5, "end": 7, "step": 2}` takes every second frame from 2.5 s to 7 s. The default is
+            all frames.
+        cuts: The frames at which a new shot (an uninterrupted take) begins, counted from 0. "auto"
+            detects the cuts, and `[]` treats the video as one shot. If `people` is a result of
+            `video_poses`, the cuts of that call apply.
+        fps: The frame rate in Hz. A folder of images and an array of frames need this argument. For
+            a video file, it replaces the file's own rate, which gives a slow motion its true times.
+            If `people` is a result of `video_poses`, the rate of that call applies.
+        rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
+            shows it. If `people` is a result of `video_poses`, the rotation of that call applies.
+        max_side: The longer side in pixels to which a larger video is scaled down for the
+            computation. The flows are then scaled back to the video's size. None computes them at
+            the full size.
+        flow: The estimator of the initial flow: "dis" (OpenCV's dense inverse search, which needs
+            no PyTorch), "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and
+            faster on a CPU), "raft-exact" (run as by the paper's authors), or a dictionary or
+            `FlowSettings`. The flow of "dis" is improved in the whole image, and the flow of a
+            network only around people.
+        network: Your own network for the initial flow, as a `torch.nn.Module` that takes two images
+            and returns their flow (docs/own-network.md). The module replaces the keys `model` and
+            `weights` of `flow`.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
+        jobs: The number of pairs of frames that "dis" computes in parallel. The default depends on
+            the cores and the free memory. A network takes no `jobs`, because it uses all cores for
+            each pair.
 
     Returns:
-        The flows. Every pair has one, also without a pose. A pose needs three frames. Across a
-        cut, the flow is zero.
+        The T-1 flows between the T selected frames, each of shape (H, W, 2) in pixels of the
+        original video. Pairs without a person get a flow, too, and so does a video of two frames,
+        which is too short for a pose. Across a cut, the flow is zero.
 
     Raises:
-        InputError: A setting is not valid or has no effect, the people are of another video, or
-            the video is missing, damaged or a single frame.
+        InputError: A setting is not valid or has no effect, `people` belongs to another video, or
+            the video is missing, is damaged or has only one frame.
 
     Examples:
         >>> flows = flowpose.video_flow(video, frames={"end": 0.1}, max_side=320)
@@ -123,7 +150,11 @@ def video_flow(
 def _get_cuts(
     video: Snapshot, frames: range, poses: VideoPoses | None, settings: VideoSettings
 ) -> Sequence[int]:
-    """Take the cuts of the poses, unless these frames reach beyond their part of the video."""
+    """Return the first frame after each cut in the part of a video whose flow is computed.
+
+    The cuts that were found for `poses` are reused if the poses' part of the video contains
+    `frames`. Otherwise, the cuts are detected, or are taken from `settings`.
+    """
     if poses is not None and frames[0] in poses.span and frames[-1] in poses.span:
         return poses.header.video.cuts
     bar = make_progress_bar("Finding the shots")
@@ -131,7 +162,11 @@ def _get_cuts(
 
 
 def _count_jobs(header: FramesHeader, backward: bool) -> int:
-    """Choose how many pairs are computed at the same time."""
+    """Choose how many pairs of frames to compute in parallel, from the cores and the free memory.
+
+    The memory of a pair grows with the size of the frames in `header`, and with `backward`, which
+    says whether the backward flow is computed, too.
+    """
     pair_bytes = (1 + backward) * _PAIR_BYTES + _PAIR_BYTES_PER_PX * math.prod(header.crop.size)
     return max(1, min(count_cores(), int(_MEMORY_FRACTION * measure_free_memory() / pair_bytes)))
 
@@ -139,9 +174,24 @@ def _count_jobs(header: FramesHeader, backward: bool) -> int:
 def parse_video_flow(
     flow: FlowLike, network: Module | None = None, jobs: int | None = None
 ) -> FlowSettings:
-    """Validate the keyword `flow` and its files, or raise an InputError."""
+    """Validate the flow estimator for a whole video, and check that its files exist.
+
+    Args:
+        flow: The name of a preset such as "dis", a dictionary, or `FlowSettings`. If only keys
+            about the guidance by the pose are set, such as `crop_area_px`, the estimator is dense
+            inverse search.
+        network: The user's PyTorch module, which replaces the model that `flow` names, or None.
+        jobs: The number of pairs of frames to compute in parallel, if the user has set it.
+
+    Returns:
+        The complete settings of the estimator.
+
+    Raises:
+        InputError: A setting is not valid or has no effect, or a file or PyTorch is missing.
+    """
     keys = list_keys("flow", flow, FlowSettings)
-    # In a study, the default model is RAFT. These keys alone should not switch to it.
+    # The default model of `FlowSettings` is RAFT. A user who only tunes the guidance by the pose
+    # should still get this function's default, dense inverse search.
     if only_guides(keys):
         keys = {"model": "dis", **keys}
     settings = parse_flow("flow", keys, network)
@@ -159,10 +209,19 @@ def parse_video_flow(
 def select_flow_frames(
     video: Snapshot, frames: FrameSettings | Keys | None, max_side: int | None
 ) -> FramesHeader:
-    """Select the frames of a flow, and scale them down to a longer side in px.
+    """Select the frames whose optical flow is computed, and the size at which it is computed.
+
+    Args:
+        video: The opened video, which can tell whether its file has changed since.
+        frames: The user's settings, such as `start`, `end` and `step`. None selects all frames.
+        max_side: The limit for the longer side of the frames in pixels, or None for the full size.
+
+    Returns:
+        The numbers and the times of the selected frames, with the scaling of the whole image as
+        their crop.
 
     Raises:
-        InputError: There are fewer than two, or they are tiny.
+        InputError: Fewer than two frames are selected, or a side would be below 16 pixels.
     """
     selection, whole = FrameSettings.parse({"first": 0} | parse_selection(frames)), video.header
     numbers, info = select_indices(selection, whole.time), whole.video
@@ -184,7 +243,25 @@ def make_lazy_flow(
     jobs: int | None,
     network: Module | None = None,
 ) -> OpticalFlow:
-    """Prepare the guided flow of these frames. Each loop over it loads its own estimator."""
+    """Set up the pose-guided optical flow of a video, so that it is computed when it is read.
+
+    Each iteration over the result loads its own flow estimator, so that several loops can run side
+    by side. Reading raises an InputError if the video or a file of the network has changed since
+    this call.
+
+    Args:
+        video: The opened video, which can tell whether its file has changed since.
+        header: The frames whose flow is wanted, their size, and the cuts.
+        people: The people whose poses guide the flow, or None for a flow without guidance.
+        settings: The flow estimator, and how the poses guide it.
+        device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
+        jobs: The number of pairs of frames that dense inverse search computes in parallel. None
+            chooses it from the cores and the free memory.
+        network: The user's PyTorch module, which is copied now, or None.
+
+    Returns:
+        The flows in pixels of the original video. None has been computed yet.
+    """
     poses = [(person.header, person.pose) for person in people.values()] if people else []
     stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps)
     hashes = {}
@@ -204,7 +281,7 @@ def make_lazy_flow(
                 estimator.threads = jobs or _count_jobs(header, backward)
             with closing(stage.run(estimator, pairs, backward=backward)) as results:
                 for t in make_progress_bar("Estimating the flow")(pairs):
-                    # PyTorch must have the caller's settings again at each `yield`.
+                    # The caller's code runs at each `yield`, and needs its own PyTorch settings.
                     with estimator.activate():
                         result = next(results)
                     video.check_unchanged(header.frame_range[t : t + 2])

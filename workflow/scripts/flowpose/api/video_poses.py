@@ -1,4 +1,7 @@
-"""The poses of everybody in a video, in one call."""
+"""The function `video_poses`, which estimates the 3D pose of every person in a video.
+
+The processing steps behind it are in `api/poses.py`.
+"""
 
 from collections.abc import Sequence
 from typing import Literal
@@ -36,35 +39,60 @@ def video_poses(
     refinement: str | PoseSettings | Keys = "guided-sparse",
     device: Device = "auto",
 ) -> VideoPoses:
-    """Track the people in a video, and refine their poses. The first call downloads MediaPipe.
+    """Detect and track the people in a video, and estimate each person's 3D pose over time.
+
+    The initial poses come from MediaPipe Pose, or from another tool if you set `estimator`. Each
+    pose is then refined against the 2D keypoints and the optical flow (docs/method.md). No result
+    is written to disk. The first call downloads MediaPipe's networks.
 
     Args:
-        video: A video file, a folder of images, or frames. These are RGB with the shape
-            (T, H, W, 3), or grey. Their values are from 0 to 255, or are floats from 0 to 1.
-        people: How many are taken of those who are seen at the same time. Tracks are taken whole,
-            so more can overlap. The default takes five, and leaves out spectators.
-        person: Take only the one with this number.
-        heights: Those of person 1, of person 2, and so on, m. With `person`, give only theirs.
-        frames: Which are used: `start` and `end` in s, `first`, and `step` or `rate`. The default
-            rate is about 30 Hz.
-        cuts: The first frame of each shot, counted from 0. "auto" finds them, and `[]` takes the
-            video as one shot. Each shot has its own people, camera and ground.
-        crop: The region in which people are searched: x, y, width and height in px.
-        fps: The frame rate of images or of a slow motion, Hz.
-        rotate: Rotates the video clockwise by 90, 180 or 270 degrees, from how a player shows it.
-            All px in the other arguments and in the results are those of the rotated video.
-        focal_length: With its unit: "1500 px" of the video, or "26 mm" as on 35 mm film.
-        intrinsics: fx, fy, cx and cy of a calibrated camera, in px of the video.
-        detector: What finds the people: "mediapipe", a name on Hugging Face, `my.py:build`, or a
-            function from an image to boxes (docs/detectors.md).
-        landmarks: The file of another landmark network of MediaPipe, such as the heavy one.
-        estimator: "mediapipe", or `EstimateSettings` with the models or the files of other tools.
-            The key `model` may also be the callable that `build` returns (docs/own-model.md).
-        refinement: "guided-sparse", "guided-without-flow", or `PoseSettings`.
-        device: Where a model or a detector is built that is given by its name.
+        video: The path of a video file or of a folder of images, or the frames as an array or a
+            tensor. Frames have the shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey. Their
+            values are from 0 to 255, or are floats from 0 to 1.
+        people: The maximum number of people per frame who get a pose, beginning with the main
+            person. A person's track is taken whole, so more people may overlap for a while. The
+            default is five, and also leaves out spectators who only stand by.
+        person: Estimate the pose of only the person with this number, counted from 1.
+        heights: The body heights of person 1, person 2 and so on, in m. They give the poses their
+            true scale. With `person`, give only that person's height.
+        frames: Which frames to process, as a dictionary or `FrameSettings`. `start` and `end` are
+            times in s, `first` skips some frames after the start, `step` takes every n-th frame,
+            and `rate` takes about this many frames per second. The default is the whole video at
+            about 30 frames per second.
+        cuts: The frames at which a new shot (an uninterrupted take) begins, counted from 0. "auto"
+            detects the cuts, and `[]` treats the video as one shot. Each shot has its own people,
+            camera and ground plane.
+        crop: The region in which people are searched: x, y, width and height in pixels of the
+            video. The default is the whole image.
+        fps: The frame rate in Hz. A folder of images and an array of frames need this argument. For
+            a video file, it replaces the file's own rate, which gives a slow motion its true times.
+        rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
+            shows it. All pixel coordinates in the other arguments and in the results then refer to
+            the rotated video.
+        focal_length: The camera's focal length with its unit: "1500 px" in pixels of the video, or
+            "26 mm" as the 35 mm equivalent. By default, it is read from the video file, or is
+            assumed to be 0.85 times the longer side of the image.
+        intrinsics: fx, fy, cx and cy of a calibrated camera, in pixels of the video. Give either
+            these or `focal_length`.
+        detector: The person detector: "mediapipe", the name of a model on Hugging Face, a function
+            in a file such as "my.py:build", or a callable that maps an image to bounding boxes
+            (docs/detectors.md).
+        landmarks: The file of another of MediaPipe's landmark networks, such as
+            pose_landmark_heavy.tflite. The default is the network of medium size,
+            pose_landmark_full.tflite.
+        estimator: The source of the initial 2D keypoints and 3D poses. "mediapipe" runs MediaPipe
+            Pose. A dictionary or `EstimateSettings` names the files of another tool
+            (docs/own-estimates.md) or your own pose model (docs/own-model.md), whose key `model`
+            may also be the loaded model as a callable.
+        refinement: The settings of the pose refinement: "guided-sparse" (which uses the optical
+            flow at the keypoints), "guided-without-flow" (a control without the repairs and the
+            flow term), or a dictionary or `PoseSettings`.
+        device: Where a pose model or a detector runs that is given by its name: "cpu", "cuda", or
+            "auto" for a GPU if there is one. MediaPipe always runs on the CPU.
 
     Returns:
-        The people by their numbers, from 1. Somebody whose pose fails is left out, with a warning.
+        A dictionary with a `Person` for each number, counted from 1. A person whose pose estimation
+        fails is left out, with a warning.
 
     Raises:
         InputError: A setting is not valid or has no effect, or the video is missing or damaged.

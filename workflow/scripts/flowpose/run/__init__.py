@@ -1,1 +1,28 @@
-"""What the command does: it writes the results of videos into folders, and keeps them true."""
+"""The work of the command `flowpose`: writing the results of videos into folders.
+
+A repeated run reuses each result whose inputs are unchanged, and deletes the outdated ones. In this
+package, a *clip* is one video of a data set, and a *result* is a named group of files, such as
+"tracks.h5" or "bvh".
+
+For one video, `video.py` takes these steps:
+
+1. Shots: find the cuts (shots.csv).
+2. Tracks: detect and track the people (tracks.h5), or read another tool's estimates.
+3. Choice: draw all people with their numbers (people.png), and choose who gets a pose.
+4. Models: run the user's own pose models, if there are any (model.h5).
+5. Poses: refine each pose, and write the pose files (people/1/ and so on).
+6. Flow: estimate the optical flow, and write the web page and the flow files.
+
+The modules for one video, in the order in which a run needs them:
+
+* `inputs`: the table of the inputs on which each result depends.
+* `plan`: validates the settings, and hashes the installed code and the user's files.
+* `clip_folder`: reuses, replaces or deletes the results in one video's folder.
+* `video`: `extract_video`, and the six steps above.
+
+The modules for a data set:
+
+* `clip_collection`: lists the clips with their labels, and tells which are finished.
+* `videos`: `extract_videos`, which processes the unfinished clips in worker processes.
+* `lists`: writes videos.csv and the files for MMAction2 at the end.
+"""

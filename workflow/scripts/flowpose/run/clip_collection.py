@@ -1,4 +1,7 @@
-"""The clips of a data set. Snakemake plans with this, so it needs no NumPy."""
+"""The clips of a data set: their output folders, their class labels, and which are finished.
+
+Snakemake imports this module while it plans its jobs, so the module must not import NumPy.
+"""
 
 import logging
 from collections.abc import Iterable, Mapping
@@ -28,17 +31,25 @@ _log = logging.getLogger(__name__)
 
 
 class ClipCollection:
-    """Videos by their names, whose results go into the subfolders of `out` with these names.
+    """The videos of a data set, each with its output folder and its settings.
+
+    Args:
+        videos: The path of each video, by the name of its clip, such as "golf/a".
+        out: The output folder. Each clip's results go into the subfolder with the clip's name.
+        keys: The settings of the whole run.
 
     Attributes:
-        tasks: Each clip's own settings, by its name.
-        labels: They are None without the export mmaction.
-        flow_lists: The names of the clips in each list of flows, by its file's name. There are no
-            such lists if a clip has a space in its name.
+        out: The output folder of the data set.
+        keys: The settings of the whole run.
+        tasks: The video, the output folder and the settings of each clip, by the clip's name.
+        labels: The action class and the splits of each clip, or None without the export "mmaction".
+        flow_lists: The clips to name in each of MMAction2's lists of flow folders, by the list's
+            file name, such as "flows_train.txt". There are no such lists without the exports
+            "mmaction" and "denseflow", or if a clip's name contains a space.
 
     Raises:
-        InputError: The labels are not valid, or the folders do not show them clearly. Or `fps` is
-            set for a mixture of video files and folders of images.
+        InputError: There is no video, the labels are not valid or cannot be inferred from the
+            folders, or `fps` is set for a mixture of video files and folders of images.
     """
 
     def __init__(self, videos: Mapping[str, str], out: Path, keys: ExtractionSettings) -> None:
@@ -63,30 +74,55 @@ class ClipCollection:
 
     @classmethod
     def from_section(cls, keys: ShardSettings) -> "ClipCollection":
-        """Find the clips of the config's section `extract`."""
+        """Create the collection that the section `extract` of the workflow's config describes.
+
+        Args:
+            keys: The validated section, which names the folder of the videos and the output folder.
+
+        Returns:
+            All videos in that folder, at any depth.
+
+        Raises:
+            InputError: The folder is missing or has no videos, or the labels are not valid.
+        """
         check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
         return cls(list_videos(keys.videos, fps=keys.fps), Path(keys.out), keys)
 
     def select_shard(self, shard: int, n_shards: int) -> list[str]:
-        """Name every n-th clip, so that the shards, which count from 0, take about equally long."""
+        """List the clips of one shard, the share of the data set for one cluster job.
+
+        A shard takes every n-th clip instead of a consecutive block, so that all shards take about
+        equally long.
+
+        Args:
+            shard: The number of the shard, counted from 0.
+            n_shards: The number of shards into which the data set is divided.
+
+        Returns:
+            The names of the shard's clips.
+        """
         return list(self.tasks)[shard::n_shards]
 
     def read_finished(self, names: Iterable[str], *, may_hash: bool = False) -> dict[str, ClipRow]:
-        """Read the rows of videos.csv for those of some clips that are finished.
+        """Find out which clips are finished, and read their rows for the table videos.csv.
+
+        A clip is finished if all requested results exist, and neither its video, its settings nor
+        the user's files have changed. A clip that another version of flowpose has finished also
+        counts. No video is decoded.
 
         Args:
-            names: The names of the clips.
-            may_hash: Whether to read a video whose dates or permissions have changed, to see if
-                its content is still the same. Otherwise, its clip counts as unfinished.
+            names: The names of the clips to check.
+            may_hash: Whether to hash a video whose dates or permissions have changed, to see if its
+                content is still the same. Without this, such a clip counts as unfinished.
 
         Returns:
-            The row of each finished clip, by its name. A clip may be of another version.
+            The row of each finished clip, by the clip's name. Unfinished clips are left out.
         """
         rows, read_once = {}, cache(read_user_state)
         for task in map(self.tasks.__getitem__, names):
             if not (summary := read_summary(task.folder)):
                 continue
-            # A worker will report a damaged folder.
+            # A damaged folder counts as unfinished here. Its worker will report the error.
             with suppress(OSError, FlowposeError):
                 is_same = summary.video == read_video_state(task.video) or (
                     may_hash and summary.digests["video"] == hash_video(task.video)
@@ -98,7 +134,12 @@ class ClipCollection:
         return rows
 
     def check_folder(self) -> None:
-        """Raise an InputError now if the lists could not be written at the end."""
+        """Check before a run that videos.csv and the files for MMAction2 can be written at its end.
+
+        Raises:
+            InputError: A file that flowpose has not written has one of these names, or another
+                program has one of the earlier files open.
+        """
         names = ["classes.txt", "skeletons.pkl", *self.flow_lists] if self.labels else []
         with exclusive(self.out / HIDDEN / "lock", quiet=True) as is_locked:
             if not is_locked:
@@ -109,7 +150,7 @@ class ClipCollection:
             lists.check_closed(lists.entries)
 
     def warn_of_spaces(self) -> None:
-        """Log a warning if the lists of flows are left out because of spaces in clips' names."""
+        """Warn if MMAction2's lists of flows are left out because a clip's name has a space."""
         if self.labels and "denseflow" in self.keys.exports and not self.flow_lists:
             message = (
                 "%s is not written, because MMAction2 cannot read a name with a space from that "
@@ -121,11 +162,16 @@ class ClipCollection:
 
 
 def _has_space(name: str) -> bool:
+    """Tell whether a name contains any whitespace."""
     return any(map(str.isspace, name))
 
 
 def _check_one_kind(videos: list[Path]) -> None:
-    """Refuse a mixture of video files and folders of images, which would share the key `fps`."""
+    """Raise an InputError if a data set mixes video files with folders of images.
+
+    This check applies if `fps` is set. The folders need that rate, but it would also replace the
+    true rate of the video files.
+    """
     examples = {video.is_dir(): video for video in videos}
     if len(examples) > 1:
         images, file = examples[True], examples[False]
@@ -134,5 +180,5 @@ def _check_one_kind(videos: list[Path]) -> None:
 
 
 def warn_of_missing_locks(folder: Path) -> None:
-    """Say what a run cannot prevent on such a file system."""
+    """Warn that a folder's file system has no locks, so that two runs at once would be unsafe."""
     _log.warning("%s: this disk has no file locks, so start only one run at a time", folder)

@@ -1,8 +1,11 @@
-"""What each result of a video is made from. Snakemake plans with this, so it needs no NumPy.
+"""The table of the inputs on which each result of the command `flowpose` depends.
 
-A result's record has the values of its inputs. If one of them changes, the result is outdated.
-This holds in the same way for one video and for a data set. An update of flowpose alone does not
-outdate `FLOW_EXPORTS`.
+A result is stored with a record of the values of its inputs, which are settings and hashes of
+files. If one of these values changes, the result is outdated. The same rule holds for one video and
+for a data set. As an exception, an update of flowpose alone does not make the `FLOW_EXPORTS`
+outdated.
+
+Snakemake imports this module while it plans its jobs, so the module must not import NumPy.
 """
 
 import hashlib
@@ -13,18 +16,20 @@ from typing import Any, Literal, NamedTuple
 
 from flowpose.settings import EstimateSettings, ExtractionSettings
 
-# These come from files. "pose files" are those of the result "poses". "models" also has the
-# settings of the user's pose models, and the choice of people if the models get their boxes.
+# These inputs describe files, mostly by a hash. "pose files" is the hash of the files of the result
+# "poses". "models" also covers the settings of the user's pose models, and the choice of people if
+# the models get bounding boxes.
 UserFiles = Literal["detector files", "models", "estimates", "lifter", "flow files"]
 Digest = Literal["version", "video", "title", "pose files", UserFiles]
-# These are the keys of the settings that can change a result.
+# These inputs are the settings that can change a result.
 PoseKey = Literal["people", "person", "heights", "focal_length", "intrinsics", "refinement"]
 FlowKey = Literal["flow", "max_side", "bound"]
 TrackKey = Literal["crop", "detector", "landmarks"]
 VideoKey = Literal["fps", "rotate", "frames", "cuts"]
 Key = Literal[VideoKey, "estimator", "exports", TrackKey, PoseKey, FlowKey]
-# The page has a `max_side` only if flow.h5 is asked for. It then shows that flow.
-# COCO's file names the images of the export `rgb` if that is asked for, and has their size.
+# Two inputs apply only together with an export. The web page depends on `max_side` only if flow.h5
+# is requested, because it then shows that flow. The COCO file has the names and the size of the
+# images of the export `rgb`, if that export is requested.
 Input = Literal[Digest, Key, "the page's max_side", "the images of rgb"]
 Inputs = tuple[Input, ...]
 
@@ -33,10 +38,11 @@ _TRACKS: Inputs = (*_SHOTS, "crop", "detector", "landmarks", "detector files")
 _PEOPLE: Inputs = (*_TRACKS, "models", "estimator", "estimates")
 _CHOSEN: Inputs = (*_PEOPLE, "people", "person")
 _POSES: Inputs = (*_CHOSEN, "heights", "focal_length", "intrinsics", "refinement", "lifter")
-# A flow takes most of the time. So it stays if other settings give the same poses.
+# The flow takes most of the time. It depends on the pose files instead of the poses' settings, so
+# that it is reused if new settings give the same poses.
 _FLOW: Inputs = (*_SHOTS, "pose files", "flow", "flow files")
 
-# The results, in the order in which they are made.
+# The inputs of each result. The results are listed in the order in which they are computed.
 MADE_FROM: dict[str, Inputs] = {
     "shots.csv": _SHOTS,
     "tracks.h5": _TRACKS,
@@ -56,16 +62,21 @@ MADE_FROM: dict[str, Inputs] = {
 }
 # These results may have taken hours, so an update of flowpose alone does not outdate them.
 FLOW_EXPORTS = ("flow.h5", "flo", "kitti", "denseflow", "rgb")
-# Of the inputs of the poses, an update changes only the version. The user changes these.
+# The inputs of the poses that the user controls. An update of flowpose changes only the version.
 POSE_SETTINGS = tuple(name for name in _POSES if name != "version")
+# The exports whose result has another name than the export itself.
 _RESULT_NAMES = {"coco": "pose.coco.json", "mmaction": "skeletons.npz", "overlay": "overlay.mp4"}
 
 
 class Task(NamedTuple):
-    """One video, the folder of its results, and its settings.
+    """The work on one video: where the video is, where its results go, and with which settings.
 
     Attributes:
-        name: It replaces `{sequence}` in the paths of another tool's files.
+        name: The video's name, such as "golf/a". It replaces the placeholder `{sequence}` in the
+            paths of another tool's estimates.
+        video: The video file, or the folder of images.
+        folder: The output folder of this video.
+        keys: The validated settings of the command.
     """
 
     name: str
@@ -75,13 +86,21 @@ class Task(NamedTuple):
 
 
 def list_results(keys: ExtractionSettings) -> list[str]:
-    """Name the results that these settings ask for."""
+    """List the results that a run with these settings must produce for a video.
+
+    Args:
+        keys: The validated settings of the command.
+
+    Returns:
+        The results' names in `MADE_FROM`: the basic results, the requested exports, and the
+        intermediate files that these need, such as "tracks.h5" or "flow.h5".
+    """
     estimator = EstimateSettings.parse({} if keys.estimator == "mediapipe" else keys.estimator)
     names = ["shots.csv", "people.png", "poses"]
     names += ["tracks.h5"] if estimator.needs_tracks else []
     names += ["model.h5"] if estimator.models else []
     names += [_RESULT_NAMES.get(name, name) for name in keys.exports]
-    # denseflow is for those who have no room for the full flow.
+    # The export denseflow does not need flow.h5, because its purpose is to save disk space.
     if {"flo", "kitti"} & set(keys.exports):
         names.append("flow.h5")
     elif keys.page:
@@ -90,12 +109,29 @@ def list_results(keys: ExtractionSettings) -> list[str]:
 
 
 def list_used_inputs(keys: ExtractionSettings) -> set[Input]:
-    """Name the inputs of these results. The others have no effect."""
+    """Name the settings and the files that affect at least one of a run's results.
+
+    Args:
+        keys: The validated settings of the command, which determine the results.
+
+    Returns:
+        The names of these inputs, as in `MADE_FROM`. All other inputs have no effect in this run.
+    """
     return {name for result in list_results(keys) for name in MADE_FROM[result]}
 
 
 def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
-    """Give the inputs their values, as JSON has them. Defaults and empty digests are left out."""
+    """Collect the present value of every input of a video's results, ready for JSON.
+
+    Args:
+        task: The video and its settings.
+        digests: The version of flowpose, the video's title, and the content hashes of the video and
+            of the user's files.
+
+    Returns:
+        The settings and the hashes, by the names that `MADE_FROM` uses. Settings with their default
+        value and empty hashes are left out.
+    """
     values = task.keys.model_dump(mode="json", exclude_unset=True)
     if isinstance(frames := values.get("frames"), dict):
         # Within this section, null means that a key is not set.
@@ -115,5 +151,5 @@ def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
 
 
 def digest_value(value: object) -> str:
-    """Hash anything that JSON can hold, as 16 hexadecimal digits."""
+    """Hash any JSON-serialisable value with SHA-256, and return the first 16 hexadecimal digits."""
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]

@@ -1,4 +1,8 @@
-"""Gathering videos.csv and the lists for MMAction2 from the records of the clips."""
+"""The files that describe a whole data set: videos.csv, and the annotations for MMAction2.
+
+These files are written at the end of a run, from what each finished clip has stored in its folder.
+MMAction2 is a toolbox for action recognition.
+"""
 
 import logging
 import os
@@ -21,6 +25,7 @@ from flowpose.run.clip_folder import DATA_SET, ClipRow
 from flowpose.run.inputs import digest_value
 from flowpose.run.plan import VERSION
 
+# The columns of videos.csv, with their data types.
 _COLUMNS: dict[str, Any] = {
     **dict.fromkeys(["name", "video"], object),
     **dict.fromkeys(["frames", "shots", "people"], "Int64"),
@@ -33,18 +38,23 @@ _log = logging.getLogger(__name__)
 
 
 def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
-    """Write videos.csv and the files for MMAction2, and say how the run has ended.
+    """Write videos.csv and the files for MMAction2 at the end of a run, and log the totals.
+
+    Only finished clips enter the files for MMAction2. A file whose content would be the same is not
+    written again.
 
     Args:
-        errors: Why clips have failed, by their names.
+        data: The clips of the data set, with their labels and their output folder.
+        errors: The error message of each clip that has failed, by the clip's name.
 
     Returns:
-        That table.
+        The table videos.csv, with a row for each clip. The column `error` is empty for a finished
+        clip.
 
     Raises:
-        FlowposeError: Another file is in the way, or the disk is full.
+        FlowposeError: A file that flowpose has not written is in the way, or the disk is full.
     """
-    # No listed clip can change while this lock is held; see `ClipFolder`.
+    # A run takes this lock before it changes a clip, so the lists cannot miss a change.
     with exclusive(data.out / HIDDEN / "lock"):
         rows = data.read_finished(data.tasks, may_hash=True)
         table = _tabulate(data, rows, errors)
@@ -55,7 +65,7 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
             if not lists.has(name, record):
                 lists.write(name, record, write)
 
-        # If all clips have failed, a setting is probably wrong. That must not cost the lists.
+        # If all clips have failed, a setting is probably wrong, so the earlier lists are retained.
         keeps_lists = data.labels is not None or not rows
         for name, entry in list(lists.entries.items()):
             is_wanted = name == "videos.csv" or (name == "lists" and keeps_lists)
@@ -78,6 +88,12 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
 def _tabulate(
     data: ClipCollection, rows: Mapping[str, ClipRow], errors: Mapping[str, str]
 ) -> pd.DataFrame:
+    """Build the table videos.csv, with a row for each clip of a data set.
+
+    `rows` holds the values of the finished clips, and `errors` the messages of the failed ones,
+    both by the clip's name. The column `differs` says how a clip's folder differs from that of a
+    fresh run.
+    """
     cells = []
     for name, task in data.tasks.items():
         row = {"name": name, "video": str(task.video), "differs": "", "warnings": "", "error": ""}
@@ -97,7 +113,12 @@ def _tabulate(
 def _write_lists(
     path: Path, data: ClipCollection, labels: ClassLabels, rows: Mapping[str, ClipRow]
 ) -> None:
-    """Write the classes, the skeletons, and the lists of a `RawframeDataset` beside a path."""
+    """Write MMAction2's annotation files for the finished clips into the parent folder of `path`.
+
+    These are classes.txt, skeletons.pkl, and lists such as flows.txt for a `RawframeDataset`. Each
+    line of such a list has a clip's flow folder, its number of flows, and its class label. `rows`
+    holds the finished clips' rows of videos.csv.
+    """
     write_text(path.with_name("classes.txt"), "".join(f"{name}\n" for name in labels.classes))
     skeletons = {name: data.out / name / "skeletons.npz" for name in rows}
     write_annotations(path.with_name("skeletons.pkl"), skeletons, labels)
@@ -111,7 +132,11 @@ def _write_lists(
 
 
 def _warn_of_differences(data: ClipCollection, table: pd.DataFrame) -> None:
-    """Say in what the folder differs from that of a fresh run."""
+    """Warn if the output folder differs from what a fresh run would have written.
+
+    The causes are clips of another version of flowpose, exports of earlier runs, and the results of
+    videos that are not part of this run.
+    """
     for difference, names in table[table["differs"] != ""].groupby("differs")["name"]:
         message = "each of these clips %s, so its results differ from those of a fresh run: %s (%s)"
         remedy = "to compute a clip again, delete its folder of results"
@@ -122,6 +147,7 @@ def _warn_of_differences(data: ClipCollection, table: pd.DataFrame) -> None:
 
 
 def _find_other_clips(data: ClipCollection) -> Iterator[str]:
+    """Yield the names of the result folders that belong to no clip of this run."""
     own = set(map(fold_name, data.tasks))
     for folder, subfolders, _ in os.walk(data.out):
         name = Path(folder).relative_to(data.out).as_posix()
@@ -132,6 +158,10 @@ def _find_other_clips(data: ClipCollection) -> Iterator[str]:
 
 
 def _log_totals(data: ClipCollection, finished: pd.DataFrame, n_videos: int) -> None:
+    """Log the totals of a run: finished and failed videos, clipped flow, classes and splits.
+
+    `finished` holds the finished clips' rows of videos.csv, and `n_videos` counts all clips.
+    """
     n_empty, n_warned = (finished["people"] == 0).sum(), (finished["warnings"] != "").sum()
     message = (
         "Videos: %d finished, %d failed, %d without people, %d with warnings (see videos.csv)."

@@ -1,4 +1,8 @@
-"""The checked settings of the command, and the digests of the code and of the user's files."""
+"""Validation of the command's settings, and hashes of the installed code and the user's files.
+
+A `Plan` is made before any video is processed, so that a wrong setting fails at once. The hashes
+tell a later run whether its results are still up to date.
+"""
 
 from collections.abc import Iterable
 from importlib.metadata import distributions
@@ -17,11 +21,12 @@ from flowpose.run.inputs import Digest, digest_value, list_used_inputs
 from flowpose.settings import ExtractionSettings
 
 _CODE = sorted(list_files_below(Path(flowpose.__file__).parent))
-# These decode the video, find its cuts and its flow, and run MediaPipe.
+# The versions of these packages count as part of flowpose's version. They decode the video, find
+# its cuts and its flow, and run MediaPipe.
 _PACKAGES = ("av", "scenedetect-headless", "opencv-python-headless", "ai-edge-litert")
 # Snakemake adds its own packages to a job's path. Only the first of each name is imported.
 _VERSIONS = [next((item.version for item in distributions(name=n)), None) for n in _PACKAGES]
-# These keys have an effect only with an export.
+# The settings that may have no effect, each with the exports that would use it.
 _EXPORTS_OF_KEY = {
     "flow": "flo, kitti or denseflow",
     "max_side": "flo, kitti or denseflow",
@@ -30,13 +35,19 @@ _EXPORTS_OF_KEY = {
 
 
 class Plan:
-    """The settings, checked as far as that is possible without a video.
+    """The command's settings, validated as far as possible without a video, with their files.
+
+    Args:
+        keys: The settings from the options and the config file.
 
     Attributes:
-        paths: The user's files, and the folders that the settings name.
+        poses: The settings of the pose estimation.
+        flow: The settings of the optical flow estimator.
+        paths: The files and folders on which the results depend, apart from the video: for example,
+            weights, the code of a model, and the estimates of another tool.
 
     Raises:
-        InputError: A setting is not valid or has no effect, or a network's file is missing.
+        InputError: A setting is not valid or has no effect, or a file that it names is missing.
     """
 
     def __init__(self, keys: ExtractionSettings) -> None:
@@ -58,14 +69,24 @@ class Plan:
         self._add("detector files", "detector", detector, [str(detector)] if has_folder else [])
         if landmarks := self.poses.video.landmarks:
             self._add("detector files", "landmarks", "", [landmarks])
-            # A wrong file must not cost the earlier results.
+            # Load the network now, so that a wrong file fails before any result is deleted.
             load_mediapipe(landmarks)
         self._add("lifter", "refinement", "", [lifter] if isinstance(lifter, str) else [])
         for item in self.poses.estimator.models.values():
             self._add("models", "estimator", item.model, filter(None, [item.weights, *item.files]))
 
     def add_clip_files(self, name: str) -> None:
-        """Download the default weights, and find another tool's files for this `{sequence}`."""
+        """Register the default weights, and another tool's estimates for one video, as inputs.
+
+        The default weights of MediaPipe and RAFT are downloaded if they are needed and missing.
+
+        Args:
+            name: The video's name, which replaces the placeholder `{sequence}` in the paths of the
+                estimates.
+
+        Raises:
+            FlowposeError: A file of estimates is missing, or a download has failed.
+        """
         if self.poses.estimator.needs_tracks:
             self._add("detector files", "detector", "", locate_mediapipe())
         self._add("flow files", "flow", "", self.locate_flow_weights())
@@ -75,11 +96,26 @@ class Plan:
                 self._add("estimates", "estimator", "", [source[key]])
 
     def locate_flow_weights(self) -> list[str]:
-        """Find the file of the flow network, if it has one. RAFT's is downloaded."""
+        """Find the file with the flow network's weights, and download RAFT's default if needed.
+
+        Returns:
+            A list with the one path, or an empty list if the flow estimator needs no such file.
+
+        Raises:
+            FlowposeError: The download has failed.
+        """
         return [str(locate_file(self.flow.weights_file))] if self.flow.weights_file else []
 
     def read_digests(self) -> dict[Digest, str]:
-        """Hash the user's files. Python will compile their code anew."""
+        """Hash the content of the user's files, so that a later run can detect a change.
+
+        The cached bytecode of the user's Python files is deleted, so that the code which runs is
+        the code that was hashed.
+
+        Returns:
+            A hash for each group of files, such as "models" or "flow files". A group without files
+            has an empty hash. The hash "models" also covers the settings of the pose models.
+        """
         delete_bytecode(self.paths)
         digests = {name: _digest_files(files) for name, files in self._files.items()}
         keys, estimator = self.poses.keys, self.poses.estimator
@@ -89,25 +125,43 @@ class Plan:
         return digests
 
     def _add(self, digest: Digest, key: str, model: object, paths: Iterable[str]) -> None:
+        """Register the files of one setting as inputs of the results, and check that they exist.
+
+        Args:
+            digest: The group of files whose hash will cover them, such as "models".
+            key: The name of the setting, for error messages.
+            model: The name of a model. For a name such as "my.py:build", the Python file and its
+                local imports are registered. A callable is refused, because it cannot be hashed.
+            paths: Further files or folders, such as the model's weights.
+        """
         problem = "a Python object cannot be checked for changes between runs"
         check(isinstance(model, str), key, problem, "give its name, such as my.py:build")
         files = list_user_files(key, str(model), paths := list(paths))
         self._files.setdefault(digest, []).extend(files)
-        # A folder stands for its files.
+        # A folder is watched as a whole, so only imported Python files need their own paths.
         self.paths += paths + [file for file in files if file.endswith(".py")]
 
 
 def read_version() -> str:
-    """Name the installed code, with the weights of its own networks."""
+    """Identify the installed flowpose by its version number and a hash of its files.
+
+    Returns:
+        A text such as "0.1.0+1a2b3c4d". The hash covers flowpose's code and bundled weights, and
+        the versions of the packages that decode the video, find its cuts and its flow, and run
+        MediaPipe.
+    """
     files = filter(Path.exists, _CODE)
     return f"{flowpose.__version__}+{digest_value([_digest_files(files), _VERSIONS])[:8]}"
 
 
 def _digest_files(files: Iterable[Path | str]) -> str:
-    """Hash the contents and the names of some files, as OpenPose's names number the frames."""
+    """Compute one hash of the contents and the names of some files, or "" if there are none.
+
+    The names count because some formats, such as OpenPose's, have the frame number in the name.
+    """
     paths = list(map(Path, files))
     return hash_named_files(paths) if paths else ""
 
 
-# The version that runs. An update may replace its files later.
+# The version at the time of the import. A run compares it with the files to notice an update.
 VERSION = read_version()

@@ -1,4 +1,9 @@
-"""Writing the poses and the flow of a video into a folder, and reusing what is there."""
+"""Processing one video into a folder of results, as the command `flowpose` does.
+
+`extract_video` is the public function. It creates an `Extraction`, whose method `_run_steps` takes
+the steps in their order: shots, tracks, choice of people, the user's models, poses and flow. The
+methods of these steps follow in the same order, and the bookkeeping comes last.
+"""
 
 import logging
 import math
@@ -60,18 +65,21 @@ from flowpose.tracking.shot_tracking import join_tracks
 from flowpose.types.people import People
 from flowpose.viz.overview import draw_people
 
-# The page needs only a small flow: its longer side, and the area of the crops. That side
-# divides those of 720p, 1080p and 4K, which makes the scaling fast.
+# The web page needs only a small preview of the flow. These are the longer side of its frames, and
+# the area of its crops of people. The side divides those of 720p, 1080p and 4K, so scaling is fast.
 _PREVIEW_SIDE_PX, _PREVIEW_CROP_AREA_PX = 320, 20_000
-# It is estimated for about this many pairs a second, and `FlowPanels` moves it in between.
+# The preview is computed for about this many pairs of frames per second. `FlowPanels` fills in the
+# frames between them.
 _PREVIEW_RATE_HZ = 6
-# Typical bytes for each pixel of a frame, at the video's size or at that of the flow.
+# The typical disk space of each export, in bytes per pixel of a frame. Some exports have the size
+# of the video, and others the size at which the flow is computed.
 _BYTES_AT_FULL_SIZE = {"flo": 8, "kitti": 2}
 _BYTES_AT_FLOW_SIZE = {"flow.h5": 1.3, "denseflow": 0.1, "rgb": 0.3}
-# The pose files and the page take about this for each frame.
+# The typical disk space of the pose files and the web page, per frame.
 _FRAME_BYTES = 20_000
-# An interruption loses at most this many flows.
+# The flow is saved in chunks of this many pairs of frames, so an interruption loses little work.
 _CHUNK_PAIRS = 16
+# Checkpoints are temporary, so their files need not say how they were made.
 _NO_PROVENANCE = Provenance("part", {}, 0, "", {})
 
 _log = logging.getLogger(__name__)
@@ -80,24 +88,43 @@ _log = logging.getLogger(__name__)
 def extract_video(
     video: File, folder: File, settings: Keys | None = None, *, overwrite: bool = False
 ) -> VideoPoses:
-    """Write the results of `video_poses` and `video_flow` into a folder (docs/own-video.md).
+    """Estimate the poses and the optical flow of a video, and write the results into a folder.
 
-    Results of the same video, settings and code are reused, and outdated ones are deleted. An
-    exported flow is also kept after an update of flowpose, with a warning. No other file is deleted
-    or replaced. An interrupted call continues at the shot or the part of the flow that it has not
-    finished. The logger `flowpose.status` names each result.
+    This function does what the command `flowpose` does for one video. By default, it writes each
+    person's joints and joint angles, and a web page. docs/own-video.md lists all files.
+
+    Results that are already in the folder are reused if the video, the settings and flowpose's code
+    are unchanged, and outdated results are deleted. An exported flow also survives an update of
+    flowpose, with a warning. Your own files are never deleted or replaced. An interrupted call
+    resumes at the shot or the chunk of flows that it had not finished. The logger `flowpose.status`
+    reports each result at the level INFO.
 
     Args:
-        video: A video file, or a folder of images.
-        settings: The keys of the command's `--config`. Give models by their names.
-        overwrite: Whether to reuse nothing, and to replace the results of another video.
+        video: The path of a video file, or of a folder of images.
+        folder: The output folder of this video. It is created if necessary.
+        settings: The keys that the command's `--config` file takes, as a dictionary. These are the
+            arguments of `video_poses`; the arguments `flow`, `max_side` and `jobs` of `video_flow`;
+            `exports`, a list of further formats such as "bvh" or "flo"; `page`, whether to write
+            the web page; and `bound`, the limit of the flow in the export "denseflow". Give models
+            by name, such as "my.py:build", and not as callables.
+        overwrite: Whether to compute all results again. This also allows replacing the results of
+            another video in the folder.
 
     Returns:
-        The people.
+        The people with their poses, as `video_poses` returns them.
 
     Raises:
-        InputError: A setting or the video is not valid, or another file is in the way.
+        InputError: A setting or the video is not valid, the folder holds another video's results,
+            or one of your files has the name of a result.
         FlowposeError: The disk is full, or a download has failed.
+
+    Examples:
+        >>> import os, tempfile
+        >>> settings = {"frames": {"end": 0.1}, "exports": ["bvh"], "page": False}
+        >>> with tempfile.TemporaryDirectory() as folder:
+        ...     people = flowpose.steps.extract_video(video, folder, settings)
+        ...     sorted(os.listdir(f"{folder}/people/1"))
+        ['angles.csv', 'pose.bvh', 'pose.csv', 'pose.npz']
     """
     keys = ExtractionSettings.parse(settings or {})
     check(not keys.labels, "labels", "no effect for one video", "call extract_videos")
@@ -105,18 +132,28 @@ def extract_video(
 
 
 class Extraction:
-    """The steps for one video. All settings are checked before the first one.
+    """One run of the command on one video, which computes the missing results and saves them.
+
+    Creating the object validates the settings, and hashes the video and the user's files. `run`
+    then does the work.
+
+    Args:
+        task: The video, its output folder and the settings.
 
     Attributes:
-        digests: Those of the code, of the video and of the user's files.
-        notes: Those of its `ClipFolder`.
+        digests: The version of flowpose, the video's title, and the content hashes of the video and
+            of the user's files.
+        notes: Messages that say which earlier results were outdated or deleted, and why.
+
+    Raises:
+        InputError: A setting is not valid, or the video or another file is missing.
     """
 
     def __init__(self, task: Task) -> None:
         self._task, self._keys, self._plan = task, task.keys, Plan(task.keys)
         self._plan.add_clip_files(task.name)
         self._settings, self._asked = self._plan.poses.video, list_results(task.keys)
-        # The states come first, so that an edit during the hashing shows later.
+        # The files' metadata is read before their content, so that an edit in between is noticed.
         self._states = {path: read_user_state(path) for path in self._plan.paths}
         self._hashes = {path: hash_user_files(path) for path in self._plan.paths}
         self._video = Snapshot(task.video, self._settings.fps, self._settings.rotate)
@@ -128,12 +165,24 @@ class Extraction:
         self._check_unchanged()
 
     def run(self, overwrite: bool = False) -> VideoPoses:
-        """Write all results; see `extract_video`."""
+        """Bring all requested results in the output folder up to date, while holding its lock.
+
+        Args:
+            overwrite: Whether to compute all results again instead of reusing valid ones.
+
+        Returns:
+            The people with their poses.
+
+        Raises:
+            InputError: The video, a network or a model fails, an input changes during the run, or
+                the folder holds another video's results or a file that is in the way.
+            FlowposeError: The disk is full, or a download has failed.
+        """
         folder, device = self._task.folder, self._keys.device
         self._video.check_output(folder)
         with collect_warnings() as warnings:
             check_span(self._video, self._settings)
-        # A network that cannot be loaded must not cost the earlier results.
+        # Load the flow network now, so that a broken one fails before any result is deleted.
         with blame_model(), load_estimator(self._plan.flow, None, device, is_lazy=True) as network:
             self._hardware: Keys = {"precision": network.precision, "device": network.device}
         sizes = map(format_size, (self._estimate_bytes(), measure_free(folder)))
@@ -163,7 +212,12 @@ class Extraction:
         return people
 
     def _run_steps(self) -> VideoPoses:
-        """Compute all results in their order. Each step reuses its file if that is up to date."""
+        """Run the processing steps from the shots to the flow, and return the people with poses.
+
+        Each step saves its result in the output folder, or reuses the saved one if that is up to
+        date. The pose refinement always runs, because the later steps need its result in
+        memory.
+        """
         video, plan, estimator = self._video, self._plan.poses, self._plan.poses.estimator
         # 1. Shots
         cuts = self._find_cuts()
@@ -173,7 +227,7 @@ class Extraction:
             # 2. Tracks, from the files of other tools or from flowpose's tracker
             files = read_estimates(video.source, header, estimator)
             tracks = self._find_tracks(cuts) if estimator.needs_tracks else None
-            # 3. Choice of people, whose boxes the user's models get
+            # 3. Choice of people, if the user's models need their bounding boxes
             chosen = self._choose_people(tracks, header) if tracks and estimator.has_boxes else []
             # 4. The user's models
             outputs = self._run_models(header, tracks, chosen) if estimator.models else {}
@@ -194,7 +248,7 @@ class Extraction:
         return people
 
     def _find_cuts(self) -> list[int]:
-        """Write shots.csv, and return the first frame of each shot but the first."""
+        """Find the shots, save them as shots.csv, and return the first frame after each cut."""
 
         def write(path: Path) -> None:
             header = self._video.header.select(check_span(self._video, self._settings))
@@ -205,7 +259,10 @@ class Extraction:
         return cuts
 
     def _find_tracks(self, cuts: list[int]) -> People:
-        """Track everybody in the video, and save the tracks as tracks.h5."""
+        """Track all people in the video and save them as tracks.h5, or reuse that file.
+
+        `cuts` holds the first frame after each cut. No track continues across a cut.
+        """
         settings = self._settings.model_copy(update={"cuts": cuts})
 
         def write(path: Path) -> None:
@@ -217,7 +274,11 @@ class Extraction:
         return read_people(self._update("tracks.h5", write))
 
     def _track_missing_shots(self, settings: VideoSettings) -> People:
-        """Track the shots that no interrupted run has saved, and join the tracks of all shots."""
+        """Track the people shot by shot, and combine the tracks of all shots.
+
+        Each finished shot is saved as a checkpoint. Shots that an interrupted run has saved are not
+        tracked again.
+        """
         video, folder = self._video.source, self._results.open_checkpoints("tracks.h5")
         networks, plan = load_mediapipe(settings.landmarks), plan_tracking(video, settings)
         files = {shot: folder / f"{shot.start}.h5" for shot in plan.shots}
@@ -233,7 +294,7 @@ class Extraction:
         return join_tracks(shots, plan.header, plan.used, networks.name, str(video))
 
     def _choose_people(self, people: People, header: FramesHeader) -> list[int]:
-        """Draw everybody with their number into people.png, and choose who gets a pose."""
+        """Draw all people with their numbers into people.png, and return those who get a pose."""
         video, fps = self._video.source, self._video.fps
         self._update("people.png", partial(draw_people, people=people, video=video, fps=fps))
         return choose_people(people, header, self._keys.people, self._keys.person)
@@ -241,7 +302,11 @@ class Extraction:
     def _run_models(
         self, header: FramesHeader, tracks: People | None, chosen: list[int]
     ) -> Estimates:
-        """Run the user's pose models, and save their output as model.h5."""
+        """Run the user's pose models and save their output as model.h5, or reuse that file.
+
+        A model that takes bounding boxes gets the boxes in `tracks` of the people whose numbers are
+        in `chosen`.
+        """
 
         def write(path: Path) -> None:
             with blame_model():
@@ -251,7 +316,10 @@ class Extraction:
         return read_groups(self._update("model.h5", write))
 
     def _write_poses(self, people: VideoPoses) -> None:
-        """Write the results that need no dense flow."""
+        """Write each person's pose files, and the requested exports that need no dense flow.
+
+        Examples of such exports are BVH, COCO keypoints and the video with the skeletons.
+        """
         writers = {"poses": partial(_save_each, people, ["angles.csv", "pose.npz", "pose.csv"])}
         for file in POSE_WRITERS:
             writers[file.removeprefix("pose.")] = partial(_save_each, people, [file])
@@ -269,7 +337,12 @@ class Extraction:
                 self._update(name, write)
 
     def _write_flows(self, people: VideoPoses) -> None:
-        """Write the page and the exports of the flow. They share a flow if they can."""
+        """Compute the dense optical flow, and write the web page and the requested flow exports.
+
+        The exports "flo" and "kitti" are converted from flow.h5, which the page then shows, too.
+        Without them, the page gets a small and fast flow of its own, preview.h5. The export "rgb"
+        adds the video's frames to the folder of the export "denseflow".
+        """
         stored = "flow.h5" if "flow.h5" in self._asked else "preview.h5"
         if stored in self._asked:
             with self._open_flow(stored, people) as flows:
@@ -291,13 +364,16 @@ class Extraction:
 
     @contextmanager
     def _open_flow(self, name: str, people: VideoPoses) -> Iterator[OpticalFlow]:
-        """Do what `video_flow` does, and keep the flows in a file."""
+        """Open the stored flow "flow.h5" or "preview.h5", and compute it first if necessary.
+
+        Within the `with` block, the yielded flows are read from that file.
+        """
         lazy = self._make_flow(name, people)
         source, pairs = lazy.source, lazy.pairs
 
         def write(path: Path) -> None:
             options = {"lossless": self._plan.flow.inference == "exact", **self._hardware}
-            # The header would describe more pairs than a preview has.
+            # A preview skips pairs of frames, so the header of all frames would not fit it.
             header = source.header if name == "flow.h5" else None
             flows = self._compute_in_chunks(name, lazy)
             write_flows(path, flows, self._make_provenance(name), header=header, **options)
@@ -307,6 +383,11 @@ class Extraction:
             yield OpticalFlow(replace(source, results=results), pairs)
 
     def _make_flow(self, name: str, people: VideoPoses) -> OpticalFlow:
+        """Set up the pose-guided flow for the file "flow.h5" or "preview.h5", without computing it.
+
+        The preview serves only the web page, so it has small frames, small crops, a faster fusion
+        of the flow candidates, and only about six pairs of frames per second.
+        """
         settings, step = self._plan.flow, 1
         header = self._select_frames(name).with_cuts(people.header.video.cuts)
         if name == "preview.h5":
@@ -317,12 +398,22 @@ class Extraction:
         return make_lazy_flow(self._video, header, people, settings, device, jobs)[::step]
 
     def _compute_in_chunks(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
-        """Compute the parts of a flow that are missing. Then yield all its pairs."""
+        """Compute a flow in chunks that are saved as checkpoints, and then yield all its pairs.
+
+        The computation resumes after the chunks that an interrupted run has saved.
+
+        Args:
+            name: The result for which the flow is computed, such as "flow.h5".
+            lazy: The flow, set up but not yet computed.
+
+        Yields:
+            The forward flow of each pair of frames, in pixels of the scaled frames.
+        """
         folder = self._results.open_checkpoints(name, **self._hardware)
         lossless = self._plan.flow.inference == "exact"
         files = {start: folder / f"{start}.h5" for start in range(0, len(lazy), _CHUNK_PAIRS)}
         if missing := list(dropwhile(lambda start: files[start].exists(), files)):
-            # All parts come from one loop, so that no core waits at the end of a part.
+            # All chunks come from one loop, so that no core is idle at the end of a chunk.
             with closing(lazy.source.read(lazy.pairs[missing[0] :])) as results:
                 for start in missing:
                     flows = (forward for (forward,) in islice(results, _CHUNK_PAIRS))
@@ -336,7 +427,10 @@ class Extraction:
                 yield from (chunk[t] for t in range(len(chunk)))
 
     def _list_links(self) -> list[str]:
-        """List the exports for the page. A folder stands for its files, if each frame has one."""
+        """List the files to which the web page links, as paths relative to the output folder.
+
+        An export with a file for each frame is represented by its folder. HDF5 files are left out.
+        """
         entries = self._results.entries
         files = [file for name in self._asked if name in entries for file in entries[name].files]
         paths = {re.sub(r"\b(flo|kitti|denseflow|openpose)/.*", r"\1/", file) for file in files}
@@ -344,7 +438,11 @@ class Extraction:
         return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))
 
     def _write_jpegs(self, people: VideoPoses, path: Path) -> None:
-        """Write denseflow's files from flow.h5, or else from parts that are deleted afterwards."""
+        """Write the export "denseflow", which stores the flow as JPEG images, into `path`.
+
+        The flow is read from flow.h5 if that file is up to date. Otherwise, it is computed in
+        temporary chunks, so that no large file remains.
+        """
         if self._results.is_current("flow.h5"):
             with self._open_flow("flow.h5", people) as stored:
                 return stored.save(path, "denseflow", bound=self._keys.bound)
@@ -353,7 +451,11 @@ class Extraction:
         export_flow(path, computed, flows.header, "denseflow", self._keys.bound)
 
     def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
-        """Describe the whole folder, as a later run may ask for a result that is only kept now."""
+        """Collect this video's values for the table videos.csv, such as its number of people.
+
+        The row also covers the results that are retained from earlier runs, with their warnings. A
+        later run may request one of them, and would then reuse this row.
+        """
         entries, retained = self._results.entries, self._results.list_retained()
         earlier = [message for name in retained for message in entries[name].warnings]
         row = {
@@ -367,18 +469,26 @@ class Extraction:
         return row
 
     def _summarise(self, digests: dict[Digest, str], row: ClipRow) -> Summary:
-        """Make the summary of a finished clip, with the present states of its input files."""
+        """Create the note that marks the folder as finished, after a last check of the inputs.
+
+        The note holds the content hashes `digests`, the video's `row` for videos.csv, and the
+        present sizes and dates of the inputs.
+        """
         video_state = read_video_state(self._task.video)
-        # The check comes second, so that no edit can hide behind the new state.
+        # The content is checked after the metadata is read, so that no edit goes unnoticed.
         self._video.check_unchanged()
         self._check_unchanged()
         return Summary(video_state, self._states, digests, row)
 
     def renew_summary(self) -> bool:
-        """Note the new states of a finished clip's files, such as after a move of the data set.
+        """Check whether the results are complete, and if so, record the inputs' present metadata.
+
+        After a data set is moved or copied, its videos have new paths and dates but the same
+        content. Recording these lets later runs skip the video without hashing it again.
 
         Returns:
-            Whether the clip is finished. It may be of any version.
+            Whether all requested results are up to date, so that `run` is not needed. Results of
+            another version of flowpose count as up to date here.
         """
         if not (self._task.folder / HIDDEN).is_dir():
             return False
@@ -392,7 +502,12 @@ class Extraction:
         return is_finished
 
     def _update(self, name: str, write: Callable[[Path], None]) -> Path:
-        """Make a result unless it is current. It is thrown away if its inputs change meanwhile."""
+        """Compute the result `name` with the function `write`, unless it is up to date.
+
+        If the video, a file of the user or flowpose itself changes during the computation, the new
+        result is discarded with an InputError. The method returns the result's path in the output
+        folder.
+        """
 
         def write_and_check(path: Path) -> None:
             write(path)
@@ -402,7 +517,11 @@ class Extraction:
         return self._results.update(name, write_and_check)
 
     def _check_unchanged(self) -> None:
-        """Code and weights are loaded when they are needed, so a later edit would reach them."""
+        """Raise an InputError if flowpose or a file of the user has changed since the run began.
+
+        Code and weights are loaded only when they are needed. After an edit, a result could thus be
+        computed with other files than its record states.
+        """
         remedy = "run the same command again"
         check(read_version() == VERSION, "flowpose", "updated while it was running", remedy)
         for path, earlier in self._hashes.items():
@@ -412,20 +531,25 @@ class Extraction:
                 self._states[path] = state
 
     def _select_frames(self, name: str) -> FramesHeader:
-        """Select the frames of flow.h5, or of preview.h5, which has those of the poses."""
+        """Select the frames and their size for the flow in the file "flow.h5" or "preview.h5".
+
+        By default, flow.h5 covers every frame. The preview covers the frames of the poses, at a
+        small size.
+        """
         if name == "flow.h5":
             return select_flow_frames(self._video, self._keys.frames, self._keys.max_side)
         frames = self._settings.frames.model_dump(exclude={"max_side", "jpeg"})
         return select_flow_frames(self._video, frames, _PREVIEW_SIDE_PX)
 
     def _make_provenance(self, name: str) -> Provenance:
-        """Make the attributes of an HDF5 file."""
+        """Describe the settings, inputs and software of a result, for its HDF5 attributes."""
         settings = self._keys.model_dump(mode="json", include=set(map(str, MADE_FROM[name])))
         record = self._results.make_record(name) | settings
         inputs, versions = {str(self._video.source): self._video.digest}, get_software_versions()
         return Provenance("flowpose", record, count_threads(), VERSION, inputs, versions)
 
     def _estimate_bytes(self) -> float:
+        """Estimate how much disk space the requested results will take, in bytes."""
         preview, flow = map(self._select_frames, ("preview.h5", "flow.h5"))
         for_page = _BYTES_AT_FLOW_SIZE["flow.h5"] * math.prod(preview.crop.size)
         for_page *= ("preview.h5" in self._asked) / _choose_preview_step(preview)
@@ -438,7 +562,11 @@ class Extraction:
 
 
 def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
-    """Write files of each person into the folder `people` beside a path. A failure is a warning."""
+    """Write the files `names`, such as "pose.bvh", for each person into people/<number>/.
+
+    The folder people/ is created beside `path`. If a person's pose cannot be written in a format,
+    that file is left out with a warning.
+    """
     for (number, person), name in product(people.items(), names):
         file = path.parent / "people" / str(number) / name
         try:
@@ -448,11 +576,19 @@ def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
 
 
 def _save_coco(people: VideoPoses, rgb: FramesHeader | None, path: Path) -> None:
-    """Write everybody's keypoints with `write_coco`. A video without people gets no file."""
+    """Write the 2D keypoints of all people as a COCO file, or nothing if there are no people.
+
+    `rgb` describes the images of the export "rgb", to which the file then refers. With None, the
+    file refers to the frames of the original video.
+    """
     if people:
         write_coco(path, *people.values(), rgb=rgb)
 
 
 def _choose_preview_step(header: FramesHeader) -> int:
-    """Choose the distance between the pairs of a preview. Slow motion is played slowly."""
+    """Choose n so that the web page's flow is computed for every n-th pair of frames.
+
+    The aim is about six flows per second of playback. The page plays a high-speed recording in slow
+    motion, so such a video gets more flows per recorded second.
+    """
     return max(1, round(header.fps / compute_slowdown(header.video.fps) / _PREVIEW_RATE_HZ))

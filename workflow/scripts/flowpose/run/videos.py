@@ -1,4 +1,9 @@
-"""Extracting many videos in worker processes (docs/data-set.md)."""
+"""Processing the videos of a data set in parallel worker processes.
+
+`extract_videos` is the public function. The workflow's rule `extract_shard` calls `extract_clips`
+for its share of the videos. Each worker processes one video at a time with `run/video.py`.
+docs/data-set.md is the user's guide.
+"""
 
 import logging
 import os
@@ -30,23 +35,36 @@ from flowpose.settings import ExtractionSettings
 from flowpose.settings.parts import WORKER_MB
 from flowpose.threads import choose_thread_variables
 
+# The environment variables of the worker processes.
 _WORKER_VARIABLES = {
     "TQDM_DISABLE": "1",
     # glibc then keeps the memory of freed arrays, and need not clear it for the next ones.
     "MALLOC_MMAP_THRESHOLD_": str(2**25),
     "MALLOC_TRIM_THRESHOLD_": str(2**28),
 }
-# The terminal names this many of the clips that fail, and of those that lose results.
+# The terminal shows at most this many errors, and this many notes about outdated results.
 _MAX_SHOWN = 10
-# A run stops if a model fails for this many clips before it has worked for any. A clip for which
-# one has failed before has this file, and does not count.
+# This marker file in a clip's folder says that a model has failed for the clip.
 _FAILED = f"{HIDDEN}/failed"
+# A run stops if a model fails for this many clips before it has worked for any. Clips that have the
+# marker file from an earlier run do not count.
 _MAX_FIRST_FAILURES = 5
 _STOPPED = f"a model has failed for the first {_MAX_FIRST_FAILURES} clips"
 
 
 class Outcome(NamedTuple):
-    """How the work on a clip has ended. `error` is empty if it is finished."""
+    """A worker's report on one video: whether it has succeeded, and what it has produced.
+
+    Attributes:
+        error: The error message, or an empty text if the video is finished.
+        may_be_the_model: Whether the cause of the error may be a network or a model rather than
+            this video, so that other videos would fail, too.
+        has_died: Whether the worker process has crashed or was killed, for example for lack of
+            memory.
+        has_people: Whether the worker has computed a pose for at least one person.
+        disk_mb: The size of the video's results in MB.
+        notes: Messages that say which earlier results were outdated or deleted, and why.
+    """
 
     error: str = ""
     may_be_the_model: bool = False
@@ -59,23 +77,43 @@ class Outcome(NamedTuple):
 def extract_videos(
     videos: Mapping[str, str], out: File, settings: Keys | None = None, *, overwrite: bool = False
 ) -> pd.DataFrame:
-    """Call `extract_video` on each clip that is new, changed or unfinished (docs/data-set.md).
+    """Estimate the poses and the optical flow of many videos in parallel, and write the results.
 
-    A clip that fails does not stop the others. The workers import your script again, so call this
-    below `if __name__ == "__main__":`.
+    This function does what the command `flowpose` does for a data set (docs/data-set.md). Each
+    video gets the files that `extract_video` writes. Only videos that are new, changed or
+    unfinished are processed. A video that fails does not stop the others, unless a model fails for
+    the first five videos.
+
+    The worker processes import your script again, so in a script, call this function below `if
+    __name__ == "__main__":`.
 
     Args:
-        videos: The result of `list_videos`, or a part of it.
-        out: The results of each clip go into the subfolder with its name.
-        settings: The keys of the command's `--config`. `jobs` is the number of workers.
-        overwrite: Whether to reuse nothing.
+        videos: The path of each video, by the name of its results, as `list_videos` returns them.
+        out: The output folder. It gets the table videos.csv, and a subfolder for each video's name.
+        settings: The keys that the command's `--config` file takes, as a dictionary. These are the
+            arguments of `video_poses`; the arguments `flow` and `max_side` of `video_flow`; `jobs`,
+            the number of worker processes; `exports`, a list of further formats such as "denseflow"
+            or "mmaction"; `page`, whether to write web pages, which by default happens only without
+            exports; `bound`, the limit of the flow in the export "denseflow"; and `labels`, a CSV
+            file with the classes for the export "mmaction".
+        overwrite: Whether to compute all results again.
 
     Returns:
-        The table videos.csv. Its column `error` is empty for a finished clip.
+        The table videos.csv, with a row for each video. The column `error` is empty for a finished
+        video, and holds the message for a failed one.
 
     Raises:
-        InputError: A setting or a label is not valid, or another file is in the way of a list.
+        InputError: A setting or a label is not valid, or one of your files has the name of
+            videos.csv or of a file for MMAction2.
         FlowposeError: The disk is full, or a download has failed.
+
+    Examples:
+        >>> import tempfile
+        >>> settings = {"frames": {"end": 0.1}, "page": False}
+        >>> with tempfile.TemporaryDirectory() as out:
+        ...     table = flowpose.steps.extract_videos({"demo": str(video)}, out, settings)
+        >>> table[["name", "frames", "error"]].values.tolist()
+        [['demo', 6, '']]
     """
     keys = ExtractionSettings.parse(settings or {})
     # This checks the settings, and downloads RAFT before the workers start.
@@ -90,7 +128,19 @@ def extract_videos(
 
 
 def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[str, Outcome]:
-    """Extract those of some clips that are not finished, and say how each of these has ended."""
+    """Process the unfinished videos among some clips of a data set in worker processes.
+
+    If a model fails for five clips before any clip has produced a pose, the remaining clips are
+    skipped, because they would probably fail, too.
+
+    Args:
+        data: All clips of the data set, with their settings.
+        names: The names of the clips to process. Clips that are already finished are skipped.
+        cores: The number of CPU cores that the workers share.
+
+    Returns:
+        The outcome of each clip that was not yet finished, by the clip's name.
+    """
     # After an update, a data set keeps its finished clips, because they may have taken days.
     rows = data.read_finished(names)
     status.info("Already finished: %d of %s.", len(rows), format_count(len(names), "video"))
@@ -102,7 +152,7 @@ def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[st
     if n_old := sum(summary.digests["version"] != VERSION for summary in summaries):
         message = "Another version of flowpose made %s. Where work remains, poses are recomputed."
         status.info(message, format_count(n_old, "clip"))
-    # The workers must not all download these at once.
+    # Download MediaPipe's networks now, so that the workers do not all do it at once.
     locate_mediapipe()
     n_workers = min(data.keys.jobs or _count_workers(data.keys, cores), len(tasks))
     variables = _WORKER_VARIABLES | choose_thread_variables(os.environ)
@@ -125,7 +175,10 @@ def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[st
 def _show_progress(
     results: Iterable[tuple[Task, Outcome | Death]], n_tasks: int
 ) -> Iterator[tuple[Task, Outcome]]:
-    """Show one bar, with the first errors and notes above it. A death becomes an outcome."""
+    """Pass on the workers' outcomes while showing a progress bar and the first errors and notes.
+
+    If a worker process has died, its clip gets an `Outcome` with the cause as its error.
+    """
     disk_mb, n_errors, n_notes = 0.0, 0, 0
     with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
         for n_done, (task, outcome) in enumerate(results, 1):
@@ -144,10 +197,12 @@ def _show_progress(
 
 
 def _has_failed(task: Task) -> bool:
+    """Tell whether a model or the worker process failed in the last attempt at this clip."""
     return (task.folder / _FAILED).exists()
 
 
 def _mark_failure(task: Task, outcome: Outcome) -> None:
+    """Create a clip's marker file if a model or the worker has failed, and otherwise remove it."""
     with suppress(OSError):
         if outcome.may_be_the_model:
             write_text(task.folder / _FAILED, outcome.error)
@@ -156,18 +211,26 @@ def _mark_failure(task: Task, outcome: Outcome) -> None:
 
 
 def _count_workers(keys: ExtractionSettings, cores: int) -> int:
-    """A large network gets one worker with all cores, as it may fill the memory or the GPU."""
+    """Choose the number of worker processes: one per core, as far as the free memory allows.
+
+    If the settings name a flow network, a pose model or another detector, there is only one worker,
+    because such a network may fill the memory or the GPU.
+    """
     if keys.has_other_network:
         return 1
     return max(1, min(cores, int(measure_free_memory() / 1e6 / WORKER_MB)))
 
 
 def _extract_clip(task: Task) -> Outcome:
-    """Extract one clip in a worker. Its warnings go into its summary, and are not shown."""
+    """Process one video in a worker process, and report any exception in the outcome.
+
+    Warnings are not printed. They are saved with the clip's results, and appear in videos.csv.
+    """
     logging.basicConfig(handlers=[logging.NullHandler()], force=True)
     extraction = None
     try:
         extraction = Extraction(task)
+        # The loaded networks serve the next clip, too, unless their files or the code change.
         keep_networks(extraction.digests | {"video": "", "title": "", "estimates": ""})
         has_people = not extraction.renew_summary() and bool(extraction.run())
         outcome = Outcome(has_people=has_people, disk_mb=ResultFolder(task.folder).measure_mb())
