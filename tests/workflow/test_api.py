@@ -29,6 +29,12 @@ from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 
 CLIP = f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
 FRAMES = {"rate": 10, "end": 0.5}
+MODULES_WITH_EXAMPLES = [
+    f"{package}.{path.stem}"
+    for package in ("api", "run")
+    for path in sorted(Path(flowpose.__path__[0], package).glob("*.py"))
+    if ">>> " in path.read_text()
+]
 
 
 @pytest.fixture(scope="module")
@@ -51,18 +57,7 @@ def demo(tmp_path_factory, downloads, shared_folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "name",
-    [
-        "api.clip",
-        "api.evaluation",
-        "api.guided",
-        "api.paper",
-        "api.video_poses",
-        "api.video_flow",
-        "people.person",
-    ],
-)
+@pytest.mark.parametrize("name", [*MODULES_WITH_EXAMPLES, "people.person"])
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
     result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)

@@ -2,6 +2,7 @@
 
 import doctest
 from importlib import import_module
+from operator import attrgetter
 from pathlib import Path
 
 import pytest
@@ -13,8 +14,11 @@ MODULES = [
     ".".join(path.relative_to(LIBRARY.parent).with_suffix("").parts)
     for path in sorted(LIBRARY.rglob("*.py"))
     # The examples of the API need a video: tests/workflow/test_api.py runs them.
-    if ">>> " in path.read_text() and path.parent.name != "api" and path.name != "person.py"
+    if ">>> " in path.read_text()
+    and path.parent.name not in ("api", "run")
+    and path.name != "person.py"
 ]
+PUBLIC_NAMES = [*flowpose.__all__, *(f"steps.{name}" for name in flowpose.steps.__all__)]
 
 
 @pytest.mark.parametrize("name", MODULES)
@@ -22,3 +26,9 @@ def test_examples_are_true(name):
     module = import_module(name)
     result = doctest.testmod(module)
     assert result.attempted and not result.failed
+
+
+@pytest.mark.parametrize("name", PUBLIC_NAMES)
+def test_each_public_name_has_an_example(name):
+    docstring = attrgetter(name)(flowpose).__doc__
+    assert doctest.DocTestParser().get_examples(docstring)
