@@ -88,10 +88,10 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
     Raises:
         InputError: A setting is not valid, or has no effect together with the others.
     """
-    video_keys = select_video_keys(dict(keys))
-    video_keys |= {"frames": parse_selection(keys.frames), "crop": keys.crop or "person"}
     # Each chosen person gets their own value of `person` later.
-    video = parse_video(**video_keys | {"person": "largest"})
+    video_keys = select_video_keys(dict(keys, person="largest"))
+    video_keys |= {"frames": parse_selection(keys.frames), "crop": keys.crop or "person"}
+    video = parse_video(**video_keys)
     estimator = parse_part("estimator", keys.estimator, EstimateSettings)
     refinement = parse_part("refinement", keys.refinement, PoseSettings)
 
