@@ -51,7 +51,7 @@ def video_poses(
             values are from 0 to 255, or are floats from 0 to 1.
         people: The maximum number of people per frame who get a pose, beginning with the main
             person. A person's track is taken whole, so more people may overlap for a while. The
-            default is five, and also leaves out spectators who only stand by.
+            default is five, and also leaves out spectators, who are small and hardly move.
         person: Estimate the pose of only the person with this number, counted from 1.
         heights: The body heights of person 1, person 2 and so on, in m. They give the poses their
             true scale. With `person`, give only that person's height.
