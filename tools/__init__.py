@@ -7,6 +7,7 @@ Run a program from the root of the repository, as in `python -m tools.generate`.
 * `result_tables` writes the results of an experiment into the docs (`make results-*`).
 * `results_page` describes the result files of the demo.
 * `animation` draws the README's animation (`make animation`).
+* `flow_figure` draws the README's comparison of two flows (`make flow-figure`).
 * `h36m_demo` builds a miniature of Human3.6M (`make h36m-demo`).
 * `site_files` is a hook that tells MkDocs which files the website has (`make site`).
 * `pages` has the shared functions that put a table into a Markdown page.
