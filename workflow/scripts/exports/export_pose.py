@@ -1,4 +1,7 @@
-"""Export a method's pose in one video, in the format that the output's file name selects."""
+"""Snakemake script that exports the 3D pose of one video to a file such as pose.bvh.
+
+The name of the output file determines the format.
+"""
 
 from flowpose.people.person import read_person
 from jobs import job

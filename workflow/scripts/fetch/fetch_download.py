@@ -1,4 +1,7 @@
-"""Fetch one download of the config, such as weights or estimates, and write its manifest."""
+"""Snakemake script that downloads one resource named in the config, such as network weights.
+
+It also writes a checksum file that lists the downloaded files.
+"""
 
 from pathlib import Path
 

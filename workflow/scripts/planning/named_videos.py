@@ -1,6 +1,7 @@
-"""The sequences of a config that names a video, a folder of videos, or a table of videos.
+"""Build the workflow's list of videos from one video, a folder of videos, or a table of videos.
 
-The functions return the entries for the config key `sequences`, which are validated afterwards.
+The config calls a video with its settings a sequence. The functions return the value for the config
+key `sequences`, which the caller then validates.
 """
 
 import csv
@@ -19,16 +20,17 @@ from flowpose.io.video.search import list_sequences
 def check_same_video(video: str, earlier: str, results: str) -> None:
     """Prevent a video from overwriting the results of a different video with the same file name.
 
-    For example, `a/clip.mp4` and `b/clip.mp4` would both be saved as the sequence `clip`. Call this
-    function if the content of a sequence's video has changed.
+    For example, `a/clip.mp4` and `b/clip.mp4` would both get the results folder `clip`. Call this
+    function if a video's content differs from the one that the saved results were computed from.
 
     Args:
         video: The path of the video in the current config.
         earlier: The path of the video from which the existing results were computed.
-        results: The sequence's folder of results.
+        results: The folder of the existing results.
 
     Raises:
-        InputError: The paths differ, the sequence is named after both files, and it has results.
+        InputError: The two paths differ, but both give the name of the results folder, and that
+            folder already has results.
     """
     names = {name_sequence(video), name_sequence(earlier), Path(results).name}
     if video != earlier and len(names) == 1 and any(Path(results).glob("*.h5")):
@@ -38,19 +40,21 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
 
 
 def sequences_from_videos(path: str, keys: Mapping[str, Any]) -> dict[str, Any]:
-    """Create a sequence entry for each video in a folder, or for a single video.
+    """Create the config entry of each video in a folder, or of a single video.
 
     Args:
         path: The value of the config key `videos`: a video, a folder of videos, or a folder of
             images.
-        keys: Additional keys for single videos, by sequence name, from the config key `sequences`.
+        keys: Further settings for individual videos, by the video's name. They come from the config
+            key `sequences`.
 
     Returns:
-        The keys of each sequence, by a name that is derived from the video's file name.
+        The settings of each video, by a name that is derived from its file name, such as `{"walk":
+        {"video": "clips/walk.mp4"}}`.
 
     Raises:
-        InputError: There is no video, two videos have the same name, or `keys` names an unknown
-            video.
+        InputError: There is no video, two videos have the same name, or `keys` has a name that
+            matches no video.
     """
     videos = list_sequences(str(Path(path).expanduser()))
     sequences: dict[str, Any] = {name: {"video": video} for name, video in videos.items()}
@@ -63,17 +67,19 @@ def sequences_from_videos(path: str, keys: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
-    """Read sequence entries from a tab-separated table with one row per sequence.
+    """Read the list of videos to process, with their settings, from a tab-separated table.
 
-    The columns are the config keys of a sequence, with dots for nested keys, as in `truth.file`.
-    The optional column `sequence` has the name, which defaults to the video's file name. Lists are
-    written in brackets. Empty cells and the column `note` are ignored.
+    Each row describes one video, which the config calls a sequence. Each column heading is a config
+    key, with dots for nested keys, as in `truth.file`. The optional column `sequence` gives the
+    video a name; the default is its file name. Lists are written in brackets. Empty cells and the
+    column `note` are ignored.
 
     Args:
         table: The path of the table.
 
     Returns:
-        The keys of each sequence, by name. All values are still strings.
+        The settings of each video as nested dictionaries, by its name. All values are still
+        strings.
 
     Raises:
         InputError: The file is missing or empty, lacks the column `video`, has a row with too many

@@ -1,4 +1,8 @@
-"""Checks before a run's first job: for a missing GPU, and for settings that may be mistakes."""
+"""Checks that run before the Snakemake workflow starts its first job.
+
+They stop a run that would take hours because there is no GPU, and warn of settings that are
+probably mistakes.
+"""
 
 from collections.abc import Collection, Mapping
 from pathlib import Path
@@ -14,14 +18,15 @@ NO_GPU_ON_CLUSTER = (
 
 
 def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> None:
-    """Stop a run without a GPU early, if its exact-mode finetunings would take hours in total.
+    """Raise an error before a run without a GPU if finetuning RAFT would take hours.
 
-    Only finetunings whose results do not exist yet are counted.
+    Only finetunings with `mode: exact` are counted, which follow the original, slow training
+    recipe. Those whose results already exist are left out.
 
     Args:
-        dataset: The sequences and the methods of the config.
-        finetunings: The names of the finetuning presets that the run's targets need. Presets in the
-            fast mode are ignored.
+        dataset: The videos of the config, and the methods to run on them.
+        finetunings: The names of the entries under the config key `finetunings` that this run
+            needs.
 
     Raises:
         InputError: The estimated processor time is more than two hours.
@@ -42,17 +47,20 @@ def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> N
 
 
 def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
-    """List warnings about settings that are valid, but probably not what the user intended.
+    """List warnings about config settings that are valid, but probably not what the user intended.
 
-    There are two cases: the frames follow a pose estimator that no method uses, or the user defines
-    a preset (a named group of settings, such as `flows.mine`) that no method selects.
+    There are two cases:
+
+    * The video is cropped around the keypoints of a pose estimator (the key `follow`) that is not
+      otherwise used in the run.
+    * The user has defined a named group of settings, such as `flows.mine`, that nothing selects.
 
     Args:
-        dataset: The sequences and the methods of the config.
-        values: The config keys as the user wrote them, without the built-in presets.
+        dataset: The videos of the config, and the methods to run on them.
+        values: The config as the user wrote it, without flowpose's built-in groups of settings.
 
     Returns:
-        The messages to print before the first job.
+        The messages to print before the workflow starts.
     """
     study, sequences = dataset.study, dataset.sequences.values()
     estimators = dataset.estimators

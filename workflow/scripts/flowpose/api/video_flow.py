@@ -150,10 +150,11 @@ def video_flow(
 def _get_cuts(
     video: Snapshot, frames: range, poses: VideoPoses | None, settings: VideoSettings
 ) -> Sequence[int]:
-    """Return the first frame after each cut in the part of a video whose flow is computed.
+    """Return the frame numbers at which a new shot begins, so that no flow spans a scene cut.
 
-    The cuts that were found for `poses` are reused if the poses' part of the video contains
-    `frames`. Otherwise, the cuts are detected, or are taken from `settings`.
+    `frames` are the frames whose optical flow is wanted. If the pose estimation (`poses`) has
+    covered them, its cuts are reused. If not, the user's list `settings.cuts` is used, or the cuts
+    are detected if that setting is "auto".
     """
     if poses is not None and frames[0] in poses.span and frames[-1] in poses.span:
         return poses.header.video.cuts
@@ -162,10 +163,11 @@ def _get_cuts(
 
 
 def _count_jobs(header: FramesHeader, backward: bool) -> int:
-    """Choose how many pairs of frames to compute in parallel, from the cores and the free memory.
+    """Choose for how many frame pairs the optical flow is computed in parallel.
 
-    The memory of a pair grows with the size of the frames in `header`, and with `backward`, which
-    says whether the backward flow is computed, too.
+    The number is limited by the CPU cores and by the free memory. A pair needs more memory if the
+    frames are large (`header` has their size), and if the backward flow is computed, too
+    (`backward`).
     """
     pair_bytes = (1 + backward) * _PAIR_BYTES + _PAIR_BYTES_PER_PX * math.prod(header.crop.size)
     return max(1, min(count_cores(), int(_MEMORY_FRACTION * measure_free_memory() / pair_bytes)))
@@ -174,12 +176,14 @@ def _count_jobs(header: FramesHeader, backward: bool) -> int:
 def parse_video_flow(
     flow: FlowLike, network: Module | None = None, jobs: int | None = None
 ) -> FlowSettings:
-    """Validate the flow estimator for a whole video, and check that its files exist.
+    """Validate the arguments of `video_flow` that choose the optical flow estimator.
+
+    This also checks that the files of a flow network, such as its weights, exist.
 
     Args:
-        flow: The name of a preset such as "dis", a dictionary, or `FlowSettings`. If only keys
-            about the guidance by the pose are set, such as `crop_area_px`, the estimator is dense
-            inverse search.
+        flow: The name of an estimator such as "dis" or "raft", a dictionary of settings, or
+            `FlowSettings`. If the settings only say how poses improve the flow, as `crop_area_px`
+            does, the estimator is dense inverse search.
         network: The user's PyTorch module, which replaces the model that `flow` names, or None.
         jobs: The number of pairs of frames to compute in parallel, if the user has set it.
 
@@ -217,8 +221,8 @@ def select_flow_frames(
         max_side: The limit for the longer side of the frames in pixels, or None for the full size.
 
     Returns:
-        The numbers and the times of the selected frames, with the scaling of the whole image as
-        their crop.
+        The frame numbers and timestamps of the selected frames. The field `crop` scales the whole
+        image to the chosen size, and cuts nothing off.
 
     Raises:
         InputError: Fewer than two frames are selected, or a side would be below 16 pixels.
@@ -243,21 +247,22 @@ def make_lazy_flow(
     jobs: int | None,
     network: Module | None = None,
 ) -> OpticalFlow:
-    """Set up the pose-guided optical flow of a video, so that it is computed when it is read.
+    """Set up a video's optical flow as a lazy sequence, which computes flows when they are read.
 
-    Each iteration over the result loads its own flow estimator, so that several loops can run side
-    by side. Reading raises an InputError if the video or a file of the network has changed since
-    this call.
+    The poses of `people` are used to improve the flow on their bodies. Each loop over the result
+    loads its own flow estimator, so several loops can run at the same time. Reading raises an
+    InputError if the video or one of the flow network's files has changed since this call.
 
     Args:
         video: The opened video, which can tell whether its file has changed since.
-        header: The frames whose flow is wanted, their size, and the cuts.
-        people: The people whose poses guide the flow, or None for a flow without guidance.
-        settings: The flow estimator, and how the poses guide it.
+        header: The frame numbers to process, the size to scale the frames to, and the scene cuts.
+        people: The people with their poses, or None to compute the flow without poses.
+        settings: Which flow estimator is used, and how the poses improve its flow.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
         jobs: The number of pairs of frames that dense inverse search computes in parallel. None
             chooses it from the cores and the free memory.
-        network: The user's PyTorch module, which is copied now, or None.
+        network: The user's own flow network as a PyTorch module, or None. It is copied during this
+            call.
 
     Returns:
         The flows in pixels of the original video. None has been computed yet.

@@ -74,7 +74,10 @@ def check_data(
 
 
 def _score_initial_estimate(files: SequenceFiles, threads: int) -> Scores:
-    """Read one sequence's keypoints, 3D poses and labels, and score the unrefined poses."""
+    """Compute the errors of one video's initial 3D pose estimates against its ground truth.
+
+    The 2D keypoints, the 3D poses and the ground-truth joints are read from the paths in `files`.
+    """
     video, settings = rotate_video(files.video, files.settings.rotate), files.settings
     used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
     found = read_files({"keypoints": files.keypoints, "pose": files.pose}, used, video)

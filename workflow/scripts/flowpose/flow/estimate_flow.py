@@ -1,6 +1,6 @@
 """Estimate the dense optical flow of a whole sequence, with a network or by dense inverse search.
 
-The result is the initial flow, which the paper's method and the guided method then improve.
+No poses are used here. Later steps improve this initial flow with the help of the people's poses.
 """
 
 from collections.abc import Iterator

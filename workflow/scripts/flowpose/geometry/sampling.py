@@ -12,12 +12,13 @@ from flowpose.geometry.frames import CropTransform, TrackingCrop
 def compensate_crop_motion(flow: Flow, transform: CropTransform | TrackingCrop, t: int) -> Flow:
     """Remove from an optical flow the apparent motion that a moving crop causes.
 
-    If the frames are cut out by a crop that follows a person, the static background has a flow,
-    too. After this function, everything that is static in the video has a flow of zero.
+    If the frames are cropped by a window that follows a person, even the static background seems to
+    move. In the result, everything that is static in the video has a flow of zero.
 
     Args:
-        flow: The flow from frame t to frame t + 1 in pixels of the frames, shape (H, W, 2).
-        transform: The crop of the frames. With a fixed crop, `flow` itself is returned.
+        flow: The flow from frame t to frame t + 1 in pixels of the cropped frames, shape (H, W, 2).
+        transform: How each frame was cropped from the video. If the crop does not move, `flow` is
+            returned unchanged.
         t: The index of the first frame of the pair.
 
     Returns:

@@ -136,34 +136,35 @@ def apply_homography(
 
 
 def flow_to_frames(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
-    """Convert the vectors of a flow from pixels of the original video to pixels of the frames.
+    """Convert flow vectors from pixels of the full video to pixels of the cropped, scaled frames.
 
-    The frames are the cropped and scaled images. Only the vectors change, and the field is not
-    resampled. If the crop moves, the apparent motion that it causes is added. `flow_to_video` is
-    the inverse.
+    Only the vectors change, and the field is not resampled. If the crop window moves, the apparent
+    motion that it causes is added. `flow_to_video` is the inverse.
 
     Args:
         flow: The motion in pixels of the original video, given at each pixel of frame t, shape (H,
             W, 2).
-        crop: The crop and scale of the frames.
+        crop: How each frame was cropped and scaled from the original video.
         t: The index of the first frame of the pair.
 
     Returns:
-        The flow from frame t to frame t + 1 in pixels of the frames, shape (H, W, 2).
+        The flow from frame t to frame t + 1 in pixels of the cropped and scaled frames, shape (H,
+        W, 2).
     """
     scale = np.array(crop.at(t + 1).scale, np.float32)
     return np.asarray(flow * scale + _compute_crop_motion(flow, crop, t))
 
 
 def flow_to_video(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
-    """Convert the vectors of a flow from pixels of the frames to pixels of the original video.
+    """Convert flow vectors from pixels of the cropped, scaled frames to pixels of the full video.
 
-    The frames are the cropped and scaled images. Only the vectors change, and the field is not
-    resampled. If the crop moves, the apparent motion that it causes is removed.
+    Only the vectors change, and the field is not resampled. If the crop window moves, the apparent
+    motion that it causes is removed.
 
     Args:
-        flow: The flow from frame t to frame t + 1 in pixels of the frames, shape (H, W, 2).
-        crop: The crop and scale of the frames.
+        flow: The flow from frame t to frame t + 1 in pixels of the cropped and scaled frames, shape
+            (H, W, 2).
+        crop: How each frame was cropped and scaled from the original video.
         t: The index of the first frame of the pair.
 
     Returns:
@@ -173,9 +174,10 @@ def flow_to_video(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flo
 
 
 def _compute_crop_motion(like: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
-    """Compute the apparent flow from frame t to frame t + 1 that the crop's own movement causes.
+    """Compute the apparent flow from frame t to t + 1 that a moving crop window causes.
 
-    The result is in pixels of the frames, and zero for a fixed crop. `like` gives only its shape.
+    This is the flow that a static scene would have, in pixels of the cropped and scaled frames. It
+    is zero if the window does not move. The argument `like` only sets the shape of the result.
     """
     grid = pixel_grid(like.shape[:2])
     return np.asarray(crop.to_next_frame(t, grid) - grid, np.float32)

@@ -1,6 +1,6 @@
-"""Refinement of a pose by minimising the paper's energy with the Adam optimiser.
+"""Refine a pose with the Adam optimiser, as in "Bootstrapping Human Optical Flow and Pose".
 
-This module runs the optimisation for `refine_pose_paper`, and `energy` defines the objective.
+The module `energy` defines the objective of that paper, and this module minimises it.
 `refine_joints_3d` refines 3D joints together with their camera. `refine_joints_2d` refines 2D
 keypoints that have no 3D pose, as the authors did on Sintel (docs/paper.md, sections 5 and 12).
 """
@@ -40,11 +40,12 @@ def refine_joints_3d(
     settings: PaperSettings,
     progress: Progress = iter,
 ) -> Pose:
-    """Refine a 3D pose and its weak-perspective camera so that the joints follow the flow.
+    """Refine a 3D pose sequence and its weak-perspective camera to agree with the optical flow.
 
-    Adam minimises the paper's energy over the joints and cameras of all frames at once. The energy
-    also keeps the joints smooth, near the initial estimate and near the detected keypoints. If the
-    estimate has no weak-perspective camera, one is first fitted to its 2D and 3D joints.
+    This is the pose optimisation of the paper "Bootstrapping Human Optical Flow and Pose". Adam
+    minimises an energy over the joints and cameras of all frames at once. The energy also keeps the
+    joints smooth, near the initial estimate and near the detected keypoints. If the estimate has no
+    weak-perspective camera, one is first fitted to its 2D and 3D joints.
 
     Args:
         estimate: The initial pose in T frames. It is both the starting point and the prior.
@@ -124,8 +125,8 @@ def refine_joints_2d(
 ) -> Pose:
     """Refine 2D keypoints so that they follow the optical flow and stay near their detections.
 
-    This is the paper's refinement for sequences without a 3D pose, which the authors used on
-    Sintel.
+    The paper "Bootstrapping Human Optical Flow and Pose" uses this refinement for videos without a
+    3D pose, such as those of Sintel.
 
     Args:
         estimate: A pose in T frames that was made from 2D keypoints alone. The keypoints to refine
@@ -183,8 +184,8 @@ def _minimize(
         progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
 
     Returns:
-        The optimised variables, the loss before each step, and each term's value at the first and
-        the last step.
+        Three things: the optimised variables, the total loss before each step, and the value of
+        each loss term at the first and at the last step.
 
     Raises:
         InputError: The loss is not finite.
@@ -242,7 +243,8 @@ def _create_adam(
 def _has_converged(losses: list[float]) -> bool:
     """Check whether the loss, rounded to four decimals, has not changed for ten optimiser steps.
 
-    This is the stopping rule of the paper's authors. `losses` lists the loss of every step so far.
+    This is the stopping rule of the authors of "Bootstrapping Human Optical Flow and Pose".
+    `losses` lists the loss of every step so far.
     """
     if len(losses) <= _STOP_PATIENCE:
         return False

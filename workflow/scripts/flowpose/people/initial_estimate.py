@@ -35,12 +35,13 @@ _FILLED_CONFIDENCE = 0.5
 
 
 class GivenPose(NamedTuple):
-    """The 3D pose that an estimator has supplied for one person in T frames, before it is placed.
+    """A pose estimator's 3D pose of one person in T frames, before its root translation is fitted.
 
     Attributes:
-        rows: The estimator's output for this person, with its `source` and its `axes`.
-        joints_3d: The METRO_14 joints in the estimator's own axes, with their gaps interpolated, m,
-            shape (T, 14, 3).
+        rows: The estimator's output for this person, including the name of its file or model
+            (`source`) and its coordinate system (`axes`).
+        joints_3d: flowpose's 14 joints in metres, in the estimator's coordinate system, shape (T,
+            14, 3). Gaps are interpolated.
         joints_2d: The estimator's own 2D joints, or the projected pose if it has none, in px of the
             cropped and scaled frames, shape (T, 14, 2).
         jumps: The frames in which the pose changes its position or size impossibly fast.
@@ -53,13 +54,16 @@ class GivenPose(NamedTuple):
 
 
 class PoseFit(NamedTuple):
-    """A person's 3D pose in front of the camera, before outlier frames are marked.
+    """A person's 3D pose sequence, positioned in camera coordinates to match its 2D joints.
+
+    This is an intermediate result of `assemble_pose`: outlier frames are not yet marked.
 
     Attributes:
-        pose: The pose. Its `missing` frames are those without an estimate.
+        pose: The 3D pose. `pose.missing` lists the frames that had no estimate.
         keypoints: The detected 2D keypoints, in px of the cropped and scaled frames.
-        placement: The fitted position of the pose, and the frames in which the fit has failed.
-        given: The estimator's 3D pose, or None if the pose was lifted from the keypoints.
+        placement: The fitted root translation, and the frames in which the fit has failed.
+        given: The 3D pose as a pose estimator supplied it. None if the 3D pose was instead
+            predicted from the 2D keypoints.
     """
 
     pose: Pose
@@ -69,10 +73,13 @@ class PoseFit(NamedTuple):
 
 
 class Assembly(NamedTuple):
-    """A person's initial pose and keypoints, with the intermediate results that are to be checked.
+    """A person's initial 3D pose and 2D keypoints, as `assemble_pose` returns them.
+
+    `fit` and `jumps` are intermediate results, from which `check_estimates` judges whether the
+    input is plausible.
 
     Attributes:
-        pose: The 3D pose, without feet. Outlier frames count as `missing`.
+        pose: The 3D pose, without heels and toes. Outlier frames are listed in `pose.missing`.
         keypoints: The 2D keypoints in px of the cropped and scaled frames. They have the confidence
             0 in outlier frames.
         fit: The pose and the keypoints before the outlier frames were marked.
@@ -86,25 +93,26 @@ class Assembly(NamedTuple):
 
 
 def assemble_pose(person: People, poses: People | None, header: FramesHeader) -> Assembly:
-    """Combine one person's 2D keypoints and 3D poses into the initial estimate for a sequence.
+    """Build the initial 3D pose sequence of one person from their 2D keypoints and 3D estimates.
 
-    Both are converted to the 14 joints of METRO_14. Gaps in the pose are interpolated, the pose is
-    placed in front of the camera, and outlier frames are marked. This function does not judge
-    whether the input is plausible: pass its result to `check_estimates` before using it.
+    Both are converted to flowpose's 14-joint skeleton (METRO_14). Gaps in the pose are
+    interpolated, the pose is translated so that it projects onto the 2D joints, and outlier frames
+    are marked. This function does not judge whether the input is plausible: pass its result to
+    `check_estimates` before using it.
 
     Args:
         person: The 2D keypoints of one person, with at most one row for each frame.
         poses: The 3D poses of the same person. If None, flowpose's lifting network predicts the 3D
             pose from the keypoints.
-        header: The frames that are processed, with their crop and their camera.
+        header: The metadata of the processed frames: their numbers, crop and camera intrinsics.
 
     Returns:
-        The pose in m, the keypoints in px of the cropped and scaled frames, and the intermediate
-        results that the checks need.
+        The pose in m, the keypoints in px of the cropped and scaled frames, and intermediate
+        results for `check_estimates`.
 
     Raises:
-        InputError: The keypoints or the poses are in none of the frames, or the poses lack one of
-            the 14 joints throughout.
+        InputError: None of the processed frames has keypoints, none has a 3D pose, or one of the 14
+            joints is missing from all 3D poses.
     """
     check_any_frame(person, header)
     fit = _fit_given_pose(person, poses, header) if poses else _lift_keypoints(person, header)
@@ -134,10 +142,11 @@ def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
 
 
 def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> PoseFit:
-    """Place an estimator's 3D pose in front of the camera, so that it projects onto 2D joints.
+    """Find where an estimated 3D pose is in camera coordinates, by fitting it to 2D joints.
 
-    These 2D joints are the estimator's own if it has any, and otherwise the keypoints of `person`.
-    A pose in the axes of the world is first rotated into the axes of the camera.
+    `poses` is the output of a 3D pose estimator. If that output includes 2D joints, the pose is
+    fitted to them. If not, it is fitted to the 2D keypoints in `person`. A pose in world
+    coordinates is first rotated into camera coordinates.
     """
     poses, camera = select_pose_rows(poses, header), PinholeCamera.from_header(header)
     check_any_frame(poses, header)
@@ -177,9 +186,10 @@ def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> Pose
 
 
 def _mark_bad_frames(pose: Pose, jumps: Jumps) -> Pose:
-    """Mark the frames in which a person jumps impossibly far as missing in a copy of their pose.
+    """Return a copy of a pose in which the frames with impossibly large jumps are marked missing.
 
-    The joints in these frames stay unchanged, so the initial estimate is scored with its outliers.
+    The joint positions in these frames are kept, so that an evaluation of this unrefined pose still
+    counts their errors.
     """
     bad_frames = tuple(np.flatnonzero(jumps.is_bad).tolist())
     missing = tuple(sorted({*pose.missing, *bad_frames}))
@@ -187,14 +197,16 @@ def _mark_bad_frames(pose: Pose, jumps: Jumps) -> Pose:
 
 
 def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
-    """Fill frames that have no keypoints at all with the pose estimator's own 2D joints.
+    """Fill the frames in which a keypoint detector found nothing with a 3D estimator's 2D joints.
 
-    Without them, the lifting network would hold the last pose that has keypoints. Only joints that
-    the keypoint detector finds in some other frame are filled, and they get the confidence 0.5.
+    The keypoints later go into a 2D-to-3D lifting network, whose pose would freeze during such a
+    gap. The filled keypoints get the confidence 0.5. A joint that the detector never finds in any
+    frame is not filled.
 
     Args:
         keypoints: The detected keypoints in px of the cropped and scaled frames.
-        pose_2d: The pose estimator's 2D joints in the same px, shape (T, 14, 2); NaN if missing.
+        pose_2d: The 3D pose estimator's 2D joints in the same pixels, shape (T, 14, 2); NaN if
+            missing.
     """
     is_detected = keypoints.confidence > 0
     is_filled = ~is_detected.any(1, keepdims=True) & is_detected.any(0) & is_finite(pose_2d)

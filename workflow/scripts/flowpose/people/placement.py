@@ -47,7 +47,8 @@ class Placement(NamedTuple):
             interpolated in frames without a solution, and NaN if no frame has one.
         targets: The 2D joints to which the pose was fitted, in px of the cropped and scaled frames.
         is_solved: The mask of the frames in which a position was found, shape (T,).
-        source: The files or models of the pose and of the 2D joints, for messages.
+        source: The names of the files or models that the pose and the 2D joints came from, for
+            error messages.
     """
 
     translation: Vectors
@@ -57,7 +58,10 @@ class Placement(NamedTuple):
 
     @property
     def is_failed(self) -> FrameMask:
-        """The mask of the frames in which no position fits, although they have enough 2D joints."""
+        """The mask of the frames in which no position of the 3D pose fits its 2D joints.
+
+        Frames with fewer than seven detected 2D joints do not count as failures.
+        """
         n_keypoints = (self.targets.confidence > 0).sum(1)
         return np.asarray(~self.is_solved & (n_keypoints >= _MIN_KEYPOINTS_FOR_TRANSLATION))
 
@@ -86,18 +90,20 @@ def turn_from_crop_camera(
 
 
 def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, poses: People) -> None:
-    """Check that a 3D pose is not mirrored, and that it has the axes which the user has stated.
+    """Check that a 3D pose is not mirrored, and is in the coordinate system the user has declared.
 
-    One rotation is fitted for all frames, so that the rotated pose projects onto its 2D joints. If
-    the pose is in the axes of the camera, this rotation should be small: above 8 degrees, there is
-    a warning. A pose with `axes: world` may need any rotation.
+    One rotation is fitted for all frames, so that the rotated pose projects onto its 2D joints. For
+    a pose declared to be in camera coordinates, this rotation should be small, and more than 8
+    degrees give a warning. For a pose declared with `axes: world`, any rotation is accepted.
 
     Args:
-        joints_3d: The METRO_14 joints in the estimator's own axes, m, shape (T, 14, 3).
+        joints_3d: The 14 joints in metres, in the coordinate system in which the pose estimator
+            gave them, shape (T, 14, 3).
         pixels: The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2); NaN where
             undetected.
-        header: The frames that are processed, with their camera.
-        poses: The source of the pose. Its `axes` are checked, and messages name its `source`.
+        header: The metadata of the processed frames, with the camera's intrinsics.
+        poses: The estimator's output. `poses.axes` is the declared coordinate system, and
+            `poses.source` is the name to show in messages.
 
     Raises:
         InputError: The pose is mirrored, or must be rotated by 45 degrees or more.
@@ -129,16 +135,17 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
 def warn_of_turning_camera(
     background: BackgroundFlow | None, header: FramesHeader, where: str
 ) -> None:
-    """Warn if the camera pans or tilts by more than 8 degrees although the pose has `axes: world`.
+    """Warn if the camera pans or tilts by more than 8 degrees, for a pose in world coordinates.
 
-    Such a pose is brought into the camera's axes by one rotation for the whole sequence, which is
-    only right for a still camera. Call this function only for such poses.
+    Call this function only if the user has declared the 3D pose with `axes: world`. Such a pose is
+    converted to camera coordinates by one rotation for the whole video, which is right only for a
+    static camera.
 
     Args:
-        background: The optical flow of the background, which shows how the camera turns. If None,
-            nothing is tested.
-        header: The frames selected for processing, with the camera's intrinsics.
-        where: The file or the model of the pose, for the message.
+        background: The motion of the image background, from which the camera's rotation is
+            estimated. If None, nothing is checked.
+        header: The metadata of the processed frames, with the camera's intrinsics.
+        where: The name of the file or model that the pose came from, for the warning.
     """
     if background is None:
         return
@@ -179,12 +186,16 @@ def fit_root_translation(
 
 
 def report_placement(placement: Placement, header: FramesHeader, *, strict: bool) -> None:
-    """Warn of the frames in which no position of a 3D pose fits its 2D joints.
+    """Warn or raise an error if a 3D pose could not be positioned to match its 2D joints.
+
+    `fit_root_translation` looks for the position in each frame. A warning lists the frames in which
+    it found none.
 
     Args:
         placement: The result of `fit_root_translation`.
-        header: The frames that are processed. Messages use their numbers in the video.
-        strict: Whether the fit must succeed in more frames than it fails in. Otherwise, one
+        header: The metadata of the processed frames, which gives the frame numbers for the
+            messages.
+        strict: If True, the fit must succeed in more frames than it fails in. If False, one
             successful frame is enough.
 
     Raises:

@@ -23,11 +23,12 @@ _MIN_DISTANCE_M = 1e-6
 def retarget_pose(
     given: Points3D, skeleton: Skeleton, estimate: Pose, refined: Pose, time: Times
 ) -> Points3D:
-    """Apply the corrections that a refinement made to 14 joints to the estimator's full skeleton.
+    """Transfer the refinement of a 14-joint pose to the pose estimator's original, full skeleton.
 
-    Each joint first gets the same repairs as its limb, such as undoing a left/right swap. It is
-    then rotated and scaled with the whole body, and shifted like the nearest of the 14 METRO_14
-    joints. Frames without an estimate are interpolated.
+    flowpose refines only 14 joints (METRO_14), whereas an estimator may give more, such as 17 or
+    33. First, the left/right swaps and depth flips that the refinement has found are undone in the
+    full skeleton. The skeleton is then rotated and scaled onto the refined pose. Finally, each
+    joint is shifted like the nearest of the 14 joints. Frames without an estimate are interpolated.
 
     Args:
         given: The estimator's original joints in m, shape (T, J, 3); NaN where they are missing.
@@ -65,10 +66,11 @@ def retarget_pose(
 
 
 def _measure_distances(joints: Points3D, skeleton: Skeleton) -> Float[np.ndarray, "J 14"]:
-    """Measure how far each joint of a skeleton is from each of the 14 METRO_14 joints.
+    """Measure the distance from each joint of a skeleton to each of flowpose's 14 standard joints.
 
-    The result is the median over the frames in m, shape (J, 14). It is infinite for a pair of
-    joints that is never known.
+    The 14 joints (METRO_14) are derived from `joints` themselves. The result is the median over the
+    frames in metres, shape (J, 14). It is infinite if two joints are never both known in the same
+    frame.
     """
     distances = norm(joints[:, :, None] - convert_joints(joints, skeleton, METRO_14)[:, None])
     return np.asarray(np.ma.median(np.ma.masked_invalid(distances), axis=0).filled(np.inf))
@@ -77,10 +79,11 @@ def _measure_distances(joints: Points3D, skeleton: Skeleton) -> Float[np.ndarray
 def _repair(
     joints: Points3D, skeleton: Skeleton, repairs: Repairs, distances: Float[np.ndarray, "J 14"]
 ) -> Points3D:
-    """Undo in a full skeleton the left/right swaps and depth flips that the refinement has found.
+    """Correct left/right swaps and depth flips in a pose estimator's full skeleton of J joints.
 
-    The swaps are known for each group of limbs. Each joint is assigned to the group of its nearest
-    METRO_14 joint, according to `distances` (m, shape (J, 14)).
+    `repairs` says in which frames the refinement of the 14-joint pose (METRO_14) has found these
+    errors. It lists the swaps by body part, such as the legs. Each of the J joints belongs to the
+    body part of the nearest of the 14 joints, according to `distances` (m, shape (J, 14)).
     """
     repaired, mirror, nearest = joints.copy(), skeleton.mirror_permutation(), distances.argmin(1)
     for members, swapped in zip(LIMB_GROUPS.values(), repairs.pose_swapped.T, strict=True):

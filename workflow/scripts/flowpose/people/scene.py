@@ -1,7 +1,8 @@
-"""Put all people of a shot into one world coordinate system, standing on the same ground.
+"""Put the people of a video into one world coordinate system, standing on the same ground.
 
-Each person is refined on their own, so this step comes after the refinement. Each shot of a video
-has its own coordinate system.
+Each person's 3D pose is estimated and refined separately, so their vertical directions and ground
+planes differ at first. Each shot (the part of a video between two cuts) gets its own coordinate
+system.
 """
 
 from collections.abc import Collection, Mapping
@@ -27,19 +28,20 @@ _MAX_SCALE = 2.0
 def place_people(
     people: Mapping[int, Person], with_height: Collection[int] = ()
 ) -> dict[int, Person]:
-    """Give all people in each shot of a video one world coordinate system and one ground plane.
+    """Put the people of a video into a common world coordinate system with one ground plane.
 
-    A single camera cannot tell a tall person from a near one. So people who stand are scaled about
-    the camera's centre until their feet are on the same ground, which does not change their 2D
-    joints. A person who is alone in their shot stays unchanged.
+    Each shot (the part of a video between two cuts) gets its own coordinate system. A single camera
+    cannot tell a tall person from a near one. So each standing person is scaled about the camera's
+    centre until all feet are on the same ground. This does not change the 2D joints. A person who
+    is alone in their shot stays unchanged.
 
     Args:
-        people: The refined people by their numbers.
-        with_height: The numbers of the people whose height the user has stated. They are not
+        people: The people with their refined 3D poses, by ID.
+        with_height: The IDs of the people whose body height the user has stated. They are not
             scaled.
 
     Returns:
-        The people by the same numbers, with new transforms to the world and rescaled 3D joints.
+        The people by the same IDs, with new camera-to-world transforms and rescaled 3D joints.
     """
     shots: dict[int, dict[int, Person]] = {}
     for number, person in people.items():
@@ -52,10 +54,11 @@ def place_people(
 
 
 def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
-    """Give the people of one shot a common vertical, and scale them onto a common ground.
+    """Give people who share a shot of a video one vertical direction and one ground plane.
 
-    The vertical is estimated from the poses of all high-confidence tracks together. People whose
-    numbers are in `with_height` keep their size.
+    The vertical is estimated from the poses of all confidently detected people together. Each
+    person is then scaled about the camera's centre to stand on the common ground. People whose IDs
+    are in `with_height` have a known body height, and are not scaled.
     """
     if len(found) < 2:
         return found
@@ -76,9 +79,10 @@ def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> di
 
 
 def _prefer_confident(people: Mapping[int, Person]) -> Mapping[int, Person]:
-    """Select the tracks that are confidently human, or all tracks if there is no such track.
+    """Keep only the tracked people who were detected with high confidence, or all if none was.
 
-    This prevents a false detection from tilting or rescaling the real people.
+    The result is used to estimate the vertical direction and the ground plane, which a false
+    detection would distort.
     """
     return {number: person for number, person in people.items() if person.sure} or people
 
@@ -98,11 +102,14 @@ def _group_by_time(people: Mapping[int, Person]) -> list[dict[int, Person]]:
 
 
 def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
-    """Scale people about the camera so that all their feet rest on the same ground plane.
+    """Rescale people's 3D poses about the camera centre so that all stand on one ground plane.
 
-    The ground is set by the people with a known height (`with_height`) if any of them stands, and
-    otherwise by the median of the standing people. A person keeps their size if their height is
-    known, if they never stand, or if they would need a factor of 2 or more in either direction.
+    Each standing person implies a height of the camera above the ground, and the median is used for
+    all. `with_height` has the IDs of the people whose body height is known. If any of these stand,
+    only they enter the median.
+
+    A person is not rescaled in three cases: their body height is known, they are never seen
+    standing, or their size would have to be at least doubled or halved.
     """
     measured = {number: _measure_camera_height(person) for number, person in people.items()}
     heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
@@ -138,14 +145,15 @@ def _measure_camera_height(person: Person) -> float:
 
 
 def _align_cameras(people: Mapping[int, Person]) -> dict[int, Transform]:
-    """Compute the rotation from each person's camera axes to those of the earliest person.
+    """Compute the rotations that bring all people's 3D poses into the same camera coordinates.
 
-    Each pose is in the axes of the camera in that person's first frame, and the camera may have
-    turned by then. The turn is taken from the camera motion that was estimated for an earlier
-    person. While nobody is visible, the camera is assumed to be still.
+    Each pose is given in the camera coordinates of the frame in which that person first appears.
+    These differ between people if the camera pans. So each pose is rotated into the coordinates of
+    the person who appears first, using the camera motion that was estimated along with the earlier
+    people's poses. While nobody is visible, the camera is assumed to be static.
 
     Returns:
-        A 4 x 4 transform without translation for each person's number.
+        A 4 x 4 transform without translation for each person's ID.
     """
     to_common: dict[int, Transform] = {}
     for name in sorted(people, key=lambda name: people[name].frames[0]):
@@ -159,10 +167,11 @@ def _align_cameras(people: Mapping[int, Person]) -> dict[int, Transform]:
 
 
 def _get_rotation(person: Person, frame: int) -> Float[np.ndarray, "3 3"]:
-    """Get the camera's rotation between a person's first frame and a later frame of the video.
+    """Look up how far the camera has rotated from a person's first frame to the given frame.
 
-    If the person has no such frame, their last frame before it is used. The result is the identity
-    if the camera was estimated to be still.
+    The camera's rotation is stored with each person's pose, for the frames of that pose. If `frame`
+    is not one of them, the closest earlier one is used. For a static camera, the result is the
+    identity matrix.
     """
     if (rotation := person.pose.camera_estimate.rotation) is None:
         return np.eye(3)

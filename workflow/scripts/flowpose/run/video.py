@@ -1,8 +1,8 @@
-"""Processing one video into a folder of results, as the command `flowpose` does.
+"""Process one video into a folder of results, as the command `flowpose` does.
 
-`extract_video` is the public function. It creates an `Extraction`, whose method `_run_steps` takes
-the steps in their order: shots, tracks, choice of people, the user's models, poses and flow. The
-methods of these steps follow in the same order, and the bookkeeping comes last.
+`extract_video` is the public function. It creates an `Extraction`, whose method `_run_steps` runs
+these steps: detect scene cuts, track the people, select people, run the user's own pose models,
+refine the poses, and compute the optical flow.
 """
 
 import logging
@@ -132,17 +132,18 @@ def extract_video(
 
 
 class Extraction:
-    """One run of the command on one video, which computes the missing results and saves them.
+    """The processing of one video into a folder of results, as the command `flowpose` does it.
 
-    Creating the object validates the settings, and hashes the video and the user's files. `run`
-    then does the work.
+    Creating the object validates the settings. It also hashes the video and the other input files,
+    such as a user's model weights, to tell which saved results are still valid. `run` then computes
+    and saves the missing poses, flows and exports.
 
     Args:
         task: The video, its output folder and the settings.
 
     Attributes:
-        digests: The version of flowpose, the video's title, and the content hashes of the video and
-            of the user's files.
+        digests: The values that identify the inputs: the version of flowpose, the video's name, and
+            the content hashes of the video and of the other input files.
         notes: Messages that say which earlier results were outdated or deleted, and why.
 
     Raises:
@@ -165,7 +166,9 @@ class Extraction:
         self._check_unchanged()
 
     def run(self, overwrite: bool = False) -> VideoPoses:
-        """Bring all requested results in the output folder up to date, while holding its lock.
+        """Process the video, and write all missing or outdated results into its output folder.
+
+        The folder is locked meanwhile, so that no other process writes to it.
 
         Args:
             overwrite: Whether to compute all results again instead of reusing valid ones.
@@ -174,8 +177,9 @@ class Extraction:
             The people with their poses.
 
         Raises:
-            InputError: The video, a network or a model fails, an input changes during the run, or
-                the folder holds another video's results or a file that is in the way.
+            InputError: The video cannot be read, a network or a model fails, or an input changes
+                during the run. Also if the folder holds another video's results, or if a user's
+                file in it has the name of a result.
             FlowposeError: The disk is full, or a download has failed.
         """
         folder, device = self._task.folder, self._keys.device
@@ -212,11 +216,11 @@ class Extraction:
         return people
 
     def _run_steps(self) -> VideoPoses:
-        """Run the processing steps from the shots to the flow, and return the people with poses.
+        """Run all processing steps on the video, and return the people with their 3D poses.
 
-        Each step saves its result in the output folder, or reuses the saved one if that is up to
-        date. The pose refinement always runs, because the later steps need its result in
-        memory.
+        The steps detect scene cuts, track the people, estimate and refine their poses, and compute
+        the optical flow. Each step saves its result in the output folder, or reuses an up-to-date
+        one. Only the pose refinement is always run again.
         """
         video, plan, estimator = self._video, self._plan.poses, self._plan.poses.estimator
         # 1. Shots
@@ -248,7 +252,11 @@ class Extraction:
         return people
 
     def _find_cuts(self) -> list[int]:
-        """Find the shots, save them as shots.csv, and return the first frame after each cut."""
+        """Find the video's scene cuts, and return the number of the first frame after each cut.
+
+        The shots between the cuts are saved as shots.csv. If that file is up to date, it is read
+        instead.
+        """
 
         def write(path: Path) -> None:
             header = self._video.header.select(check_span(self._video, self._settings))
@@ -274,10 +282,10 @@ class Extraction:
         return read_people(self._update("tracks.h5", write))
 
     def _track_missing_shots(self, settings: VideoSettings) -> People:
-        """Track the people shot by shot, and combine the tracks of all shots.
+        """Track the people in each shot (the frames between two cuts), and join the tracks of all.
 
-        Each finished shot is saved as a checkpoint. Shots that an interrupted run has saved are not
-        tracked again.
+        The tracks of each finished shot are saved in a temporary file. Shots that an interrupted
+        run has saved are not tracked again.
         """
         video, folder = self._video.source, self._results.open_checkpoints("tracks.h5")
         networks, plan = load_mediapipe(settings.landmarks), plan_tracking(video, settings)
@@ -294,7 +302,11 @@ class Extraction:
         return join_tracks(shots, plan.header, plan.used, networks.name, str(video))
 
     def _choose_people(self, people: People, header: FramesHeader) -> list[int]:
-        """Draw all people with their numbers into people.png, and return those who get a pose."""
+        """Return the IDs of the people whom the user's settings select for pose estimation.
+
+        This also writes people.png, a picture of all detected people with their IDs, from which the
+        user can choose.
+        """
         video, fps = self._video.source, self._video.fps
         self._update("people.png", partial(draw_people, people=people, video=video, fps=fps))
         return choose_people(people, header, self._keys.people, self._keys.person)
@@ -302,10 +314,10 @@ class Extraction:
     def _run_models(
         self, header: FramesHeader, tracks: People | None, chosen: list[int]
     ) -> Estimates:
-        """Run the user's pose models and save their output as model.h5, or reuse that file.
+        """Run the user's own pose models on the video, and save their output as model.h5.
 
-        A model that takes bounding boxes gets the boxes in `tracks` of the people whose numbers are
-        in `chosen`.
+        If that file is up to date, it is read instead. `chosen` holds the IDs of the selected
+        people in `tracks`. A model that needs bounding boxes gets the boxes of these people.
         """
 
         def write(path: Path) -> None:
@@ -337,11 +349,12 @@ class Extraction:
                 self._update(name, write)
 
     def _write_flows(self, people: VideoPoses) -> None:
-        """Compute the dense optical flow, and write the web page and the requested flow exports.
+        """Compute the video's optical flow, and write the requested outputs that depend on it.
 
-        The exports "flo" and "kitti" are converted from flow.h5, which the page then shows, too.
-        Without them, the page gets a small and fast flow of its own, preview.h5. The export "rgb"
-        adds the video's frames to the folder of the export "denseflow".
+        These are the web page of results and the flow exports "flo", "kitti" and "denseflow" (JPEG
+        images). The page shows the full-quality flow if "flo" or "kitti" is requested, and a fast,
+        low-resolution flow otherwise. If the export "rgb" is requested, the video's frames are
+        saved beside the JPEG images of the flow.
         """
         stored = "flow.h5" if "flow.h5" in self._asked else "preview.h5"
         if stored in self._asked:
@@ -364,9 +377,10 @@ class Extraction:
 
     @contextmanager
     def _open_flow(self, name: str, people: VideoPoses) -> Iterator[OpticalFlow]:
-        """Open the stored flow "flow.h5" or "preview.h5", and compute it first if necessary.
+        """Open the video's optical flow file for a `with` block, and compute it first if necessary.
 
-        Within the `with` block, the yielded flows are read from that file.
+        `name` is "flow.h5" for the full-quality flow, or "preview.h5" for the web page's
+        low-resolution flow. The yielded sequence reads its flow fields from that file.
         """
         lazy = self._make_flow(name, people)
         source, pairs = lazy.source, lazy.pairs
@@ -383,10 +397,11 @@ class Extraction:
             yield OpticalFlow(replace(source, results=results), pairs)
 
     def _make_flow(self, name: str, people: VideoPoses) -> OpticalFlow:
-        """Set up the pose-guided flow for the file "flow.h5" or "preview.h5", without computing it.
+        """Set up the video's optical flow as a lazy sequence, which computes each flow on access.
 
-        The preview serves only the web page, so it has small frames, small crops, a faster fusion
-        of the flow candidates, and only about six pairs of frames per second.
+        The poses of `people` are used to improve the flow on their bodies. `name` is the file that
+        the flow is for. "flow.h5" gets the full quality. "preview.h5" is only shown on the web page
+        of results, so it gets a faster, low-resolution flow for about six frame pairs per second.
         """
         settings, step = self._plan.flow, 1
         header = self._select_frames(name).with_cuts(people.header.video.cuts)
@@ -398,13 +413,15 @@ class Extraction:
         return make_lazy_flow(self._video, header, people, settings, device, jobs)[::step]
 
     def _compute_in_chunks(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
-        """Compute a flow in chunks that are saved as checkpoints, and then yield all its pairs.
+        """Compute a video's optical flow in resumable chunks, and then yield each flow field.
 
-        The computation resumes after the chunks that an interrupted run has saved.
+        Each chunk of 16 frame pairs is saved as a temporary file. Chunks that an interrupted run
+        has saved are not computed again.
 
         Args:
-            name: The result for which the flow is computed, such as "flow.h5".
-            lazy: The flow, set up but not yet computed.
+            name: The output for which the flow is computed, such as "flow.h5". Each output has its
+                own temporary files.
+            lazy: A lazy sequence of flow fields, which computes them when they are read.
 
         Yields:
             The forward flow of each pair of frames, in pixels of the scaled frames.
@@ -438,10 +455,10 @@ class Extraction:
         return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))
 
     def _write_jpegs(self, people: VideoPoses, path: Path) -> None:
-        """Write the export "denseflow", which stores the flow as JPEG images, into `path`.
+        """Export the video's optical flow as JPEG images (the "denseflow" format) into `path`.
 
-        The flow is read from flow.h5 if that file is up to date. Otherwise, it is computed in
-        temporary chunks, so that no large file remains.
+        The flow is read from the file flow.h5 if that is up to date. If it is not, the flow is
+        computed without creating this large file.
         """
         if self._results.is_current("flow.h5"):
             with self._open_flow("flow.h5", people) as stored:
@@ -451,10 +468,11 @@ class Extraction:
         export_flow(path, computed, flows.header, "denseflow", self._keys.bound)
 
     def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
-        """Collect this video's values for the table videos.csv, such as its number of people.
+        """Collect this video's row for videos.csv, the overview table of all processed videos.
 
-        The row also covers the results that are retained from earlier runs, with their warnings. A
-        later run may request one of them, and would then reuse this row.
+        The row has the numbers of frames, shots and people, and the warnings. It includes the
+        warnings about results that earlier runs have left in the output folder and that are still
+        valid.
         """
         entries, retained = self._results.entries, self._results.list_retained()
         earlier = [message for name in retained for message in entries[name].warnings]
@@ -469,10 +487,11 @@ class Extraction:
         return row
 
     def _summarise(self, digests: dict[Digest, str], row: ClipRow) -> Summary:
-        """Create the note that marks the folder as finished, after a last check of the inputs.
+        """Return the completion marker for the video's output folder, which the caller then saves.
 
-        The note holds the content hashes `digests`, the video's `row` for videos.csv, and the
-        present sizes and dates of the inputs.
+        The marker lets later runs skip this video. It holds the content hashes of the input files
+        (`digests`), their current sizes and dates, and the video's `row` for the overview table
+        videos.csv. An InputError is raised if an input file has changed during the run.
         """
         video_state = read_video_state(self._task.video)
         # The content is checked after the metadata is read, so that no edit goes unnoticed.
@@ -481,14 +500,15 @@ class Extraction:
         return Summary(video_state, self._states, digests, row)
 
     def renew_summary(self) -> bool:
-        """Check whether the results are complete, and if so, record the inputs' present metadata.
+        """Check whether a video's results are up to date, and if so, renew their completion marker.
 
-        After a data set is moved or copied, its videos have new paths and dates but the same
-        content. Recording these lets later runs skip the video without hashing it again.
+        The marker is a file in the output folder that stores the paths and dates of the input
+        files. These change when a data set is moved or copied, although the content stays the same.
+        With the renewed marker, later runs can skip the video without hashing it again.
 
         Returns:
-            Whether all requested results are up to date, so that `run` is not needed. Results of
-            another version of flowpose count as up to date here.
+            True if all requested results are up to date, so that `run` is not needed. An update of
+            flowpose alone does not make results outdated for this check.
         """
         if not (self._task.folder / HIDDEN).is_dir():
             return False
@@ -502,11 +522,10 @@ class Extraction:
         return is_finished
 
     def _update(self, name: str, write: Callable[[Path], None]) -> Path:
-        """Compute the result `name` with the function `write`, unless it is up to date.
+        """Create the output `name`, such as "tracks.h5", with `write`, unless it is up to date.
 
-        If the video, a file of the user or flowpose itself changes during the computation, the new
-        result is discarded with an InputError. The method returns the result's path in the output
-        folder.
+        Returns the path of the output in the video's output folder. If an input file or flowpose's
+        code changes while `write` runs, the new output is discarded, and an InputError is raised.
         """
 
         def write_and_check(path: Path) -> None:
@@ -517,10 +536,11 @@ class Extraction:
         return self._results.update(name, write_and_check)
 
     def _check_unchanged(self) -> None:
-        """Raise an InputError if flowpose or a file of the user has changed since the run began.
+        """Raise an InputError if flowpose's code or a user's file has changed since the run began.
 
-        Code and weights are loaded only when they are needed. After an edit, a result could thus be
-        computed with other files than its record states.
+        A user's files are, for example, the code and the weights of their pose model. These are
+        hashed at the start, but loaded only when needed. After an edit in between, a result would
+        be saved with the hashes of files that did not produce it.
         """
         remedy = "run the same command again"
         check(read_version() == VERSION, "flowpose", "updated while it was running", remedy)
@@ -531,10 +551,11 @@ class Extraction:
                 self._states[path] = state
 
     def _select_frames(self, name: str) -> FramesHeader:
-        """Select the frames and their size for the flow in the file "flow.h5" or "preview.h5".
+        """Choose the video frames whose optical flow is computed, and the size they are scaled to.
 
-        By default, flow.h5 covers every frame. The preview covers the frames of the poses, at a
-        small size.
+        `name` is the file that the flow is for. "flow.h5" is the full-quality flow, which by
+        default covers every frame. "preview.h5" is a low-resolution flow for the web page of
+        results, and covers the frames selected for pose estimation.
         """
         if name == "flow.h5":
             return select_flow_frames(self._video, self._keys.frames, self._keys.max_side)
@@ -542,7 +563,11 @@ class Extraction:
         return select_flow_frames(self._video, frames, _PREVIEW_SIDE_PX)
 
     def _make_provenance(self, name: str) -> Provenance:
-        """Describe the settings, inputs and software of a result, for its HDF5 attributes."""
+        """Collect the settings, input hashes and software versions behind the result file `name`.
+
+        They are stored as attributes of that HDF5 file, such as "flow.h5", so that it can be
+        reproduced.
+        """
         settings = self._keys.model_dump(mode="json", include=set(map(str, MADE_FROM[name])))
         record = self._results.make_record(name) | settings
         inputs, versions = {str(self._video.source): self._video.digest}, get_software_versions()
@@ -562,10 +587,10 @@ class Extraction:
 
 
 def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
-    """Write the files `names`, such as "pose.bvh", for each person into people/<number>/.
+    """Save each person's pose in the files `names`, such as "pose.bvh", in a folder per person.
 
-    The folder people/ is created beside `path`. If a person's pose cannot be written in a format,
-    that file is left out with a warning.
+    `path` only locates the output folder: for "out/bvh", person 1 gets "out/people/1/pose.bvh". If
+    a pose cannot be written in a format, that file is skipped with a warning.
     """
     for (number, person), name in product(people.items(), names):
         file = path.parent / "people" / str(number) / name
@@ -576,19 +601,20 @@ def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
 
 
 def _save_coco(people: VideoPoses, rgb: FramesHeader | None, path: Path) -> None:
-    """Write the 2D keypoints of all people as a COCO file, or nothing if there are no people.
+    """Write the 2D keypoints of all people as a COCO JSON file, or nothing if there are no people.
 
-    `rgb` describes the images of the export "rgb", to which the file then refers. With None, the
-    file refers to the frames of the original video.
+    If the video's frames are exported as images, too, `rgb` has their frame numbers and size, and
+    the COCO file refers to these images. If `rgb` is None, it refers to the frames of the original
+    video.
     """
     if people:
         write_coco(path, *people.values(), rgb=rgb)
 
 
 def _choose_preview_step(header: FramesHeader) -> int:
-    """Choose n so that the web page's flow is computed for every n-th pair of frames.
+    """Choose n so that the flow preview on the web page is computed for every n-th frame pair.
 
-    The aim is about six flows per second of playback. The page plays a high-speed recording in slow
-    motion, so such a video gets more flows per recorded second.
+    The aim is about six flow fields per second of playback. The page plays a high-speed recording
+    in slow motion, so such a video gets more flow fields per recorded second.
     """
     return max(1, round(header.fps / compute_slowdown(header.video.fps) / _PREVIEW_RATE_HZ))

@@ -1,8 +1,11 @@
-"""Settings of the algorithms that refine a 3D pose.
+"""Settings of the three algorithms that refine a 3D pose.
 
-A config lists presets, that is, named groups of these settings, under `refinements`. The keys
-depend on the algorithm: `PoseSettings` for the guided method, `PaperSettings` for the paper's
-method, and `FilterSettings` for the smoothing baseline.
+* `PoseSettings`: flowpose's own least-squares fit to keypoints and optical flow (the "guided
+  method").
+* `PaperSettings`: the optimisation of the paper "Bootstrapping Human Optical Flow and Pose".
+* `FilterSettings`: plain temporal smoothing, for comparison.
+
+A config file holds named sets of these settings under the key `refinements`.
 """
 
 from typing import Annotated, Literal, Self
@@ -14,10 +17,10 @@ from flowpose.settings.fields import Count, FilePath, NonNegative, Positive
 
 
 class EnergySettings(Model):
-    """The weights of the terms in the energy that the guided method minimises to refine a pose.
+    """The weights of the terms in the least-squares objective (energy) that refines a 3D pose.
 
-    Each residual is divided by its sigma, the magnitude that the residual is expected to have, so a
-    smaller sigma makes a term stronger. All lengths are in metres; distances in the image are
+    Each weight is given as a standard deviation (sigma), by which the term's residuals are divided.
+    So a smaller sigma makes a term stronger. All lengths are in metres; distances in the image are
     converted to metres at the person's depth. The unit of time is 0.1 s, so a speed of 1 m/s is
     written as 0.1. docs/method.md describes the terms.
     """
@@ -68,10 +71,10 @@ class EnergySettings(Model):
 
 
 class PoseSettings(EnergySettings):
-    """Settings of the guided method's pose refinement, which fits a pose to keypoints and flow.
+    """Settings of flowpose's own pose refinement, which fits a 3D pose to keypoints and flow.
 
-    In addition to the inherited weights of the energy, these settings choose the flow that is used,
-    and switch single processing steps on or off.
+    The weights of the objective's terms are inherited. The settings added here choose between dense
+    and sparse optical flow, and switch individual processing steps on or off.
     """
 
     flow: Literal["dense", "sparse"] = "dense"
@@ -92,16 +95,20 @@ class PoseSettings(EnergySettings):
 
 
 class FilterSettings(Model):
-    """Settings of the baseline algorithm `filter`, which only smooths the pose over time."""
+    """Settings for smoothing a 3D pose over time with a plain filter, without optical flow.
+
+    This algorithm, `filter`, is a baseline with which the other pose refinements are compared.
+    """
 
     filter: Literal["gaussian", "savitzky_golay"] = "gaussian"
     """The temporal filter: `gaussian` or `savitzky_golay`. Both ignore camera motion."""
 
 
 class PaperWeights(Model):
-    """The weights of the terms in the energy that the paper's method minimises to refine a pose.
+    """The weights of the loss terms with which a pose is refined against the optical flow.
 
-    The defaults are the values of the paper's authors.
+    The terms and the default weights are those of the paper "Bootstrapping Human Optical Flow and
+    Pose".
     """
 
     prior: NonNegative = 400.0
@@ -126,9 +133,10 @@ class PaperWeights(Model):
 
 
 class TermSettings(Model):
-    """Settings of an additional, user-defined term in the energy of the paper's pose refinement.
+    """Settings of a loss term that the user adds to the objective of the pose refinement.
 
-    The user writes a Python function that computes the term's residual; see docs/extend.md.
+    The user writes a Python function that computes the term's residual; see docs/extend.md. Only
+    the refinement from the paper "Bootstrapping Human Optical Flow and Pose" takes such terms.
     """
 
     function: Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$"), expects("FILE.py:FUNCTION")]
@@ -147,9 +155,10 @@ TermName = Annotated[
 
 
 class PaperSettings(Model):
-    """Settings of the paper's pose refinement, which minimises an energy with Adam.
+    """Settings for refining a pose as in "Bootstrapping Human Optical Flow and Pose".
 
-    The defaults are the values of the paper's authors.
+    This refinement minimises an energy (a weighted sum of losses) with the Adam optimiser. The
+    defaults are the values of the paper's authors.
     """
 
     steps: Count = 1500

@@ -129,19 +129,22 @@ def observe_person(
 ) -> Observation | None:
     """Estimate the pose of the person in one region of interest of a frame.
 
-    The region is cropped upright and brightened if it is dark. Occluders are painted over, and
-    MediaPipe's landmark network runs on the crop.
+    The region is cropped, and rotated so that the head is at the top. A dark crop is brightened.
+    Other people are painted over, and MediaPipe's landmark network runs on the crop.
 
     Args:
         networks: MediaPipe's networks, of which only the landmark network is used.
         image: The RGB frame, shape (H, W, 3).
-        roi: The expected middle of the hips and a point above the head, px, shape (2, 2).
+        roi: The region, given by two points in pixels: the expected middle of the hips and a point
+            above the head, shape (2, 2).
         occluders: The poses of other people, who are painted over.
         flip_test: Whether to average with the result for the mirrored crop, at twice the cost.
-        prediction: The expected pose, which decides if the two results of the flip test disagree.
+        prediction: The pose expected in this frame, if any. It helps to decide whether the results
+            for the crop and for the mirrored crop disagree.
 
     Returns:
-        The pose in px of the frame. None if the person is mostly occluded, or has left the image.
+        The pose, with its 2D joints in pixels of `image`. None if the person is mostly occluded, or
+        has left the image.
     """
     crop = _RoiCrop(roi)
     crop_image = _brighten(crop.extract(image))
@@ -169,10 +172,11 @@ def _brighten(crop: UInt8[np.ndarray, "256 256 3"]) -> UInt8[np.ndarray, "256 25
 def _make_observation(
     result: Landmarks, crop: _RoiCrop, mask: UInt8[np.ndarray, "256 256"], image: RgbImage
 ) -> Observation | None:
-    """Convert the landmark network's output for a crop to a pose in the whole image.
+    """Convert the output of MediaPipe's landmark network from a crop to the whole image.
 
-    This also computes the joints' confidence, the bounding box and the colours. Returns None if
-    most joints lie on masked occluders, or if the person is outside the image.
+    The result also has the joints' confidences, the person's bounding box, and colours sampled from
+    the body for tracking. `mask` marks the pixels of the crop that other people cover. Returns None
+    if most joints lie on these pixels, or if the person is outside the image.
     """
     new_roi = _make_next_roi(crop.to_image(result.roi), result.visibility)
     size = image.shape[1], image.shape[0]

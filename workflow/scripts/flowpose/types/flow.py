@@ -78,7 +78,10 @@ class JointFlow:
         fb_error: Float[np.ndarray, "T 14"],
         votes: Joints2D,
     ) -> "JointFlow":
-        """Create keypoint tracks in pixels of the frames from displacements in the original video.
+        """Create a `JointFlow` from keypoint displacements in pixels of the original video.
+
+        A `JointFlow` holds absolute positions in the cropped and scaled frames instead, so the
+        displacements are added to the keypoints and converted.
 
         Args:
             keypoints: The starts of the tracks in pixels of the cropped and scaled frames, shape
@@ -88,12 +91,12 @@ class JointFlow:
                 original video, shape (T, 3, 14, 2).
             fb_error: The forward-backward error of each track into the next frame, in pixels of the
                 original video, shape (T, 14).
-            votes: The offset from each low-confidence keypoint to the position that its
-                neighbouring frames predict, in pixels of the original video, shape (T, 14, 2).
+            votes: A suggested correction for each low-confidence keypoint: the offset to the
+                position found by tracking that joint from neighbouring frames. In pixels of the
+                original video, shape (T, 14, 2).
 
         Returns:
-            The tracks and predictions as absolute positions in pixels of the cropped and scaled
-            frames.
+            The tracked and the suggested positions, in pixels of the cropped and scaled frames.
         """
         transform = header.crop
         starts = transform.to_video(keypoints).astype(np.float32)
@@ -112,11 +115,11 @@ class JointFlow:
 
 @dataclass(frozen=True)
 class BackgroundFlow:
-    """The motion of the background in T frames, as one homography from each previous frame.
+    """The motion of a video's background in T frames, as homographies between consecutive frames.
 
     All values are in pixels of the original video. A frame's values are NaN if the motion is
-    unknown, as with a blank background or after a cut. The values of the first frame are never
-    used, so any range of consecutive frames is valid on its own.
+    unknown, as with a blank background or after a cut. Element 0 of each array is ignored, because
+    the first frame has no predecessor.
 
     Attributes:
         homography: Maps background points from frame t-1 to frame t, shape (T, 3, 3).

@@ -1,6 +1,7 @@
-"""The ground truth and the per-frame errors that a video's web page and overlay display.
+"""The ground truth and the per-frame errors that are shown with the results of a video.
 
-Only the workflow provides these. The pages of the command `flowpose` have no section on errors.
+They appear on the web page of results and in the video with the drawn skeletons. Only the Snakemake
+workflow computes them; the command `flowpose` does not.
 """
 
 from collections.abc import Iterator, Sequence
@@ -38,14 +39,14 @@ JointCurves = Float[np.ndarray, "15 T"]
 
 @dataclass(frozen=True)
 class Evaluation:
-    """The ground truth and the errors of one method in one video, for display on its web page.
+    """The ground truth and the errors of one video's pose, for display on its web page of results.
 
     Attributes:
         truth: The ground-truth joints; NaN where they are unknown.
-        scores: The metric values of the initial estimate, followed by those of the method. There is
-            only one entry if the method is the initial estimate itself.
-        repairs: The left/right swaps, outliers and flow-tracked keypoints that the last pose
-            refinement has dealt with. None if the method does not look for them.
+        scores: The metric values of the initial pose, followed by those of the refined pose. There
+            is only one entry if the pose was not refined.
+        repairs: The errors in its input that the pose refinement has corrected, such as left/right
+            swaps and outlier keypoints. None if the refinement does not look for such errors.
     """
 
     truth: GroundTruth
@@ -69,12 +70,12 @@ class Evaluation:
         return {name: unwrap_degrees(angle) for name, angle in angles.items()}
 
     def compute_errors(self) -> Iterator[tuple[Metric, dict[str, JointCurves]]]:
-        """Yield the per-frame error curves for the charts of the web page.
+        """Yield the per-frame errors of a pose, to plot them on the video's web page of results.
 
         Yields:
-            Each charted metric that has values, with its curves: "before" for the initial estimate
-            and, if the method differs from that, "after". Both have the shape (15, T), for the 14
-            joints and their mean.
+            Pairs of a metric, such as MPJPE, and its curves by name. "before" is the error of the
+            initial pose. "after" is the error of the refined pose, and is absent if the pose was
+            not refined. Both have the shape (15, T), for the 14 joints and their mean.
         """
         for metric in (METRICS_BY_NAME[name] for name in _CHART_METRICS):
             if all(item.has_values(metric.name) for item in self.scores):
@@ -96,7 +97,10 @@ class Evaluation:
         return np.pad(curves, (padding, (0, 0)), constant_values=np.nan).T
 
     def describe_frames(self, estimated: FrameMask) -> list[str]:
-        """Write a remark for each frame on what was missing, repaired or ignored in its inputs.
+        """Describe, for each frame, which problems were found in the estimated pose and keypoints.
+
+        The problems are a missing estimate, a left/right swap, outlier keypoints, and keypoints
+        that had to be tracked by optical flow.
 
         Args:
             estimated: A mask of shape (T,), true for the frames that have a usable estimate.

@@ -42,7 +42,7 @@ class Peak(NamedTuple):
 
 
 def find_seen_angles(seen: JointMask) -> dict[str, FrameMask]:
-    """Find the frames in which each joint angle rests on visible joints.
+    """Find, for each joint angle, the frames in which the joints that define it are visible.
 
     An angle counts as visible if its own joint and the next joint along the limb are both visible,
     such as the knee and the ankle for knee flexion. In other frames, the limb's position is only
@@ -64,13 +64,13 @@ def find_seen_angles(seen: JointMask) -> dict[str, FrameMask]:
 def find_peaks(angle: Angle, uncertain: FrameMask) -> list[Peak]:
     """Find the prominent local maxima of a joint angle over time.
 
-    Before and after a peak, the angle must be lower by at least half of the curve's range, and by
-    at least 20 degrees (40 where the angle is uncertain). For example, a knee that bends from 10 to
-    90 degrees and straightens again has one peak. The knee has none if it stays bent, or if the
-    curve has a gap around 90 degrees.
+    The angle must rise to a peak and fall again by at least half of its range of motion. The rise
+    and the fall must also be at least 20 degrees, or 40 degrees where the angle is uncertain. For
+    example, a knee that bends from 10 to 90 degrees and straightens again has one peak. A knee that
+    stays bent has none.
 
     Unlike `scipy.signal.find_peaks`, this search gives one peak for two maxima of the same height
-    with a small dip between them. It also avoids that module's slow import.
+    with a small dip between them.
 
     Args:
         angle: The angle in degrees, shape (T,). NaN marks a gap, which no rise or fall may span.

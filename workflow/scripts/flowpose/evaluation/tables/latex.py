@@ -54,7 +54,10 @@ def format_latex_table(texts: pd.DataFrame, numbers: pd.DataFrame, caption: str,
 
 
 def _divide(numbers: pd.DataFrame, free_pt: float) -> Iterator[list[tuple[str, ...]]]:
-    """Split the columns into blocks at most `free_pt` wide, and yield each block's headings."""
+    """Split the columns of a wide table into groups that each fit into `free_pt` points of width.
+
+    Yields the column headings of each group. Each group is then typeset as its own LaTeX `tabular`.
+    """
     block: list[tuple[str, ...]] = []
     used_pt = 0.0
     for heading in numbers.columns:
@@ -67,7 +70,11 @@ def _divide(numbers: pd.DataFrame, free_pt: float) -> Iterator[list[tuple[str, .
 
 
 def _format_block(texts: pd.DataFrame, numbers: pd.DataFrame, alignment: str) -> str:
-    """Format one block of columns as a `tabular`. `alignment` is the column spec of `texts`."""
+    """Format a table as a LaTeX `tabular`, with the `texts` columns left of the `numbers` columns.
+
+    `alignment` is LaTeX's column specification for the text columns, such as "ll". The numbers are
+    right-aligned.
+    """
     *upper, last = zip(*numbers.columns, strict=True)
     lines = [rf"\begin{{tabular}}{{{alignment}{'r' * numbers.shape[1]}}}", r"\toprule"]
     lines += [_format_row([""] * texts.shape[1], headings) for headings in upper]

@@ -1,8 +1,8 @@
 """Fuse candidate optical flows with a small network that weights them at each pixel.
 
-One *round* collects 19 candidate flows, measures how well each matches the images, and lets the
-network return their weighted mean (docs/fusion.md). `image_fusion` runs such rounds on the whole
-image, and `person_fusion` on the crop of a person.
+One *round* of fusion collects 19 alternative estimates of the same flow (the candidates), measures
+how well each matches the images, and lets the network return their weighted mean (docs/fusion.md).
+`image_fusion` runs such rounds on the whole image, and `person_fusion` on the crop of a person.
 
 The weights in fusion.onnx were trained on exactly these candidates and features. If you change
 either, retrain the network with `make train-fusion`.
@@ -74,19 +74,20 @@ class FusionNetwork(threading.local):
 
 
 class Proposals(NamedTuple):
-    """The candidate flows and features that describe the foreground for the flow fusion network.
+    """Inputs about an image's foreground for the network that merges several flows into one.
 
-    On the crop of a person, the foreground is the limbs of the pose. On the whole image, it is
-    whatever moves differently from the camera.
+    The network computes a weighted mean of alternative ("candidate") optical flows at each pixel.
+    If it runs on the crop of a person, the foreground is the person's limbs. If it runs on the
+    whole image, the foreground is whatever moves differently from the background.
 
     Attributes:
         flows: Six candidate flows: the initial flow, three guesses for the foreground's motion, the
             flow that the camera causes, and the flow of a static scene.
         maps: Two feature maps: each pixel's distance from the foreground, and how well its colour
             fits the foreground.
-        disagreement: A single feature. For a person, it grows with the difference between the
-            pose's motion and the initial flow. For the whole image, it grows with the area that
-            moves.
+        disagreement: One number for the whole image or crop. For a person, it grows with the
+            difference between the pose's motion and the initial flow. For the whole image, it grows
+            with the size of the moving regions.
         box: The region in which a better flow is searched for, as [[top, left], [bottom, right]] in
             fractions of the image.
     """
@@ -106,19 +107,21 @@ def run_round(
     proposals: Proposals,
     choose: Chooser,
 ) -> SmallFlow:
-    """Improve an optical flow once, by letting the fusion network choose among 19 candidate flows.
+    """Improve an optical flow by one round of fusion: a learned weighted mean of 19 alternatives.
 
-    The candidates are the current flow, two local refinements of it, its values at eight
-    neighbouring pixels, the two `estimates`, and the six flows of the `proposals`. The flows may
-    have any resolution, and are resized to that of the images.
+    A small network weights these "candidate" flows at each pixel. They are the current flow, two
+    local refinements of it, its values at eight neighbouring pixels, the two `estimates`, and the
+    six flows in `proposals`. All are resized to the resolution of the images.
 
     Args:
         images: The two images, at the resolution at which this round works.
         present: The current flow, which is to be improved.
         estimates: Two further candidate flows.
-        source: What has produced the `estimates`. The network gets this as a feature.
-        is_coarse: Whether a round at a finer resolution will follow. This is a feature, too.
-        proposals: The candidates and features that describe the person or the moving foreground.
+        source: What has produced the `estimates`, such as "pose" or "network". This is an input of
+            the network.
+        is_coarse: Whether a round at a finer resolution will follow. This is an input, too.
+        proposals: Six candidate flows and some feature maps that describe the person or the moving
+            foreground.
         choose: The network that weights the candidates: a `FusionNetwork`, or one in training.
 
     Returns:

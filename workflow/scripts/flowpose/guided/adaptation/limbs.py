@@ -1,7 +1,8 @@
 """Draw the limbs of a pose into an image, to get a mask of the person and the flow of the limbs.
 
 Each limb is a capsule: a line between two joints, with a radius in metres. A z-buffer lets nearer
-limbs hide farther ones. The guided method uses the drawn flow as a candidate for the real flow.
+limbs hide farther ones. The motion of the drawn limbs is later used to improve the estimated
+optical flow on the person.
 """
 
 from typing import NamedTuple
@@ -54,11 +55,12 @@ class RenderedLimbs(NamedTuple):
 
 
 class Body:
-    """A simple body model of capsules, which draws a pose sequence as masks and optical flow.
+    """A figure made of capsules (thick lines), which renders a pose as masks and optical flow.
 
-    This follows section 3.2 of the paper. The limbs are drawn at the joints that are blended with
-    the detected keypoints (`Pose.fused_2d`), if the pose has them. Their motion is always that of
-    the projected 3D joints. Nothing is drawn in frames whose pose is only interpolated.
+    This follows section 3.2 of "Bootstrapping Human Optical Flow and Pose". The limbs are drawn at
+    `pose.fused_2d`, a blend of the projected 3D joints and the detected keypoints. Without that
+    field, they are drawn at the projected joints. The flow always comes from the motion of the
+    projected joints. Nothing is drawn in frames whose pose is only interpolated.
 
     Args:
         pose: The pose in T frames, with its 2D joints in pixels of the images to be drawn.
@@ -147,8 +149,9 @@ def _rasterize_limbs(
         px_per_m: How many pixels make one metre at the person, which sets the width of the limbs.
 
     Returns:
-        For each pixel, the nearest point on the axis of the visible limb, as an index into the
-        result of `_sample_limbs`. Background pixels have -1.
+        An index map of shape (H, W), with -1 for the background. `_sample_limbs` places 22 points
+        along the axis of each limb. A pixel that shows a limb holds the index of that limb's
+        nearest point.
     """
     index_map = np.full(shape, -1, np.int16)
     z_buffer = np.full(shape, np.inf)

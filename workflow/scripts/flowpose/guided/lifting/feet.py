@@ -76,9 +76,9 @@ def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Time
 def _compute_shank_axes(joints: Joints3D, side: int) -> Float[np.ndarray, "T 3 3"]:
     """Compute the coordinate axes of the right (`side` 0) or left (`side` 1) shank in each frame.
 
-    The rows of each matrix point forward, up along the shank, and to the right. They are scaled to
-    the median length of the shank, so that they convert the foot template from shank lengths to
-    metres.
+    The rows of each matrix point forward, up along the shank, and to the right. Each row has the
+    median length of the shank, in metres. So multiplying by the matrix converts a foot's shape,
+    given in shank lengths, to metres in the axes of `joints`.
     """
     hip, knee, ankle = joints[:, LIMBS[0, :, side]].swapaxes(0, 1)
     up = normalize(knee - ankle)

@@ -1,4 +1,4 @@
-"""The energy (objective function) that the guided method minimises to refine a 3D pose sequence.
+"""The energy (least-squares objective) that fits a 3D pose sequence to keypoints and flow.
 
 This module computes the residuals and the normal equations, and solver.py finds the minimum.
 
@@ -171,15 +171,15 @@ class Observations:
 
 @dataclass(frozen=True)
 class State:
-    """One candidate solution of the pose refinement, together with its residuals.
+    """A 3D pose sequence at one iteration of the least-squares solver, with its residuals.
 
     Attributes:
         variables: The unknowns of each frame in metres, shape (T, 45): x, y and z of the 14 joints
             relative to the root, followed by the root translation.
-        rotation: The global rotation that is applied to the initial estimate before the joints are
-            compared with it.
-        residuals: The residuals of each term of the energy, by the term's name. They are already
-            weighted and divided by their standard deviations.
+        rotation: One rotation for all frames, which is optimised, too. It corrects the tilt of the
+            initial pose estimate, near which the joints should stay.
+        residuals: The residuals of each term of the objective, by names such as "keypoints". They
+            are already weighted and divided by their standard deviations.
     """
 
     variables: Variables
@@ -198,10 +198,11 @@ class State:
 
 
 class NormalEquations(NamedTuple):
-    """The gradient of the pose energy and the Gauss-Newton approximation of its Hessian.
+    """The gradient and the Gauss-Newton Hessian of the objective that refines a 3D pose sequence.
 
-    The unknowns are the n = 45 T variables (the joints and the root translation, frame by frame),
-    and the rotation vector w of a small update of the global rotation, R <- exp(w) R.
+    There are two groups of unknowns. The n = 45 T "variables" are x, y and z of the 14 joints and
+    of the root translation in T frames. The rotation vector w is a small update, R <- exp(w) R, of
+    the one rotation R that corrects the tilt of the initial pose in all frames.
 
     Attributes:
         gradient: The gradient with respect to the variables.
@@ -220,7 +221,7 @@ class NormalEquations(NamedTuple):
 
 
 class PoseEnergy:
-    """The robust least-squares objective with which the guided method refines a 3D pose sequence.
+    """The robust least-squares objective (energy) that is minimised to refine a 3D pose sequence.
 
     The energy is low if the pose stays near the initial estimate (up to one global rotation),
     projects onto the 2D keypoints, moves with the optical flow, keeps its bone lengths, does not
@@ -360,15 +361,18 @@ class PoseEnergy:
     def _differentiate_by_features(
         self, slopes: dict[str, np.ndarray], curvatures: dict[str, np.ndarray]
     ) -> tuple[Float[np.ndarray, "T features"], Float[np.ndarray, "3 T features"]]:
-        """Compute the energy's gradient and Hessian with respect to the per-frame features.
+        """Compute the gradient and the Hessian of the pose objective with respect to its features.
 
-        The features of a frame are its 45 variables, its bone lengths, its ankle positions and its
-        projected joints. Every term but the rotation is a finite difference in time of some
-        features, so the chain rule only has to apply the coefficients of these differences.
+        The "features" of a frame are the quantities that the objective's terms depend on: the 45
+        coordinates of the joints and the root, the bone lengths, the ankle positions and the
+        projected joints. Each term handled here compares a feature, its velocity or its
+        acceleration with a target. So the chain rule only has to apply finite-difference
+        coefficients.
 
         Args:
-            slopes: For each term, the first derivative of the loss with respect to its errors.
-            curvatures: For each term, the corresponding approximate second derivative.
+            slopes: The first derivative of the Huber loss with respect to each unweighted residual,
+                by the name of the term.
+            curvatures: The corresponding approximate second derivatives.
 
         Returns:
             The gradient and the Hessian. The Hessian couples a feature only with the same feature

@@ -90,7 +90,8 @@ def add_foot_contact(
 
     The ankle's speed v is measured twice, from the optical flow and from consecutive keypoints,
     after the camera's rotation is removed. Each speed gives the contact score exp(-(v / 0.2 m/s)²).
-    The flow's score is multiplied by the flow's weight, and the larger of the two scores is used.
+    The score from the flow is multiplied by the flow's reliability (0 to 1), and the larger of the
+    two scores is used.
 
     Args:
         observations: The keypoints of T frames and their flow. A flow of NaN counts as no motion.
@@ -111,7 +112,10 @@ def add_foot_contact(
     next_camera = camera.select_frames(slice(1, None))
 
     def measure_contact(ends: Float[np.ndarray, "pairs 2 2"]) -> Float[np.ndarray, "pairs 2"]:
-        """Score the foot contact from 0 to 1, given each ankle's pixel in the next frame."""
+        """Score from 0 to 1 whether each foot is on the ground: the slower its ankle, the higher.
+
+        `ends` holds the pixel position to which each ankle has moved by the next frame.
+        """
         if rotation is not None:
             ends = next_camera.rotate_pixels(ends, rotation[:-1].mT @ rotation[1:])
         # Compare viewing rays, because pixels would also shift when the crop follows the person.

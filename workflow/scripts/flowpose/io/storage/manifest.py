@@ -84,11 +84,11 @@ def check_folder(manifest: Path) -> None:
 
 
 def unpack_download(manifest: Path, member: str, output: Path) -> None:
-    """Unpack one file or one folder from a download, to the place where the workflow expects it.
+    """Extract one file or one folder from a download, and copy it to where the workflow needs it.
 
-    To request a folder, name the file `FOLDER.sha256` in it. The folder is then unpacked, files
-    left over from an earlier download are deleted, and `FOLDER.sha256` is written with the
-    checksums of the new files.
+    To extract a folder such as "images", pass "images/FOLDER.sha256" as `member`. That file is not
+    in the download: this function writes it, with the checksums of the extracted files. Files that
+    an earlier download has left in the folder are deleted.
 
     Args:
         manifest: The checksum file that lists the downloaded files, which are in its folder.

@@ -61,9 +61,9 @@ class BlackBarDetector:
             video: The properties of the video that the images came from.
 
         Returns:
-            A copy of `video` in which `bars` is the width of each side bar and the height of each
-            of the top and bottom bars, in pixels. Both are 0 if there are no bars, or if the black
-            border is not symmetric.
+            A copy of `video` with `bars` set to two sizes in pixels: the width of the left (and
+            right) bar, and the height of the top (and bottom) bar. Both are 0 if there are no bars,
+            or if the black border is not symmetric.
         """
         n_images = max(self._n_images, 1)
         columns, rows = self._lit_in_columns / n_images, self._lit_in_rows / n_images
@@ -74,7 +74,10 @@ class BlackBarDetector:
 
 
 def _is_centred(lit: Float[np.ndarray, "n"], bar: int) -> bool:
-    """Check that the image content starts right after a black bar of this width on both sides.
+    """Check that a video's picture is centred between two black bars (letterboxing) of one width.
+
+    This is true if, on both sides, non-black pixels begin within a few pixels of the bar's inner
+    edge.
 
     Args:
         lit: The fraction of non-black pixels in each column (or row) of the video, shape (n,).

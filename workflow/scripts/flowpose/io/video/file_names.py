@@ -126,15 +126,15 @@ def hash_video(video: Path) -> str:
 def find_break(images: Sequence[Path]) -> str:
     """Find the first irregularity in the numbering of image files, such as a missing frame.
 
-    The numbering is regular if the names differ only in their numbers, and the first number that
-    changes always grows by the same amount, as in `f5.png`, `f10.png`, `f15.png`.
+    In a regular numbering, the names have the same text, and a counter grows in equal steps, as in
+    `f5.png`, `f10.png`, `f15.png`. If several numbers in a name change, the first is the counter.
 
     Args:
-        images: The image files in natural order.
+        images: The image files, sorted by their numbers.
 
     Returns:
-        A clause for a message that names the two files at the irregularity, or an empty string if
-        the numbering is regular.
+        A text for a message, such as "its images are not numbered evenly: f7.png follows f5.png".
+        It is empty if the numbering is regular.
     """
     steps = [_find_step(*pair) for pair in pairwise(images)]
     for n, step in enumerate(steps):

@@ -40,13 +40,13 @@ _log = logging.getLogger(__name__)
 
 
 class _Row(NamedTuple):
-    """What a user's model has estimated for one person in one frame.
+    """The output of a user's pose model for one person in one video frame.
 
     Attributes:
         frame: The number of the frame in the video.
-        number: The person's number in flowpose's tracker if the model got their box, and otherwise
-            0.
-        tool_id: The track ID that the model has given to the person, if any.
+        number: The ID that flowpose's tracker has given to the person. It is 0 if the model was run
+            without the tracker's bounding boxes.
+        tool_id: The track ID that the model itself has given to the person, or None.
         values: The 3D joints under "pose", and x, y and confidence of the 2D joints under
             "keypoints". Each has the shape (J, 3), and may be absent.
     """
@@ -73,7 +73,7 @@ def run_pose_model(
     """Run a user's pose model on the frames of a video, and collect its poses and keypoints.
 
     The model is a function that takes the frames, and optionally one person's bounding boxes, and
-    yields one result for each frame. Each result is validated at once.
+    yields one result for each frame. Each result is validated as soon as it is yielded.
 
     Args:
         video: A video file, a folder of images, or images in memory.
@@ -81,19 +81,21 @@ def run_pose_model(
             model itself.
         skeletons: The joints of each output that is wanted, under "pose", "keypoints" or both. Each
             is the name of a skeleton or a list of joint names.
-        weights: A path that the building function gets as its argument after the device.
+        weights: The path of the model's weights, which is passed to the function that builds the
+            model as its second argument, after the device.
         tracks: The people whom flowpose's tracker has found. If given, the model is called once for
             each chosen person, with their boxes. If None, it is called once, without boxes.
-        chosen: The numbers of the tracked people for whom the model is called.
-        frames: The selection of frames, if the model is to get only these. If None, it gets every
-            frame of the video, or of the tracked person's shot.
+        chosen: The IDs of the people in `tracks` for whom the model is called.
+        frames: The settings that select which frames the model gets. If None, it gets every frame
+            of the video. With `tracks`, it gets only frames between the cuts before and after the
+            person's track.
         fps: The frame rate of a folder of images, in Hz.
         device: Where the model runs: "cpu", "cuda" or "auto".
         progress: Shows the progress of the loop over the frames.
 
     Returns:
-        A table for each key of `skeletons`. All tables have the same rows, one for each person in
-        each frame. `select_output` then numbers the people.
+        A `People` table for each key of `skeletons`, with one row for each person in each frame.
+        Pass a table to `select_output` to give the people their final IDs.
 
     Raises:
         InputError: The model fails, yields too many or too few results, or yields a result with a
@@ -147,13 +149,15 @@ def compute_boxes(track: People, frames: range) -> list[Float[np.ndarray, "4"] |
 def _select_frames(
     whole: FramesHeader, frames: FrameSettings | None, track: People | None
 ) -> range:
-    """Choose the numbers of the frames that a user's model gets in one call.
+    """Choose the video frames that are passed to a user's pose model in one call.
 
     Args:
-        whole: The timestamps of all frames of the video.
-        frames: The selection of frames if the model is to get only these, or None for every frame.
-        track: The tracked person for whom the model is called, if any. The frames are then limited
-            to the time in which the person is visible or, without `frames`, to the person's shot.
+        whole: The metadata of the whole video, with the timestamps of all frames.
+        frames: The settings that select frames, such as start, end and step. With None, no frame is
+            skipped.
+        track: The person for whom the model is called, or None if it runs on whole images. With
+            `frames`, the model gets only the time from this person's first to their last
+            appearance. Without `frames`, it gets the whole shot (between two cuts) that shows them.
     """
     if track is None:
         return select_indices(frames, whole.time) if frames else whole.frame_range
@@ -165,21 +169,21 @@ def _select_frames(
 def _split_result(
     result: Any, skeletons: Mapping[str, Skeleton], where: str, frame: int, track: People | None
 ) -> list[_Row]:
-    """Validate what a user's model has yielded for one frame, and split it by person.
-
-    A dictionary with integer keys maps each of the model's track IDs to that person's result.
+    """Validate the output of a user's pose model for one frame, and split it into one per person.
 
     Args:
-        result: The value that the model has yielded.
-        skeletons: The joints of the "pose", of the "keypoints", or of both.
-        where: The model and the frame, for messages.
+        result: The value that the model has yielded. A dictionary with integer keys is read as
+            {track ID: that person's result}.
+        skeletons: The expected joints of each output of the model, under "pose", "keypoints" or
+            both.
+        where: The model's name and the frame number, for error messages.
         frame: The number of the frame in the video.
-        track: The tracked person whose box the model has got, if any. The result may then have only
-            one person, and is dropped if the frame is before or after the track.
+        track: The person in whose bounding boxes the model was run, or None if it was run on the
+            whole image. Results for frames before or after this person's track are dropped.
 
     Raises:
-        InputError: The result is invalid, has several people in one box, or has several people who
-            are not all located by keypoints.
+        InputError: The result is invalid, or has several people for one box. Also if it has several
+            people and one of them has no 2D keypoints.
     """
     has_ids = isinstance(result, Mapping) and all(isinstance(key, Integral) for key in result)
     people: list[tuple[int | None, dict[str, np.ndarray]]] = []
@@ -199,16 +203,17 @@ def _split_result(
 def _join_rows(
     rows: list[_Row], kind: str, skeleton: Skeleton, name: str, whole: FramesHeader
 ) -> People:
-    """Stack a model's per-frame poses or keypoints into one `People` table.
+    """Stack the per-frame 3D poses or 2D keypoints of a user's model into one `People` table.
 
     A warning is logged if the output is identical in all frames.
 
     Args:
         rows: The model's results, one for each person in each frame, sorted by frame.
-        kind: The output to stack: "pose" or "keypoints". Rows that lack it get NaN.
+        kind: Which output of the model to stack: "pose" or "keypoints". A result without this
+            output is filled with NaN.
         skeleton: The joints of that output.
         name: The name of the model, for messages.
-        whole: The size of the video and the timestamps of all its frames.
+        whole: The video's image size, and the timestamps of all its frames.
     """
     missing = np.full((len(skeleton), 3), np.nan)
     values = np.array([row.values.get(kind, missing) for row in rows], float)
@@ -227,10 +232,11 @@ def _join_rows(
 
 
 def _add_tracks(output: People, tracks: People) -> People:
-    """Add the tracker's boxes, scores and track information to the output of a user's model.
+    """Copy the tracker's bounding boxes, scores and track metadata into a pose model's output.
 
-    The model has run in the boxes of `tracks`, so both have the same people's numbers. In a frame
-    that the tracker has skipped, a row gets the person's previous box and the score 0.
+    `output` holds what a user's model has estimated inside the boxes of `tracks`, so a person has
+    the same ID in both. In a frame that the tracker has skipped, the person gets their previous box
+    and the score 0.
     """
     rows = np.empty(len(output.frames), int)
     for number in np.unique(output.numbers):
@@ -244,13 +250,14 @@ def _add_tracks(output: People, tracks: People) -> People:
 def _call_model(
     model: Callable[..., Any], arguments: list[Any], name: str, numbers: range
 ) -> Iterator[tuple[int, Any]]:
-    """Call a user's model, and yield each frame's number together with the model's result for it.
+    """Call a user's pose model, and yield each frame's number with the model's result for it.
 
     Args:
         model: The model, which returns or yields one result for each frame.
-        arguments: The frames, and optionally the bounding boxes.
+        arguments: The arguments of the call: the video frames, and optionally one person's bounding
+            boxes.
         name: The name of the model, for messages.
-        numbers: The numbers in the video of the frames that the model gets.
+        numbers: The frame numbers of these frames, counted in the whole video.
 
     Raises:
         InputError: The model raises an exception, or does not give exactly one result for each

@@ -73,10 +73,10 @@ class Encoders:
 
 
 def keeps_encodings(raft: Network) -> bool:
-    """Check whether the outputs of RAFT's encoders can be cached on disk.
+    """Check whether the outputs of RAFT's feature and context encoders can be cached on disk.
 
-    This requires a cache for a sequence of frames, a network on the CPU, and all layers in
-    evaluation mode.
+    Three conditions must hold: `raft.cache` has a folder for the video's frames, the network is on
+    the CPU, and all its layers are in evaluation mode.
     """
     # While BatchNorm is trained, each call also changes the encoders.
     is_frozen = not any(layer.training for layer in raft.model.modules())

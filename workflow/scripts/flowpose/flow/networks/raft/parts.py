@@ -75,10 +75,11 @@ class _Prepare(nn.Module):
         self.hidden_size = model.update_block.hidden_state_size
 
     def forward(self, encoded: Float[Tensor, "1 c rows columns"]) -> tuple[Tensor, ...]:
-        """Compute the GRU's initial hidden state and context terms from the encoded context.
+        """Compute the initial hidden state of RAFT's GRU, and the GRU's constant inputs.
 
-        There is one context term for each convolution of the GRU, to whose output it is added in
-        every iteration.
+        `encoded` is the output of RAFT's context encoder. The result is the hidden state, followed
+        by one tensor for each convolution of the GRU. Every iteration adds this tensor to that
+        convolution's output.
         """
         hidden_state = encoded[:, : self.hidden_size].tanh()
         context = encoded[:, self.hidden_size :].relu()
