@@ -94,7 +94,7 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
         check("video" in (rows.fieldnames or ()), table, "the column video is missing", remedy)
         for row in rows:
             where = f"{table}, line {rows.line_num}"
-            check(None not in row, where, "more cells than the header has columns")
+            check(None not in row, where, "more cells than the header has columns", "remove a tab")
             cells = {column: cell.strip() for column, cell in row.items() if cell and cell.strip()}
             cells.pop("note", None)
             if not cells:
@@ -104,7 +104,7 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
             sequences[name] = {}
             for column, cell in cells.items():
                 update_config(sequences[name], _nested(column, cell))
-    check(bool(sequences), table, "the table has no sequences")
+    check(bool(sequences), table, "the table has no sequences", "add a row for each video")
     return sequences
 
 

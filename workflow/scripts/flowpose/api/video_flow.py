@@ -125,13 +125,13 @@ def video_flow(
         video_settings = people.settings
         snapshot.check_unchanged()
         is_same = parse_source(video, snapshot.fps, snapshot.rotate).digest == snapshot.digest
-        check(is_same, "people", "found in another video", "call video_poses with this video")
+        check(is_same, "people", "poses found in another video", "call video_poses with this one")
     else:
         problem = f"expected the result of video_poses or a number from 0, found {people!r:.60}"
         check(people is None or (isinstance(people, Integral) and people >= 0), "people", problem)
         needs_people = settings.crop_area_px or not settings.use_pose_motion
         problem = "crop_area_px and use_pose_motion have no effect without people"
-        check(people != 0 or not needs_people, "flow", problem)
+        check(people != 0 or not needs_people, "flow", problem, "remove them, or set people > 0")
         snapshot = parse_source(video, fps, rotate)
         select_flow_frames(snapshot, frames, max_side)
         if people != 0:
@@ -143,7 +143,8 @@ def video_flow(
     header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
     flows = make_lazy_flow(snapshot, header, poses, settings, device, keys.jobs, network)
     if poses and not flows.has_pose.any():
-        logging.getLogger(__name__).warning("people: nobody has a pose in the frames of this flow")
+        message = "people: nobody has a pose in the frames of this flow, so no pose improves it"
+        logging.getLogger(__name__).warning(message)
     return flows
 
 
@@ -201,12 +202,15 @@ def parse_video_flow(
     settings = parse_flow("flow", keys, network)
     remedy = "to limit the cores of a network, set OMP_NUM_THREADS"
     check(not (jobs and settings.is_network), "jobs", "no effect with a network", remedy)
-    check(not settings.folder, "flow", "only a Clip or a study can start from a folder of flows")
+    problem = "only a Clip or a study with Snakemake can start from a folder of flows"
+    check(not settings.folder, "flow", problem, "choose a flow estimator, such as dis or raft")
     if network is None:
         list_network_files(settings)
     else:
-        check(not keys.get("weights"), "flow.weights", "no effect, as network has its own weights")
-        check(settings.precision != "int8", "flow.precision", "int8 needs weights from a file")
+        problem = "no effect, as the module given as network has its own weights"
+        check(not keys.get("weights"), "flow.weights", problem, "remove this key")
+        problem = "int8 needs weights from a file, and cannot be used with the argument network"
+        check(settings.precision != "int8", "flow.precision", problem, "choose another precision")
     return settings
 
 
@@ -280,7 +284,8 @@ def make_lazy_flow(
     def compute(pairs: range, backward: bool) -> Iterator[list[FlowResult]]:
         video.check_unchanged(header.frame_range[pairs.start : pairs.start + 2])
         for file, earlier in hashes.items():
-            check(hash_file(file) == earlier, file, "the file has changed or moved", "start again")
+            problem = "the file has changed or moved since the flow network was set up"
+            check(hash_file(file) == earlier, file, problem, "start again with the present file")
         with load_estimator(settings, network, device, is_lazy=True) as estimator:
             if not settings.is_network:
                 estimator.threads = jobs or _count_jobs(header, backward)

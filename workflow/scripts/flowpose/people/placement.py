@@ -207,7 +207,8 @@ def report_placement(placement: Placement, header: FramesHeader, *, strict: bool
         count = format_count(failed.sum(), "frame")
         problem += f" in {count}, first in frame {header.index[failed][0]}"
     is_usable = solved.sum() > (failed.sum() if strict else 0)
-    check(is_usable, where, problem, "are both of the same person, with the same order of joints?")
+    remedy = "are pose and keypoints both of the same person, with the same order of joints?"
+    check(is_usable, where, problem, remedy)
     if not solved.all():
-        message = "%s: the keypoints do not give a position, so it is interpolated in frames %s"
+        message = "%s: no 3D position fits the keypoints, so it is interpolated in frames %s"
         _log.warning(message, where, format_frames(header.index, ~solved))

@@ -127,7 +127,7 @@ def extract_video(
         ['angles.csv', 'pose.bvh', 'pose.csv', 'pose.npz']
     """
     keys = ExtractionSettings.parse(settings or {})
-    check(not keys.labels, "labels", "no effect for one video", "call extract_videos")
+    check(not keys.labels, "labels", "no effect for one video", "remove it, or call extract_videos")
     return Extraction(Task(name_video(video), Path(video), Path(folder), keys)).run(overwrite)
 
 
@@ -158,7 +158,7 @@ class Extraction:
         self._states = {path: read_user_state(path) for path in self._plan.paths}
         self._hashes = {path: hash_user_files(path) for path in self._plan.paths}
         self._video = Snapshot(task.video, self._settings.fps, self._settings.rotate)
-        check(task.video.exists(), task.video, "no such video")
+        check(task.video.exists(), task.video, "no such video", "check the path")
         self.digests = self._plan.read_digests()
         self.digests |= {"version": VERSION, "video": self._video.digest}
         self.digests["title"] = name_video(task.video)

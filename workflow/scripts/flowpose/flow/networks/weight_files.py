@@ -124,7 +124,7 @@ def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: st
         )
         check(False, path, problem, "change flow.weights or flow.model")
     model.load_state_dict(state)
-    remedy = "the file is damaged or from a training run that diverged"
+    remedy = "the file is damaged or from a training run that diverged; use another checkpoint"
     check(has_finite_weights(model), path, "some weights are not finite", remedy)
 
 

@@ -62,7 +62,8 @@ def read_groups(path: File, *required: str) -> dict[str, People]:
     """
     with hdf5.open_file(path) as h5:
         for name in required:
-            check(name in h5, path, f"the file has no {name}", "did an older flowpose write it?")
+            remedy = "an older flowpose may have written it: delete it, and run the command again"
+            check(name in h5, path, f"the file has no {name} group", remedy)
         header = read_header(path)
         names = ("tracks", "pose", "keypoints")
         return {name: _read_people(h5[name], header) for name in names if name in h5}
