@@ -1,7 +1,8 @@
-"""Estimate the poses and the flow for one shard of a data set, that is, for every n-th video.
+"""Snakemake job that estimates the poses and the optical flow for one shard of a data set.
 
-The results go into the output folder of the config section `extract`. The job's own output is a
-JSON file with the error message of each video that failed.
+A shard is every n-th video, so that n jobs can share the work. The results go into the folder that
+the config sets in `extract.out`. The only output that Snakemake tracks is a JSON file with the
+error message of each video that failed.
 """
 
 import json

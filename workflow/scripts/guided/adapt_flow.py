@@ -1,6 +1,7 @@
-"""Re-estimate the optical flow on zoomed crops around the person, guided by the refined pose.
+"""Snakemake job that re-estimates the optical flow on zoomed crops around the person.
 
-This is the second step in each cycle of the guided method, after the refinement of the pose.
+It runs after the 3D pose has been refined. The pose locates the person and proposes a motion for
+each limb.
 """
 
 from flowpose.flow.networks.opening import open_estimator

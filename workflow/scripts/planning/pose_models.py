@@ -1,7 +1,8 @@
-"""Planning of the jobs that run users' own pose models.
+"""Plan the Snakemake jobs that run a user's own pose estimation models.
 
-If several estimators use the same model with the same inputs, the model runs only once per
-sequence, and the estimators share its output.
+The config can define several pose estimators, each a choice of sources for the 2D keypoints and the
+3D pose. If two of them use the same model with the same inputs, the model runs only once per video,
+and they share its output.
 """
 
 import re
@@ -17,7 +18,9 @@ from flowpose.settings import EstimateSettings, PoseModelSettings
 
 @dataclass
 class ModelRun:
-    """One execution of a user's pose model on a video, which several estimators can share.
+    """One run of a user's pose model on a video, with the settings that its Snakemake job needs.
+
+    Several pose estimators in the config can share the output of one run.
 
     Attributes:
         model: The function that builds the model, such as `my_model.py:build`.
@@ -28,7 +31,7 @@ class ModelRun:
         gpu: Whether any of the estimators allows the model to use a GPU.
         conda: The file of the model's own conda environment, if any.
         skeletons: The joint layout of each output that is used, under "pose" and "keypoints".
-        files: The further files that any of the estimators lists, and the environment file. If one
+        files: Other files that the model depends on, including its conda environment file. If one
             of them changes, the model runs again.
     """
 
@@ -52,10 +55,11 @@ def name_run(settings: PoseModelSettings) -> str:
 
 
 def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]:
-    """Collect the distinct runs of pose models that a set of estimators needs.
+    """List the runs of users' pose models that the config requires, merging identical runs.
 
     Args:
-        estimators: The settings of each estimator, by name.
+        estimators: The settings of each pose estimator in the config, by name. Several estimators
+            may use the same model.
 
     Returns:
         Each run, by the name under which its output is saved.
@@ -83,14 +87,14 @@ def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]
 
 
 def check_models(name: str, estimator: EstimateSettings) -> None:
-    """Check that the files of an estimator's user-defined pose models exist.
+    """Check that the files of a user's own pose models exist, before any job runs.
 
     Args:
-        name: The estimator's name in the config, for the error message.
-        estimator: The estimator's settings.
+        name: The name of the pose estimator in the config, for the error message.
+        estimator: That estimator's settings, which specify the models.
 
     Raises:
-        InputError: A model's Python file, conda environment or further file is missing, or the
+        InputError: A model's Python file, conda environment or other listed file is missing, or the
             Python file has a syntax error.
     """
     for kind, keys in estimator.models.items():

@@ -49,7 +49,7 @@ def estimate_inference_mb(height: int, width: int, window_fraction: float = 1) -
         height: The height of the frames, px.
         width: The width of the frames, px.
         window_fraction: The fraction of the image for which the correlation volume is computed. It
-            is below 1 if RAFT only continues an earlier flow in a window around the person.
+            is below 1 if RAFT updates an existing flow only in a region around the person.
 
     Returns:
         An upper bound in MB, without the memory of the process and of the weights.

@@ -1,7 +1,7 @@
-"""The class `Clip`: one person's frames and initial pose estimate, where both methods start.
+"""The class `Clip`: one person's video frames and initial pose estimate, ready for refinement.
 
-This module also loads MediaPipe, runs the tracker and makes the progress bars for the rest of the
-Python API and for the command.
+This module also has helper functions that load MediaPipe, track the people in a video and create
+progress bars. The Python API and the command-line tool share them.
 """
 
 import os
@@ -284,18 +284,19 @@ class Clip(InitialEstimate):
         return _make_clip(video, given, sources, settings, "auto")
 
     def to_skeleton(self, pose: Pose) -> Points3D:
-        """Convert a refined pose back to the skeleton in which the clip's 3D joints were provided.
+        """Convert a refined pose from flowpose's 14 joints back to your own skeleton.
 
-        flowpose refines only 14 joints. Each further joint of your skeleton is moved along with the
-        refined joints that are nearest to it.
+        Your skeleton is the one of the 3D joints that this clip was created from. Its joints that
+        flowpose does not refine are moved along with the nearest refined joints.
 
         Args:
             pose: A refined pose of this clip, such as the result of `refine_pose`.
 
         Returns:
             The J joints of your skeleton in m, shape (T, J, 3), in their original order. The
-            midpoint of the hips stays where it was, and the axes are the ones that you provided. As
-            an exception, `refine_pose` rotates joints with `axes="crop"` into the camera's axes.
+            midpoint of the hips and the coordinate axes are those of your input. There is one
+            exception: if your input had `axes="crop"`, a pose from `refine_pose` is in the camera's
+            axes.
 
         Raises:
             InputError: The pose belongs to another clip, or the clip has no 3D joints from you or
@@ -336,7 +337,7 @@ def _make_clip(
     """Collect one person's keypoints and 3D pose, crop the frames, and build a `Clip` of them.
 
     The keypoints and the pose each come from the first source that has them: the user's arrays, the
-    files or models that the estimator names, or flowpose's own tracker.
+    files or pose models specified in `estimator`, or flowpose's own tracker.
 
     Args:
         snapshot: The opened video.
@@ -391,9 +392,10 @@ def _make_clip(
 
 
 def locate_mediapipe() -> list[str]:
-    """Return the paths of MediaPipe's person detector and of its default landmark network.
+    """Return the file paths of MediaPipe's person detector and of its default landmark network.
 
-    The first call downloads both files into the user's cache, unless the workflow has them already.
+    The first call downloads both files into the user's cache folder, unless they are already in
+    resources/downloads.
     """
     return [str(locate_file(path)) for path in (DETECTOR, LANDMARKS)]
 
@@ -405,7 +407,8 @@ def load_mediapipe(landmarks: str | None) -> MediaPipe:
         landmarks: The `.tflite` file of the landmark network, or None for the default one.
 
     Returns:
-        Both networks, ready to run. A worker process of a data set loads them only once.
+        Both networks, ready to run. When a data set is processed, each worker process loads them
+        only once.
 
     Raises:
         InputError: The file is missing, or is not a landmark network of MediaPipe.
@@ -424,12 +427,13 @@ def find_tracks(
     Args:
         video: A video file, a folder of images, or images in memory.
         settings: The frames and the region to search, the cuts, and the networks to use.
-        device: Where the person detector runs, unless it is MediaPipe's, which runs on the CPU.
+        device: Where the person detector runs: "cpu", "cuda" or "auto". MediaPipe's own networks
+            always run on the CPU.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
 
     Returns:
         The 2D keypoints and the 3D joints of each person in each frame. People are numbered from 1,
-        beginning with the main person.
+        beginning with the most prominent one (large, central and moving).
 
     Raises:
         InputError: The video is damaged or shows nobody, or a network cannot be loaded.

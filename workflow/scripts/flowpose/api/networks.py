@@ -1,7 +1,7 @@
-"""Downloading and loading the networks that the Python API and the command need.
+"""Download and load neural networks for the Python API and the command-line tool.
 
-In the Snakemake workflow, rules download the weights and choose the threads of each job. The
-functions of this module do that work when there is no workflow.
+The module also chooses the number of CPU threads. The Snakemake workflow has its own rules for
+downloads and threads.
 """
 
 import atexit
@@ -35,12 +35,12 @@ _MAX_THREADS = 4
 def load_network(
     flow: FlowSettings, network: Module | None, device: Device, frames: Frames
 ) -> AbstractContextManager[Any]:
-    """Load a flow network in PyTorch, for finetuning or for inference on the frames of one clip.
+    """Load an optical flow network in PyTorch, to finetune it or run it on one video clip.
 
     Args:
         flow: The network's architecture, weights and precision.
-        network: The user's module, of which a copy is used instead of the weights that `flow`
-            names, or None.
+        network: A PyTorch module to use instead of the checkpoint in `flow`, or None. The module is
+            copied, not modified.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
         frames: The clip's frames. RAFT caches their features on disk for later calls.
 
@@ -69,17 +69,17 @@ def load_estimator(
 
     Args:
         flow: The estimator's model, weights and precision.
-        network: The user's module, of which a copy is used instead of the weights that `flow`
-            names, or None.
+        network: A PyTorch module to use instead of the checkpoint in `flow`, or None. The module is
+            copied, not modified.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
         frames: The frames whose RAFT features are cached on disk for a later finetuning, or None.
-        is_lazy: Whether the flows are computed on demand, with the caller's own code running in
-            between. Each flow must then be computed within the estimator's `activate`. Such an
-            estimator serves a whole video, and gets all cores.
+        is_lazy: Set this if flows are computed on demand, with other code running in between. The
+            caller must then wrap each computation in the estimator's `activate` context. The
+            estimator then uses all CPU cores.
 
     Returns:
-        A context manager that provides the estimator. A worker process of a data set loads the
-        estimator only once, and reuses it for the next video.
+        A context manager that provides the estimator. When a data set is processed, each worker
+        process loads the estimator only once, and reuses it for the next video.
 
     Raises:
         InputError: The device is unknown, or the network cannot be loaded.
@@ -94,18 +94,17 @@ def load_estimator(
 
 
 def locate_file(path: str) -> File:
-    """Resolve a path from the settings, and download the file if it is one of flowpose's defaults.
+    """Return the location of an input file, downloading it if it is one of flowpose's defaults.
 
-    The default weights and the demo's video have paths below resources/downloads, where the
-    workflow puts them. If such a file is not there, it is downloaded once into the user's cache
-    folder.
+    The default weights and the demo video have paths below resources/downloads. If such a file is
+    missing there, it is downloaded once into the user's cache folder.
 
     Args:
-        path: The path that the settings name.
+        path: The path as given in the settings.
 
     Returns:
-        The path of the cached file for a default that the workflow has not downloaded, and
-        otherwise `path` unchanged.
+        The path in the cache folder if a default file is missing at `path`. In all other cases,
+        `path` unchanged.
 
     Raises:
         FlowposeError: The download has failed.
@@ -171,15 +170,15 @@ def check_device(device: str, *, is_used: bool = True) -> None:
 
 
 def list_network_files(flow: FlowSettings) -> list[str]:
-    """List the user's own files that a flow network needs, and check that the network can run.
+    """List the user-supplied files of an optical flow network, and check that it can run.
 
     Args:
         flow: The settings of the flow estimator.
 
     Returns:
-        The paths of the user's weights, of the network's Python code, and of the files in the key
-        `files`. The default weights are not listed, and an estimator without a network has no
-        files.
+        The paths of the user's weights, of the network's Python code, and of any other files in the
+        setting `flow.files`. The default weights are not listed. The list is empty if the flow
+        estimator is not a neural network.
 
     Raises:
         InputError: PyTorch is not installed, a file is missing, or the code is not valid Python.
@@ -193,19 +192,20 @@ def list_network_files(flow: FlowSettings) -> list[str]:
 
 
 def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module | None:
-    """Choose where a flow network gets its weights: from the user's module, or else from a file.
+    """Return the source of a flow network's weights: a PyTorch module or a checkpoint file.
 
-    The default file of weights is downloaded if necessary. The result is None if no module is given
-    and the estimator needs no file.
+    If the user has passed a module as `network`, it is returned. Otherwise, the result is the
+    checkpoint that the settings `flow` specify; the default one is downloaded if necessary. The
+    result is None for a flow estimator without a checkpoint.
     """
     return locate_file(flow.weights_file) if network is None and flow.weights_file else network
 
 
 def _get_cache(flow: FlowSettings, frames: Frames | None) -> Cache:
-    """Describe the temporary disk cache for RAFT's compiled networks and its features of `frames`.
+    """Return the location of the temporary disk cache for the flow network RAFT.
 
-    The cache lasts only as long as this process, so it needs no hash of the code that has written
-    it.
+    The cache holds compiled versions of the network and the encoder features of `frames`. It is
+    deleted when Python exits, so it cannot contain entries from an older version of the code.
     """
     # Only RAFT uses the cache, so other estimators need no folder.
     folder = _make_temporary_folder() if flow.kind.is_optimised else Path(os.devnull)

@@ -45,10 +45,10 @@ _log = logging.getLogger(__name__)
 
 
 class PosePlan(NamedTuple):
-    """The validated arguments of `video_poses`, grouped by the processing steps that need them.
+    """The user's validated settings for estimating the poses in a video, grouped by purpose.
 
     Attributes:
-        keys: All arguments, including those that choose the people and the device.
+        keys: All arguments of `video_poses`, including the choice of people and of the device.
         video: The settings that describe the video: frames, cuts, crop, camera and detector.
         estimator: The sources of the initial 2D keypoints and 3D poses.
         refinement: The settings of the pose refinement.
@@ -66,10 +66,11 @@ class PosePlan(NamedTuple):
 
     @property
     def uses_device(self) -> bool:
-        """Whether the argument `device` has an effect on the pose estimation.
+        """Whether the pose estimation loads a network whose device (CPU or GPU) can be chosen.
 
-        That is so if flowpose itself loads a detector other than MediaPipe's, or a pose model that
-        may run on a GPU. A model that the user passes as a callable is already on its device.
+        This is true for a person detector other than MediaPipe's, and for a pose model that is
+        allowed to use a GPU. Models that the user has passed as callables do not count, as they are
+        already loaded.
         """
         models = [item.model for item in self.estimator.models.values() if item.gpu]
         names = [self.keys.detector, *models]
@@ -77,16 +78,17 @@ class PosePlan(NamedTuple):
 
 
 def plan_poses(keys: PeopleSettings) -> PosePlan:
-    """Validate the arguments of `video_poses`, and refuse combinations that would have no effect.
+    """Validate the user's settings for a pose estimation, and group them by processing step.
 
     Args:
-        keys: The arguments of `video_poses`, or the same settings of the command `flowpose`.
+        keys: The arguments of the function `video_poses`, or the same options from the command
+            line.
 
     Returns:
         The settings of each processing step, with their defaults filled in.
 
     Raises:
-        InputError: A setting is not valid, or has no effect together with the others.
+        InputError: A setting is not valid, or would be ignored because of another setting.
     """
     # Each chosen person gets their own value of `person` later.
     video_keys = select_video_keys(dict(keys, person="largest"))
@@ -114,15 +116,15 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
 
 
 def check_span(video: Snapshot, settings: VideoSettings) -> range:
-    """Check that the chosen frames and crop fit a video, and return the chosen range of frames.
+    """Check that the user's frame selection and crop fit a video, and return the frame range.
 
     Args:
-        video: The opened video, which can tell whether its file has changed since.
+        video: The opened video.
         settings: The user's settings, of which `frames` and `crop` are checked.
 
     Returns:
-        The numbers of all frames between the chosen start and end, including those that the frame
-        step skips.
+        The numbers of all frames between the chosen start and end, even if only every n-th frame
+        will be processed.
 
     Raises:
         InputError: Fewer than three frames are selected, or the crop does not fit into the image.
@@ -134,10 +136,12 @@ def check_span(video: Snapshot, settings: VideoSettings) -> range:
 
 
 def find_shots(video: Snapshot, settings: VideoSettings) -> list[int]:
-    """Split the chosen part of a video into shots, by detecting cuts or by taking the user's cuts.
+    """Find the cuts that divide a video into shots (uninterrupted takes).
+
+    The cuts are detected automatically, unless the user has listed them in the settings.
 
     Args:
-        video: The opened video, which can tell whether its file has changed since.
+        video: The opened video.
         settings: The user's settings. `frames` chooses the part of the video, and `cuts` is "auto"
             or a list of frames.
 
@@ -155,19 +159,21 @@ def find_shots(video: Snapshot, settings: VideoSettings) -> list[int]:
 def estimate_poses(video: Snapshot, plan: PosePlan) -> VideoPoses:
     """Estimate the 3D pose of every person in a video, without writing any file.
 
-    The function splits the video into shots, tracks the people, chooses who gets a pose, runs any
-    pose models of the user, and refines each pose. The command `flowpose` takes the same steps in
-    `run/video.py`, where it saves the result of each step.
+    The steps are: detect scene cuts, track the people, select the people to process, run the user's
+    own pose models if there are any, and refine each pose. The command-line tool runs the same
+    steps in `run/video.py`, but saves the result of each one.
 
     Args:
-        video: The opened video, which can tell whether its file has changed since.
-        plan: The validated arguments of `video_poses`.
+        video: The opened video.
+        plan: The user's validated settings for the pose estimation.
 
     Returns:
-        The people by their numbers. A person whose pose fails is left out, with a warning.
+        The people by ID. If the estimation fails for a person, that person is left out, with a
+        warning.
 
     Raises:
-        InputError: A file or a model of the estimator fails, or the chosen person does not exist.
+        InputError: The user's pose files or pose model cannot be used, or the requested person does
+            not exist.
     """
     keys, estimator, cuts = plan.keys, plan.estimator, find_shots(video, plan.video)
     header = select_used(video.source, video.header, plan.video.frames).with_cuts(cuts)
@@ -193,12 +199,12 @@ def run_pose_models(
     """Run the user's own pose models on a video, with a progress bar.
 
     Args:
-        video: The opened video, which can tell whether its file has changed since.
-        header: The frames selected for processing, and the cuts between the shots.
-        plan: The validated arguments of `video_poses`, which name the models.
+        video: The opened video.
+        header: The metadata of the frames to process, including the video's scene cuts.
+        plan: The user's validated settings, which specify the pose models.
         tracks: The people that flowpose's tracker has found, or None if the tracker was not needed.
-        chosen: The numbers of the tracked people whose bounding boxes are passed to a model with
-            the key `boxes`.
+        chosen: The IDs of the tracked people to process. A top-down model (setting `boxes: true`)
+            receives their bounding boxes.
 
     Returns:
         The output of the models, under the keys "keypoints" and "pose". The result is empty if the
@@ -215,21 +221,22 @@ def run_pose_models(
 def refine_poses(
     video: Snapshot, plan: PosePlan, keypoints: People, poses: People | None, chosen: list[int]
 ) -> dict[int, Person]:
-    """Refine the 3D pose of each chosen person by fitting it to the keypoints and their flow.
+    """Refine the 3D poses of the chosen people, using their 2D keypoints and the optical flow.
 
-    If the initial poses have no bounding boxes that tell whose they are, only the main person of
-    each shot is refined.
+    Initial 3D poses without bounding boxes cannot be matched to individual people. In that case,
+    only the most prominent person between each two scene cuts is refined.
 
     Args:
-        video: The opened video, which can tell whether its file has changed since.
-        plan: The validated arguments of `video_poses`.
+        video: The opened video.
+        plan: The user's validated settings for the pose estimation.
         keypoints: The 2D keypoints of all people.
         poses: The initial 3D poses of all people. With None, a network estimates the 3D poses from
             the keypoints.
-        chosen: The numbers of the people to refine.
+        chosen: The IDs of the people to refine.
 
     Returns:
-        The people by their numbers. A person whose pose fails is left out, with a warning.
+        The refined people by ID. If the refinement fails for a person, that person is left out,
+        with a warning.
 
     Raises:
         InputError: The video is damaged, or has changed since it was opened.
@@ -259,10 +266,10 @@ def refine_poses(
 def _refine_one(
     video: Snapshot, plan: PosePlan, keypoints: People, poses: People | None, number: int
 ) -> Person:
-    """Refine the 3D pose of the person with a given number, in the frames that show this person.
+    """Refine the 3D pose of one person by fitting it to the 2D keypoints and their optical flow.
 
-    `keypoints` and `poses` hold the estimates of all people. This person's keypoints and initial
-    pose are selected from them, checked, and passed to the guided method's refinement.
+    `keypoints` and `poses` hold the initial estimates of all people in the video, and `number` is
+    the ID of the person to refine. Only the frames from this person's entry to their exit are used.
     """
     height, track = plan.heights.get(number), keypoints.select_person(number)
     settings = plan.video.model_copy(update={"person": number, "height": height})

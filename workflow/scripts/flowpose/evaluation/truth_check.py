@@ -81,16 +81,19 @@ _log = logging.getLogger(__name__)
 
 
 class _Fit(NamedTuple):
-    """Statistics of how well the image content follows each candidate set of 2D joint tracks.
+    """Statistics of how well the image content moves together with labelled 2D joints.
+
+    Each array has one value for each tested version of the labels, such as projections with
+    different focal lengths. A motion is the displacement of one labelled point between two frames.
 
     Attributes:
         n_motions: The number of tested point motions: those that are large enough, and that begin
             and end inside the image.
         still: The fraction of these motions during which the image does not change at either end,
             which means that the label moves over a static background.
-        gain: The mean relative reduction of the colour difference when the patch follows the point
-            instead of staying in place. The range is from -1 (the image is static) to 1 (the
-            point's motion explains all change).
+        gain: How much better an image patch matches the later frame at the point's new position
+            than at its old one, on average. The range is from -1 (perfect match at the old
+            position) to 1 (perfect match at the new one).
     """
 
     n_motions: Float[np.ndarray, "candidates"]
@@ -196,13 +199,14 @@ def _compare_labels(rays: Joints2D, pixels: Joints2D) -> str:
 
 
 def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: Frames) -> str:
-    """Detect labelled joints that do not move together with the image content.
+    """Check whether ground-truth joint labels move together with the image content.
 
-    The best of the candidates is tested. The labels are rejected if they lie outside the images,
-    often move over a static background, or fit clearly better when shifted in time.
+    A problem is reported if the labels lie outside the images, often move over a static background,
+    or fit clearly better when shifted in time.
 
     Args:
-        candidates: Alternative 2D projections of the labels, in pixels of the original video.
+        candidates: Alternative 2D projections of the labels, such as with different focal lengths,
+            in pixels of the original video. The one that fits the images best is judged.
         header: The frame rate and the crop of the frames.
         frames: The T cropped and scaled RGB images.
 
@@ -242,11 +246,21 @@ def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: 
 
 
 def _measure_fit(candidates: _Candidates, header: FramesHeader, frames: Frames, step: int) -> _Fit:
-    """Measure how well image patches follow the joints, for each candidate set of joint tracks.
+    """Measure how well the image content moves together with labelled 2D joints.
 
-    In evenly spaced frames, the colours around each joint and bone midpoint are compared with the
-    colours `step` frames later, both at the point's new position and at its old one. The candidates
-    are in pixels of the cropped and scaled frames.
+    A patch around each joint and bone midpoint is compared with two patches in a later frame: one
+    at the point's new position, and one at its old position. For correct labels, the patch at the
+    new position is the more similar one. Only a sample of the frames is tested.
+
+    Args:
+        candidates: Alternative versions of the 2D labels, such as projections with different focal
+            lengths, in pixels of `frames`.
+        header: The metadata of the frames, of which the crop is used.
+        frames: The cropped and scaled RGB images.
+        step: The number of frames between the two compared images.
+
+    Returns:
+        The statistics of the comparison, with one value for each version of the labels.
     """
     heights = np.array([person_height(joints) for joints in candidates])
     sums = np.zeros((3, len(candidates)))

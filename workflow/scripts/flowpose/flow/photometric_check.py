@@ -1,9 +1,10 @@
-"""Check imported or ground-truth optical flow against the images, by its photometric error.
+"""Check that imported or ground-truth optical flow matches the video's images.
 
-This catches flows with the wrong direction, scale or frame numbering. The photometric error is the
-difference between a frame and the next frame warped by the flow. Even a correct flow leaves an
-error, which depends on the video. So the error is compared with that of zero motion, and with those
-of *variants* of the flow: scaled copies, and the flows of the neighbouring pairs of frames.
+This catches flows with the wrong direction, scale or frame numbering. The check uses the
+photometric error: the difference between a frame and the next frame warped by the flow. Even a
+correct flow leaves some error, so there is no fixed threshold. Instead, the flow is compared with
+three kinds of alternative: zero motion, scaled copies of itself, and the flows of neighbouring
+frame pairs.
 """
 
 import logging
@@ -90,14 +91,16 @@ def _is_worse_than_no_motion(errors: Float[np.ndarray, "flows n"]) -> bool:
 def _measure_errors(
     flows: Flows, frames: Frames, crop_motion: Flows | None, t: int, shifts: tuple[int, ...]
 ) -> Float[np.ndarray, "flows n"]:
-    """Measure the photometric errors of flow t and of some alternatives at the pixels that move.
+    """Measure the photometric error of one optical flow and of some alternatives to it.
 
-    `shifts` has the offsets from t of the neighbouring pairs whose flows are tried, too.
-    `crop_motion`, if given, is the part of each flow that a moving crop causes.
+    The flow under test is `flows[t]`, and only pixels that move are measured. `shifts` selects
+    flows of neighbouring frame pairs as alternatives: -1 means `flows[t - 1]`. If the frames were
+    cut out by a moving crop, `crop_motion` is the flow that this movement alone causes.
 
     Returns:
-        The errors in grey levels, with a column for each of the n moving pixels. The rows are the
-        given flow, zero motion, the flow scaled by each of `_SCALES`, and the neighbouring flows.
+        The errors in grey levels, with a column for each of the n moving pixels. The rows belong to
+        the flow under test, zero motion, several scaled copies of the flow, and the neighbouring
+        flows, in this order.
     """
 
     def get_motion(pair: int) -> Flow:

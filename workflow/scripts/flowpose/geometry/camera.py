@@ -42,11 +42,11 @@ class PinholeCamera:
 
     @classmethod
     def from_header(cls, header: FramesHeader) -> "PinholeCamera":
-        """Create the camera of a sequence from the video's intrinsics and the crop of each frame.
+        """Create the camera of a video's cropped and scaled frames from their metadata.
 
         Args:
             header: The frame numbers, crop and video properties of the T frames. If the video's
-                focal length is unknown, that of a typical phone is assumed.
+                focal length is unknown, a typical phone camera is assumed.
 
         Returns:
             The camera that projects to pixels of the cropped and scaled frames.

@@ -1,7 +1,7 @@
 """Convert optical flow between different crops of the same two video frames.
 
-The flow adaptation uses this to move a flow between the whole frames and the zoomed crops of a
-person. The first and the second frame of a pair may be cropped differently.
+For example, a flow of the whole image can be converted to a zoomed crop around a person. The first
+and the second frame of a pair may be cropped differently.
 """
 
 import cv2

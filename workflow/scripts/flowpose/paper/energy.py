@@ -1,4 +1,4 @@
-"""The energy (objective function) that the paper's pose refinement minimises, in PyTorch.
+"""The energy (objective function) of the pose refinement of Arko et al. (2022), in PyTorch.
 
 `PaperEnergy` is the energy of a 3D pose, and `PaperEnergy2D` is the variant for 2D keypoints alone
 (docs/paper.md, sections 4, 5 and 12). The module `optimisation` minimises them. Image positions are
@@ -28,7 +28,7 @@ Scalar = Float[Tensor, ""]
 
 
 class PaperEnergy:
-    """The paper's objective function for a sequence of 3D poses and weak-perspective cameras.
+    """The energy that Arko et al. (2022) minimise over 3D poses and weak-perspective cameras.
 
     The energy is a weighted sum of six smooth L1 losses, divided by the number of frames:
 
@@ -75,7 +75,7 @@ class PaperEnergy:
         self._weights = weights.model_dump() | user_weights
 
     def terms(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Scalar]:
-        """Compute each weighted term of the paper's energy, averaged over the frames.
+        """Compute each weighted term of the pose energy, averaged over the frames.
 
         Args:
             joints: The 3D joints relative to the root in metres, shape (T, 14, 3).
@@ -91,7 +91,7 @@ class PaperEnergy:
         }
 
     def residuals(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Tensor]:
-        """Compute the residuals of the paper's energy: the differences that each term penalises.
+        """Compute the residuals of the pose energy: the differences that each term penalises.
 
         Args:
             joints: The 3D joints relative to the root in metres, shape (T, 14, 3).
@@ -135,12 +135,12 @@ class PaperEnergy:
 
 
 class PaperEnergy2D:
-    """The paper's objective function for 2D joints without a 3D pose, as used on Sintel.
+    """The energy with which Arko et al. (2022) refine 2D joints when there is no 3D pose.
 
-    There are two smooth L1 terms, both in float64. The `prior` term keeps the joints near their
-    detections, and the `flow` term makes them move as the optical flow does. The flow term skips
-    joints at (0, 0), which marks an undetected joint, and joints beyond the right or lower border
-    of the frame.
+    They use it on the Sintel data set. It has two smooth L1 terms, both computed in float64. The
+    `prior` term keeps the joints near their detections, and the `flow` term makes them move as the
+    optical flow does. The flow term skips undetected joints, which are stored as (0, 0). It also
+    skips joints beyond the right or lower border of the frame.
 
     Args:
         keypoints: The detected keypoints in pixels of the original video, shape (T, J, 2).
@@ -192,9 +192,10 @@ class PaperEnergy2D:
 
 
 def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
-    """Compute the lengths of the 15 bones in `LENGTH_BONES` in each frame, in metres.
+    """Compute the lengths of the skeleton's 15 bones in each frame, in metres.
 
-    PyTorch's `pairwise_distance` adds 1e-6 to each component of a bone before it takes the norm.
+    The lengths are not quite exact, because PyTorch's `pairwise_distance` adds 1e-6 to each
+    coordinate difference.
     """
     # The indices are no module constant: a tensor that was created during an import in inference
     # mode could not take part in a backward pass.
@@ -205,9 +206,9 @@ def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
 def _sample_flow(
     sampler: FlowSampler, pixels: VideoPixels, points: Float[Tensor, "n J 2"]
 ) -> Float[Tensor, "n J 2"]:
-    """Look up the optical flow at points. Points and result are in pixels of the original video.
+    """Look up the optical flow at 2D points. Points and flow are in pixels of the original video.
 
-    As in the authors' code, the result is a constant: no gradient passes through the lookup.
+    No gradient passes through the lookup, as in the code of Arko et al. (2022).
     """
     return torch.from_numpy(pixels.sample_motion(sampler, points.detach().numpy()))
 

@@ -1,7 +1,8 @@
-"""The region of each frame around the person, for the flow after a finetuning.
+"""Mask the region around the person in each frame, to save time and disk space elsewhere.
 
-After a fast finetuning, RAFT updates the flow only inside this region. An exact inference keeps its
-full precision only inside the region, and is rounded elsewhere to save disk space.
+The mask is used when the flow is estimated again with a finetuned RAFT. In the fast mode, RAFT
+updates the flow only inside the mask. In the exact mode, RAFT estimates the whole flow, and the
+values outside the mask are rounded so that they compress better.
 """
 
 from collections.abc import Iterable, Iterator

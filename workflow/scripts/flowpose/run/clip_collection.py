@@ -31,7 +31,7 @@ _log = logging.getLogger(__name__)
 
 
 class ClipCollection:
-    """The videos of a data set, each with its output folder and its settings.
+    """The videos (clips) of a data set to process, each with its output folder and settings.
 
     Args:
         videos: The path of each video, by the name of its clip, such as "golf/a".
@@ -42,10 +42,11 @@ class ClipCollection:
         out: The output folder of the data set.
         keys: The settings of the whole run.
         tasks: The video, the output folder and the settings of each clip, by the clip's name.
-        labels: The action class and the splits of each clip, or None without the export "mmaction".
-        flow_lists: The clips to name in each of MMAction2's lists of flow folders, by the list's
-            file name, such as "flows_train.txt". There are no such lists without the exports
-            "mmaction" and "denseflow", or if a clip's name contains a space.
+        labels: The action class of each clip, and the train/test splits. None unless the user has
+            requested the export for the action recognition toolbox MMAction2.
+        flow_lists: The names of the clips in each of MMAction2's file lists for optical flow, by
+            file name, such as "flows_train.txt". It is filled only if both exports "mmaction" and
+            "denseflow" are requested and no clip's name contains a space.
 
     Raises:
         InputError: There is no video, the labels are not valid or cannot be inferred from the
@@ -74,16 +75,17 @@ class ClipCollection:
 
     @classmethod
     def from_section(cls, keys: ShardSettings) -> "ClipCollection":
-        """Create the collection that the section `extract` of the workflow's config describes.
+        """List the videos to process, from the section `extract` of the Snakemake config.
 
         Args:
-            keys: The validated section, which names the folder of the videos and the output folder.
+            keys: The validated settings in that section, including the input and output folders.
 
         Returns:
-            All videos in that folder, at any depth.
+            The collection of all videos in the input folder and its subfolders.
 
         Raises:
-            InputError: The folder is missing or has no videos, or the labels are not valid.
+            InputError: The input folder is missing or has no videos, or the action class labels are
+                not valid.
         """
         check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
         return cls(list_videos(keys.videos, fps=keys.fps), Path(keys.out), keys)
@@ -104,19 +106,19 @@ class ClipCollection:
         return list(self.tasks)[shard::n_shards]
 
     def read_finished(self, names: Iterable[str], *, may_hash: bool = False) -> dict[str, ClipRow]:
-        """Find out which clips are finished, and read their rows for the table videos.csv.
+        """Find the videos of a data set that are already processed, and read their summaries.
 
-        A clip is finished if all requested results exist, and neither its video, its settings nor
-        the user's files have changed. A clip that another version of flowpose has finished also
-        counts. No video is decoded.
+        A video counts as finished if all requested results exist and are up to date. They are out
+        of date if the video, its settings or an input file of the user has changed. Updating
+        flowpose does not make them out of date. No video is decoded.
 
         Args:
-            names: The names of the clips to check.
+            names: The names of the videos to check.
             may_hash: Whether to hash a video whose dates or permissions have changed, to see if its
-                content is still the same. Without this, such a clip counts as unfinished.
+                content is still the same. Without this, such a video counts as unfinished.
 
         Returns:
-            The row of each finished clip, by the clip's name. Unfinished clips are left out.
+            For each finished video, by name, its row for the summary table videos.csv.
         """
         rows, read_once = {}, cache(read_user_state)
         for task in map(self.tasks.__getitem__, names):
@@ -134,11 +136,14 @@ class ClipCollection:
         return rows
 
     def check_folder(self) -> None:
-        """Check before a run that videos.csv and the files for MMAction2 can be written at its end.
+        """Check in advance that a data set's summary files can be written to the output folder.
+
+        These files are videos.csv and, if requested, the annotations for MMAction2. They are
+        written only after the videos have been processed, which would be a late time to fail.
 
         Raises:
-            InputError: A file that flowpose has not written has one of these names, or another
-                program has one of the earlier files open.
+            InputError: Writing would overwrite a file that flowpose has not created, or an existing
+                summary file is open in another program.
         """
         names = ["classes.txt", "skeletons.pkl", *self.flow_lists] if self.labels else []
         with exclusive(self.out / HIDDEN / "lock", quiet=True) as is_locked:
@@ -150,7 +155,11 @@ class ClipCollection:
             lists.check_closed(lists.entries)
 
     def warn_of_spaces(self) -> None:
-        """Warn if MMAction2's lists of flows are left out because a clip's name has a space."""
+        """Warn if the export flows.txt has to be skipped because a video's name contains a space.
+
+        That file lists the optical flow folders for the action recognition toolbox MMAction2, which
+        cannot read names with spaces from it.
+        """
         if self.labels and "denseflow" in self.keys.exports and not self.flow_lists:
             message = (
                 "%s is not written, because MMAction2 cannot read a name with a space from that "
@@ -169,8 +178,8 @@ def _has_space(name: str) -> bool:
 def _check_one_kind(videos: list[Path]) -> None:
     """Raise an InputError if a data set mixes video files with folders of images.
 
-    This check applies if `fps` is set. The folders need that rate, but it would also replace the
-    true rate of the video files.
+    Call this only if the user has set a frame rate (`fps`). A folder of images needs that setting,
+    but it would also override the true frame rate of every video file.
     """
     examples = {video.is_dir(): video for video in videos}
     if len(examples) > 1:

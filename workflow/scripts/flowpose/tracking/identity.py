@@ -1,13 +1,16 @@
-"""Cut tracks at identity switches, and link the resulting tracklets by re-identification.
+"""Correct identity switches in person tracks, and link tracks that show the same person.
 
-Where two people overlap, the landmark network may slide from one to the other. A track is examined
-where its joints do not move with the optical flow of their pixels, after a gap, and where another
-person of a similar size is near. It is cut there if the colours of the clothes change lastingly. It
-is also cut where the joints leave the flow while a person with similar colours is near.
+Where two people overlap, a track may slide from one to the other. So each track is split into
+tracklets at the probable switches. There are two signs of a switch:
 
-The resulting tracklets are then linked into people, as are the tracks of a person who leaves and
-comes back. Another tool's keypoints come without colours and flow. Their tracks are never cut, and
-are linked by position, unless the tool has given them different IDs.
+* The colours of the clothes change and stay changed.
+* The joints stop moving with the optical flow while a similarly dressed person is near.
+
+The tracklets are then grouped by person, using the colours of the clothes. This also re-identifies
+a person who leaves the image and comes back.
+
+Tracks of keypoints imported from another tool have no colours or flow. They are never split, and
+are linked by position only. Two tracks to which the tool has given different IDs are never linked.
 """
 
 from dataclasses import dataclass, fields, replace
@@ -202,10 +205,11 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
 
 
 def _trim_overlap(track: Tracklet, tracks: list[Tracklet]) -> Tracklet:
-    """Drop the last frames of a track if a newer track of the same person overlaps them.
+    """Drop the last frames of a track if a newer track of the same person overlaps them in time.
 
-    This happens when a person comes out from behind an object, while the old track still sticks to
-    the object. Without the overlap, the two tracks can be linked.
+    Such an overlap arises when a person reappears from behind an object: a new track starts while
+    the old one is still stuck on the object. Removing the overlap allows the two tracks to be
+    linked.
     """
     start, end = track.time[[0, -1]]
     for other in tracks if np.isfinite(track.appearance).any() else ():
@@ -242,9 +246,11 @@ def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
 
 
 def _sum_slip(track: Tracklet) -> Values:
-    """Sum the trunk's drift against the optical flow over 0.5 s around each frame of a track.
+    """Measure how far a tracked trunk drifts from the optical flow around each frame of a track.
 
-    Returns the absolute value of the sum, in units of the longer side of the person's box.
+    The drift is the trunk's horizontal displacement minus the flow at its joints. It is summed over
+    a window of 0.5 s. The result is the absolute sum, divided by the longer side of the person's
+    bounding box. A large value suggests that the track has slid onto another person.
     """
     first, stop = (np.searchsorted(track.time, track.time + lag * _SWITCH_S / 2) for lag in (-1, 1))
     sums = np.concatenate([[0], np.nan_to_num(track.slip, posinf=0).cumsum()])
@@ -252,10 +258,10 @@ def _sum_slip(track: Tracklet) -> Values:
 
 
 def _is_crowded(track: Tracklet, tracks: list[Tracklet]) -> _Mask:
-    """Mark the frames of a track in which a person of one of the other `tracks` is close by.
+    """Return a mask of the frames of `track` in which another tracked person is close by.
 
-    Much smaller people are ignored. Another track also counts for a second before its start and
-    after its end, because its person may be occluded then.
+    Much smaller people are ignored. A person is assumed to be present from a second before their
+    track starts until a second after it ends, because they may only be occluded.
     """
     is_near = np.zeros(len(track.time), bool)
     for other in tracks:
@@ -311,11 +317,12 @@ def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
 
 
 def _link_cost(person: list[Tracklet], later: Tracklet) -> float:
-    """Compute the re-identification cost of appending a later tracklet to a person's tracklets.
+    """Compute the re-identification cost of linking a later tracklet to a known person.
 
-    The cost is the smallest colour distance (CIELAB) to any of the person's recent tracklets.
-    Without colours, the spatial distance is mapped to the same scale. The cost is infinite if the
-    link is impossible, for example because the tracklets overlap in time or are too far apart.
+    The lower the cost, the more likely the tracklet shows this person. The cost is the smallest
+    difference in clothing colour (CIELAB) between `later` and the person's recent tracklets. If
+    `later` has no colour data, the cost grows with the distance in the image instead. An impossible
+    link, such as one between tracklets that overlap in time, has an infinite cost.
     """
     if later.tool_id and any(piece.tool_id for piece in person):
         return np.inf
@@ -339,9 +346,10 @@ def _link_cost(person: list[Tracklet], later: Tracklet) -> float:
 
 
 def _measure_speed(tracklet: Tracklet) -> float:
-    """Measure the speed of a tracklet's box from its first to its last frame, in box sizes/s.
+    """Measure how fast a tracklet's bounding box moves, from its first to its last position.
 
-    A tracklet with a single frame gets the highest plausible speed.
+    The unit is box sizes per second, where a box size is the longer side of the box. For a tracklet
+    of a single frame, the highest plausible speed of a person is returned.
     """
     distance = norm(tracklet.centre[-1] - tracklet.centre[0]) / tracklet.size.max()
     return float(distance / tracklet.duration) if tracklet.duration else _MAX_SPEED_SIZES_PER_S
@@ -354,17 +362,22 @@ def _ends_near(earlier: Tracklet, later: Tracklet) -> bool:
 
 
 def _measure_gap(earlier: Tracklet, later: Tracklet) -> tuple[float, float]:
-    """Measure the gap between two tracklets: the time in s, and the distance in box sizes."""
+    """Return the time and the distance from the end of one tracklet to the start of a later one.
+
+    The time is in s. The distance is between the centres of the bounding boxes, divided by the
+    longer side of the earlier box.
+    """
     distance = norm(later.centre[0] - earlier.centre[-1]) / earlier.size[-1]
     return float(later.time[0] - earlier.time[-1]), float(distance)
 
 
 def _trim_cuts(person: list[Tracklet], tracks: dict[int, Tracklet]) -> list[Tracklet]:
-    """Clean up a person's tracklets where their tracks were cut at suspected identity switches.
+    """Remove the frames around suspected identity switches from one person's tracklets.
 
-    If both sides of a cut were linked to this person, the cut is undone. At every other cut, up to
-    0.25 s are dropped, because these frames could show either person. `tracks` has the uncut tracks
-    by their IDs.
+    Tracks were split into tracklets wherever they might have switched to another person. If the
+    tracklets on both sides of a split belong to this person, there was no switch, and they are
+    joined again. At every other split, up to 0.25 s are dropped, because these frames could show
+    either person. `tracks` has the original, unsplit tracks by ID.
     """
     joined = [person[0]]
     for piece in person[1:]:

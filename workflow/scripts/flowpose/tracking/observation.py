@@ -26,7 +26,9 @@ _MIN_COVERED_FRACTION = 0.7
 
 @dataclass(frozen=True)
 class Observation:
-    """The estimated pose of one person in one frame. 2D positions are in px of the searched image.
+    """The estimated pose of one person in one frame, with the data that the tracker needs.
+
+    2D positions are in pixels of the image in which the tracker looks for people.
 
     Attributes:
         joints_2d: MediaPipe's 33 landmarks in px, shape (J, 2).
@@ -36,14 +38,15 @@ class Observation:
             heatmap's peak, shape (J,). It is 0 for a landmark that lies on a masked occluder.
         roi: The region of interest for the next frame: the middle of the hips and a point above the
             head, px, shape (2, 2).
-        main_joints: The 14 joints of the METRO_14 skeleton in px, used to compare and to mask
-            people.
+        main_joints: The 14 joints of the METRO_14 skeleton in px, a subset of the body's joints for
+            comparing poses and for masking people out of the image.
         box: The person's bounding box as left, top, right and bottom, px.
         colours: The appearance descriptor: the CIELAB colours of four body parts, shape (4, 3).
         score: The confidence score of the whole pose, from 0 to 1.
-        is_confirmed: Whether the track was confirmed in this frame, by a high enough score or by a
-            detection.
-        is_detected: Whether a user's detector has matched the track in this or an earlier frame.
+        is_confirmed: Whether a high enough score or a detection confirms that the person is really
+            there in this frame.
+        is_detected: Whether a person detector chosen by the user has found this person, in this or
+            an earlier frame.
     """
 
     joints_2d: Float[np.ndarray, "J 2"]
@@ -59,7 +62,10 @@ class Observation:
 
     @property
     def radius(self) -> float:
-        """The radius of the region of interest in px, from the hips to above the head."""
+        """The radius of the person's region of interest, in px.
+
+        It is the distance from the middle of the hips to a point above the head.
+        """
         return float(np.hypot(*(self.roi[1] - self.roi[0])))
 
     @property
@@ -73,10 +79,11 @@ class Observation:
         return self.score >= SURE_SCORE
 
     def has_roi(self, roi: Roi) -> bool:
-        """Check whether a detected region of interest shows this person again.
+        """Check whether a new detection is a duplicate of this already tracked person.
 
-        That is the case if the region nearly equals this pose's own, or if both of its points (the
-        hips and a point above the head, px) lie within this pose's bounding box.
+        The detection `roi` is a region of interest, given by two points in px: the middle of the
+        hips and a point above the head. It is a duplicate if both points lie inside this person's
+        bounding box, or are close to the same two points of this person.
         """
         is_part = bool(np.all((roi > self.box[:2]) & (roi < self.box[2:])))
         return is_part or is_duplicate(self.roi, roi, 2 * self.radius)
@@ -84,8 +91,8 @@ class Observation:
     def has_same_head(self, other: "Observation") -> bool:
         """Check whether this pose and another have their heads at the same place in the image.
 
-        In a close-up, this is the only reliable sign of a duplicate, because the network only
-        guesses the rest of the body.
+        The tracker uses this to find duplicate detections in close-ups. There, only the head is
+        reliable, because the pose network has to guess the body outside the image.
         """
         poses = np.array([self.main_joints, other.main_joints])
         heads, necks = poses[:, HEAD], poses[:, NECK]
@@ -102,19 +109,20 @@ def is_on_body(
     joints: Float[np.ndarray, "14 2"],
     colour_difference: float = 0.0,
 ) -> bool:
-    """Check whether a pose lies on another person's body, as a duplicate or hidden behind it.
+    """Check whether a newly detected pose lies on the body of an already tracked person.
+
+    Such a pose is probably a duplicate of the tracked person, or shows someone hidden behind them.
 
     Args:
-        pose: The candidate's joints of the METRO_14 skeleton, px, shape (14, 2).
-        joints: The joints of the known person, px, shape (14, 2).
-        colour_difference: The CIELAB distance between the clothes of the two poses. If it is large,
-            the candidate is taken to be a different person in front, unless its hips or joints
-            coincide with the known person's.
+        pose: The 2D joints of the new pose, px, shape (14, 2).
+        joints: The joints of the tracked person, px, shape (14, 2).
+        colour_difference: The CIELAB distance between the clothes of the two poses. A large
+            distance suggests a different person who stands in front.
 
     Returns:
-        True if the poses have the same hips or nearly the same joints, or if at least 70 % of the
-        candidate's joints lie on the known person's trunk and limbs. Always False if the known
-        person is clearly smaller.
+        True if the hips or all joints of the two poses nearly coincide. Also True if at least 70 %
+        of the new joints lie on the tracked body and the colour difference is not large. Always
+        False if the tracked person is clearly smaller than the new pose.
     """
     own_size, size = (float(np.ptp(x, axis=0).max()) for x in (pose, joints))
     if size < SMALL * own_size or norm(joints[0] - pose[0]) > 2 * size:

@@ -26,14 +26,14 @@ class CameraEstimate:
     focal_length_px: float | None = None
 
     def apply_focal_length(self, header: FramesHeader) -> FramesHeader:
-        """Put the estimated focal length into the metadata of a sequence, for projections.
+        """Return a copy of a video's frame metadata that contains the estimated focal length.
 
         Args:
-            header: The frame numbers, timestamps, crop and video properties of the sequence.
+            header: The frame numbers, timestamps, crop and video properties of the processed
+                frames.
 
         Returns:
-            A copy of the header whose video has the estimated focal length. If none was estimated,
-            the header itself.
+            The updated copy, or `header` itself if no focal length was estimated.
         """
         if self.focal_length_px is None:
             return header

@@ -159,17 +159,21 @@ def _encode(value: object) -> Iterator[str]:
 
 
 def _link_video(path: Path) -> str:
-    """Return the `src` of the page's video: a data URL, or the file's name if it is too large."""
+    """Return the `src` attribute for the video element of the HTML results page.
+
+    A small video is embedded as a base64 data URL. A large one is linked by its file name.
+    """
     if path.stat().st_size > _MAX_EMBEDDED_BYTES:
         return quote(path.name)
     return "data:video/mp4;base64," + base64.b64encode(path.read_bytes()).decode()
 
 
 def _collect_shot(rows: range, header: FramesHeader, flows: "FlowPanels | None") -> dict:
-    """Collect the page's data on one shot, which is a run of frames between two cuts.
+    """Collect the data that the HTML results page needs for one shot (an uninterrupted take).
 
-    The result has the shot's number, its first and last index on the timeline, and the flow
-    magnitude that is drawn with full saturation.
+    `rows` are the indices of the shot's frames on the page's timeline. The result has the shot's
+    number, its first and last index, and the scale of its flow colour coding: the magnitude that is
+    drawn with full saturation.
     """
     number = int(header.shot[rows[0]])
     magnitude = f"{flows.get_magnitude(int(header.index[rows[0]])):.3g}" if flows else ""
@@ -177,10 +181,11 @@ def _collect_shot(rows: range, header: FramesHeader, flows: "FlowPanels | None")
 
 
 def _collect_skeletons(skeletons: Skeletons) -> dict:
-    """Collect one person's 2D skeletons for the page, in the pixels and frames of page.mp4.
+    """Convert one person's 2D joints to lists for the video overlay of the HTML results page.
 
-    Each frame is a flat list x, y, x, y, ..., or an empty list if no joint is visible. The refined
-    pose is called "after", the initial estimate "before", and the ground truth "truth".
+    The result has up to three series: "after" (the refined pose), "before" (the initial estimate)
+    and "truth" (the ground truth). Each has one flat list [x, y, x, y, ...] per frame, in pixels of
+    the page's video. The list is empty if no joint is visible.
     """
     series = {"after": mask_points(skeletons.joints, skeletons.visible), **skeletons.thin}
     rows = {
@@ -193,10 +198,11 @@ def _collect_skeletons(skeletons: Skeletons) -> dict:
 def _collect_person(
     number: int, person: Person, header: FramesHeader, evaluation: "Evaluation | None"
 ) -> dict:
-    """Collect the page's data on one person: label, 3D joints in cm, visibility and angle curves.
+    """Collect the data that the HTML results page shows for one person, as a dictionary.
 
-    The per-frame lists cover only this person's frames. The entry "first" is the index on the
-    page's timeline at which they begin.
+    It includes the person's label, the 3D joints in cm, the hidden joints and the joint angle
+    curves. The per-frame lists begin with the person's first frame. The entry "first" is the index
+    of that frame on the page's timeline.
     """
     angles = {"truth": evaluation.compute_true_angles(person)} if evaluation else {}
     if person.is_refined:
@@ -223,7 +229,10 @@ def _collect_person(
 
 
 def _collect_errors(person: Person, evaluation: "Evaluation") -> dict:
-    """Collect the data of the page's section "Errors": a chart per metric, a remark per frame."""
+    """Collect the data for the section "Errors" of the HTML results page.
+
+    The result has a chart of each error metric over time, and a short text about each frame.
+    """
     charts = [
         {
             "title": metric.heading,
@@ -254,12 +263,13 @@ def _group_angles(
     """Group a person's joint angle curves into charts, with left and right in the same chart.
 
     Args:
-        angles: The curves in degrees, by series ("truth", "before" or "after") and by angle name.
-        person: The pose, which says where an angle is uncertain or its joints are hidden.
+        angles: The angle curves in degrees, as `angles[series][angle name]`. The series is "truth"
+            (ground truth), "before" (initial estimate) or "after" (refined pose).
+        person: The person's results, which say in which frames an angle is uncertain or hidden.
 
     Returns:
-        The lines of each chart, by its title, such as "Knee flexion". A line of the refined pose
-        ("after") also has its peaks, each as a list of the fields of a `Peak`.
+        For each chart title, such as "Knee flexion", the curves to plot, as dictionaries for JSON.
+        The curves of the refined pose also list their peaks.
     """
     uncertain, seen = name_angles(person.find_uncertain_angles()), find_seen_angles(person.seen)
     charts: dict[str, list[dict]] = {}

@@ -12,8 +12,9 @@ from flowpose.types.pose import Pose
 def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
     """Smooth the joints and the root trajectory of an estimated 3D pose with a temporal filter.
 
-    This is the baseline for the pose refinements. It uses neither the keypoints nor the optical
-    flow. Frames in which the estimate was found to be impossible are interpolated first.
+    This simple method is the baseline with which the pose refinements are compared. It uses neither
+    the keypoints nor the optical flow. Before the smoothing, poses that are flagged as implausible
+    are replaced by interpolation.
 
     Args:
         initial: One person's initial estimate. Only the pose, the timestamps and the camera are
@@ -21,8 +22,8 @@ def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
         settings: Selects the filter: Gaussian or Savitzky-Golay.
 
     Returns:
-        The smoothed pose, in metres and in the axes of each frame's camera, with its joints
-        projected into the frames again.
+        The smoothed pose, in metres and in the axes of each frame's camera, with updated 2D
+        projections of its joints.
 
     Raises:
         InputError: The timestamps of the frames are missing or do not increase.

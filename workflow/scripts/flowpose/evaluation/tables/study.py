@@ -1,8 +1,8 @@
-"""The description of an experiment (a *study*), and the statistics that compare its methods.
+"""Describe an experiment (a *study*), and compute the statistics that compare its methods.
 
-A study runs several methods on the video sequences of one dataset. `read_means` reduces the scores
-of each method in each sequence to means, and to paired differences from the method's baseline.
-`average_sequences` then averages these over the sequences, with confidence intervals.
+A study runs several methods on the videos of one dataset. `read_means` averages each method's
+errors within each video. It also computes paired differences from a baseline method.
+`average_sequences` then averages these values over the videos, with confidence intervals.
 """
 
 from collections import defaultdict
@@ -34,17 +34,20 @@ _MIN_SWEEP_VALUES = 3
 
 @dataclass(frozen=True)
 class MethodRow:
-    """One method of an experiment, described as a row of the result tables.
+    """One of the methods that an experiment compares, which is one row of its result tables.
+
+    A method is an algorithm with a choice of presets. A preset is a named group of settings for one
+    component, such as the preset "dis" for the component "flow".
 
     Attributes:
-        id: The method's identifier in the files of scores. Two rows have the same id if they denote
-            the same computation.
-        name: The unique name of the row, such as "guided, mine, close".
+        id: The identifier under which the method's errors are saved. Two rows have the same id if
+            they denote the same computation.
+        name: The unique name of the row. It may list presets after the short name.
         label: The short name, such as "guided", for tables that show the presets in columns of
             their own.
         algorithm: The algorithm that the method runs, such as "paper", "guided" or "initial".
-        parts: The named preset that the method uses for each component, and its number of cycles,
-            such as {"flow": "dis", "cycles": 2}.
+        parts: The preset of each component, and the number of pose and flow refinement cycles, such
+            as {"flow": "dis", "cycles": 2}.
         compared_with: The name of the baseline row, whose errors are subtracted from this row's.
             None for a row without a baseline, such as an initial estimate.
         settings: The values inside those presets, by keys such as "refinement.sigma_flow_m".
@@ -60,10 +63,11 @@ class MethodRow:
 
     @property
     def final_flow_part(self) -> str:
-        """The component whose flow network runs last in this method: "crop_flow" or "flow".
+        """Which of this method's two optical flow stages the tables report the precision of.
 
-        It is "crop_flow" if the method runs a network on crops around the person. Otherwise it is
-        "flow", the initial flow of the whole frames. The tables report this network's precision.
+        The result is "crop_flow" if the method re-estimates the flow with a neural network on crops
+        around the person. Otherwise it is "flow", the initial estimate on whole frames. Precision
+        means the numeric format, such as float32 or int8.
         """
         has_crop_flow = self.parts.get("crop_flow", NONE) != NONE
         is_network = self.settings.get("crop_flow.model") != "dis"
@@ -71,10 +75,12 @@ class MethodRow:
 
     @property
     def choices(self) -> dict[str, Any]:
-        """The method's presets and their settings, merged into one dictionary.
+        """All configuration choices of this method in one dictionary, for comparing methods.
 
-        The entries of "crop_flow" are left out if it uses the same preset as "flow". So two methods
-        that differ only in their flow network differ in one choice, and not in two.
+        It has the name of each component's preset (group of settings), and the values of the
+        settings. The component "crop_flow" estimates the flow on crops around the person. It is
+        omitted if it has the same preset as "flow", the estimator for whole frames, so that one
+        choice is not counted twice.
         """
         choices = {**self.parts, **self.settings}
         if self.parts.get("crop_flow") != self.parts.get("flow"):
@@ -84,17 +90,19 @@ class MethodRow:
 
 @dataclass(frozen=True)
 class StudyDescription:
-    """The methods and sequences of an experiment: all that its tables need apart from the scores.
+    """The description of an experiment that compares several methods on the videos of a dataset.
+
+    The result tables are built from this description and from the methods' scores (error metrics).
 
     Attributes:
         dataset: The name of the dataset, for titles and captions.
-        methods: The rows of the tables by their names, in the order in which they are shown.
+        methods: The compared methods by name, in the order in which they are shown.
         sequences: The names of the video sequences that have scores.
         missing: The sequences that should have scores but have none, each with the reason. The
             tables are then marked as incomplete.
         left_out: The sequences that are deliberately not part of the experiment, each with the
             reason.
-        recordings: The subject and the action of each sequence that has them, as in Human3.6M.
+        recordings: The subject and the action shown in each sequence, if known, as in Human3.6M.
         note: A text to add to the captions, such as a remark on the evaluation protocol.
         misfits: Warnings from earlier jobs about input files that do not match their video.
         metrics: The names of the metrics to show as the main columns. None selects the defaults.
@@ -112,7 +120,7 @@ class StudyDescription:
 
     @classmethod
     def from_dict(cls, contents: Mapping[str, Any]) -> "StudyDescription":
-        """Create the description from the plain values that Snakemake passes to a script.
+        """Create the description of an experiment from a dictionary that Snakemake has passed on.
 
         Args:
             contents: A value for each attribute. `methods` is a list of dictionaries, each with the
@@ -123,19 +131,22 @@ class StudyDescription:
 
     @property
     def compared(self) -> list[MethodRow]:
-        """The methods that have a baseline, and therefore appear in the table of differences."""
+        """The methods whose errors are compared with those of another method, their baseline."""
         return [row for row in self.methods.values() if row.compared_with]
 
     def name_baseline(self, row: MethodRow) -> str:
-        """Name the baseline of a method, for the column "compared with" of the differences table.
+        """Return the text for a method's entry in the table column "compared with".
+
+        The text identifies the method's baseline: the other method whose errors are subtracted from
+        its own.
 
         Args:
             row: A method that has a baseline.
 
         Returns:
-            "its initial estimate" if the baseline is the method's own starting point, and otherwise
-            the baseline's name. If the baseline uses another pose estimator that its name does not
-            mention, the estimator is appended.
+            Usually the baseline's name. If the baseline is the method's own unrefined input, the
+            text is "its initial estimate". If the two use different pose estimators, the text also
+            mentions the baseline's estimator.
         """
         other = self.methods[str(row.compared_with)]
         estimator = other.parts.get("estimator")
@@ -145,26 +156,31 @@ class StudyDescription:
         return "its initial estimate" if other.algorithm == INITIAL and is_own else other.name
 
     def find_varied_settings(self) -> list[str]:
-        """Return the keys of the settings that differ between methods with the same algorithm."""
+        """List the names of the settings that an experiment varies within an algorithm.
+
+        For example, if two of the compared methods run the same algorithm with different values of
+        "refinement.sigma_flow_m", that name is listed.
+        """
         by_algorithm = defaultdict(list)
         for row in self.compared:
             by_algorithm[row.algorithm].append(row.settings)
         return [*dict.fromkeys(key for rows in by_algorithm.values() for key in find_varied(rows))]
 
     def find_sweeps(self) -> list[str]:
-        """Return the keys of the numeric settings that the experiment sweeps over.
+        """List the names of the numeric settings for which the experiment has a parameter sweep.
 
-        A setting is swept if it takes at least three values among methods that are otherwise
-        identical. The tables give each such setting a column.
+        A sweep is three or more methods that differ only in the value of one setting. The result
+        tables give each such setting a column.
         """
         varied = find_varied(row.choices for row in self.compared)
         return [key for key in varied if self._is_swept(key)]
 
     def _is_swept(self, key: str) -> bool:
-        """Return whether a numeric setting has three or more values in otherwise equal methods.
+        """Check whether the experiment contains a parameter sweep of the numeric setting `key`.
 
-        The name of the preset that contains the setting may differ, too, since each value needs a
-        preset of its own.
+        A sweep is three or more methods that differ only in the value of this setting, such as a
+        smoothing strength of 1, 2 and 4. The name of the group of settings that contains `key` is
+        ignored in the comparison.
         """
         ignored, groups = (key, key.partition(".")[0]), defaultdict(set)
         for row in self.compared:
@@ -191,23 +207,27 @@ def find_varied(mappings: Iterable[Mapping[str, Any]]) -> list[str]:
 
 
 def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
-    """Read the scores of all methods and sequences, and average each metric within each sequence.
+    """Read the per-frame errors of an experiment, and average them for each method and video.
 
     Args:
-        study: The methods and sequences of the experiment.
-        files: The HDF5 files of scores, one for each method and sequence, in any order.
+        study: The experiment's methods and videos (called sequences). A method may have a baseline:
+            another method with which it is compared.
+        files: The HDF5 files of per-frame errors, one for each method and video, in any order.
 
     Returns:
-        A table indexed by `method` and `sequence`, in the study's order. For each metric that has
-        values, `<name>` is the mean, `<name>_count` is the number of values in it, and
-        `<name>_partial` is true if the method lacks frames or joints that another method has.
-        `<name>_difference` is the mean difference from the method's baseline over the values that
-        both have, and `<name>_difference_partial` is true if one of the two has further values. The
-        remaining columns describe the frames, such as `n_frames` and `rate_hz`.
+        A table indexed by `method` and `sequence`, in the order of `study`. Some columns describe
+        the frames, such as `n_frames` and `rate_hz`. Each metric that has values gets these
+        columns:
+
+        * `<name>`: the mean.
+        * `<name>_count`: the number of values in the mean.
+        * `<name>_partial`: whether the method lacks frames or joints that another method has.
+        * `<name>_difference`: the mean paired difference, method minus baseline.
+        * `<name>_difference_partial`: whether these two cover different frames or joints.
 
     Raises:
-        InputError: There are no sequences, no metric has a value, a file is missing or damaged, or
-            the files of one sequence cover different numbers of frames.
+        InputError: There are no videos, no metric has a value, a file is missing or damaged, or the
+            files of one video cover different numbers of frames.
     """
     check(study.sequences, study.dataset, "no sequences", "are the videos where the config says?")
     # Group the files by sequence first, because all scores at once might not fit in memory.
@@ -230,11 +250,12 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
 def _match_rows(
     study: StudyDescription, sequence: str, scores: Iterable[Scores]
 ) -> dict[str, Scores]:
-    """Assign the scores of one sequence to the study's methods, and return them by method name.
+    """Match the error metrics of one video to an experiment's methods, and return them by name.
 
     Raises:
-        InputError: A method has no scores, or the scores differ in their number of frames. Only the
-            row of the ground-truth flow may lack scores, since not every sequence has one.
+        InputError: The methods' metrics cover different numbers of frames, or a method has none.
+            The reference method that uses ground-truth flow may have none, as some videos lack that
+            flow.
     """
     by_id, remedy = {item.method: item for item in scores}, "run again with --forcerun score"
     for row in study.methods.values():
@@ -250,10 +271,13 @@ def _match_rows(
 def _compare_rows(
     study: StudyDescription, scores: Mapping[str, Scores]
 ) -> dict[str, dict[str, Any]]:
-    """Compute each method's mean errors in one sequence, and their differences from its baseline.
+    """Compute each method's mean errors on one video, and how they differ from its baseline's.
+
+    A method's baseline is the other method with which the experiment compares it.
 
     Returns:
-        For each method's name, the values of its row in the table that `read_means` returns.
+        A dictionary for each method name, with entries such as "mpjpe_mm" and
+        "mpjpe_mm_difference". `read_means` describes all entries.
     """
     means = {name: average_scores(item) for name, item in scores.items()}
     for metric in METRICS_BY_NAME:
@@ -269,15 +293,16 @@ def _compare_rows(
 
 
 def average_scores(scores: Scores) -> dict[str, Any]:
-    """Reduce one method's per-frame scores in one sequence to a flat dictionary of numbers.
+    """Average the error metrics of one method on one video, for a row of a results table.
 
     Args:
         scores: The values of the metrics for each frame and joint.
 
     Returns:
-        The mean `<name>` and the number of values `<name>_count` of each metric that has values;
-        the frame counts, such as `n_frames` and `n_scored`; the number of scored 3D joints,
-        `n_joints`; and `rate_hz`, `has_person`, `width_px` and `precision`.
+        A flat dictionary. For each metric that has values, `<name>` is its mean and `<name>_count`
+        is its number of values. `n_joints` counts the evaluated 3D joints, and entries such as
+        `n_frames` and `n_scored` count frames. `rate_hz`, `has_person`, `width_px` and `precision`
+        are copied from `scores`.
     """
     facts = "rate_hz", "has_person", "width_px", "precision"
     row = {name: getattr(scores, name) for name in facts}
@@ -291,14 +316,15 @@ def average_scores(scores: Scores) -> dict[str, Any]:
 
 
 def pool(means: pd.DataFrame, metric: str) -> float:
-    """Average a metric over all frames of several sequences, so that longer ones count more.
+    """Average a metric over all frames of several videos, so that longer videos count more.
 
     Args:
-        means: Rows of the table of `read_means`, usually the sequences of one method.
+        means: A table with one row per video, as from `read_means`. It needs the columns `<metric>`
+            (the video's mean) and `<metric>_count` (the number of values in that mean).
         metric: The name of the metric, such as "mpjpe_mm".
 
     Returns:
-        The mean of the rows' means, weighted by their numbers of values; NaN if there are none.
+        The mean of the videos' means, weighted by the counts. NaN if all counts are 0.
     """
     counts = means[f"{metric}_count"]
     return float((means[metric] * counts).sum() / counts.sum()) if counts.any() else np.nan

@@ -1,7 +1,8 @@
 """An adapter that lets flowpose run and finetune the flow networks of the ptlflow package.
 
-The setting `flow.model: ptlflow:NAME` selects such a network (docs/own-network.md). Changing the
-code of this module makes the workflow repeat the finetunings of these networks.
+The setting `flow.model: ptlflow:NAME` selects such a network (docs/own-network.md). If you edit the
+code of this module, Snakemake treats these networks' finetuned weights as out of date, and trains
+them again.
 """
 
 from typing import Any

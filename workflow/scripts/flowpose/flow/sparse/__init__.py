@@ -1,7 +1,6 @@
 """Sparse optical flow: tracking only the keypoints of people and corners of the background.
 
-This is all the flow that the guided method needs to refine a pose, and it is much cheaper than
-dense flow.
+Sparse flow is enough to refine a pose, and it is much cheaper than dense flow.
 
 * `lucas_kanade`: tracks points on a person from one image to another.
 * `joint_tracker`: tracks the keypoints of one person through a video.

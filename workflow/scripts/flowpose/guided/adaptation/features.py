@@ -27,7 +27,7 @@ _Colours = UInt8[np.ndarray, "H W c"]  # RGB or RGBA
 
 
 class ImagePair:
-    """Two consecutive images at one level of an image pyramid, prepared for scoring flows.
+    """Two consecutive frames at one image pyramid level, for computing a flow's warping errors.
 
     Args:
         finer: The two RGB images at twice the size of this level.
@@ -52,10 +52,12 @@ class ImagePair:
     def describe_candidate(
         self, candidate: Flow, present: Flow, out: Float[np.ndarray, "3 H W"]
     ) -> None:
-        """Compute three feature maps that tell the fusion network how good a candidate flow is.
+        """Compute three feature maps that describe the quality of a candidate optical flow.
 
-        The maps are the colour error and the texture error after warping by the candidate, and the
-        candidate's distance from the current flow. All three are on a logarithmic scale.
+        They are inputs of the small network that fuses several candidate flows into one. The first
+        two maps are the colour error and the texture error after warping the second image by the
+        candidate. The third is the candidate's distance from the current flow estimate. All are on
+        a logarithmic scale.
 
         Args:
             candidate: The flow to score, in pixels of this pyramid level, shape (H, W, 2).
@@ -71,11 +73,14 @@ class ImagePair:
         np.multiply(np.log(1 + 16 * (x + y)), 0.25, out=distance)
 
     def describe_edges(self) -> list[Map]:
-        """Compute feature maps that show the fusion network where the first image has colour edges.
+        """Compute feature maps of the colour edges in the first image of the pair.
+
+        They are inputs of the small network that fuses several candidate optical flows into one.
 
         Returns:
-            Eleven maps of shape (H, W). The first eight are each pixel's colour difference from its
-            eight `NEIGHBOURS`. The last three are its red, green and blue minus their local means.
+            Eleven maps of shape (H, W). The first eight are each pixel's colour difference from
+            eight nearby pixels. The last three are the red, green and blue channels minus their
+            local means.
         """
         image = self.colour[0]
         contrast = cv2.subtract(image, cv2.blur(image, (15, 15)), dtype=cv2.CV_32F) / 40

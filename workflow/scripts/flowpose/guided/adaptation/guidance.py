@@ -1,9 +1,9 @@
-"""Improve the optical flow of one pair of frames with the poses of the people in it.
+"""Improve the optical flow of one pair of frames, using the poses of the people in it.
 
-The pose only proposes a motion for each limb, and that motion is used where it matches the images
-better than the alternatives (docs/method.md, "Adapting the flow"). This module runs the fusion on
-each person's zoomed crop, and pastes the results into the flow of the whole frame. `crops.py`
-explains the pixel coordinates of the video, the frames and the crops.
+On a zoomed crop of each person, several candidate flows are fused into one. One candidate is the
+limb motion that the pose predicts. It is used only where it matches the images better than the
+others (docs/method.md, "Adapting the flow"). The result is pasted into the flow of the whole frame.
+`crops.py` explains the pixel coordinates involved.
 """
 
 from collections.abc import Callable, Iterable
@@ -36,13 +36,15 @@ _Map = Float[np.ndarray, "H W"]
 
 
 class PersonView(NamedTuple):
-    """What the flow fusion needs to know about one person in one pair of frames.
+    """The inputs for re-estimating the optical flow around one person in one pair of frames.
 
     Attributes:
         images: The person's zoomed RGB crops in the two frames.
         crops: The transforms from the original video to each of the two crops.
-        encoded: The two crops as the flow estimator has encoded them.
-        limbs: The mask and the motion of the person's limbs, drawn at half the size of the crops.
+        encoded: The two crops after the flow estimator's preprocessing, such as RAFT's feature
+            maps.
+        limbs: A mask of the person's limbs and their motion, rendered from the pose at half the
+            resolution of the crops.
     """
 
     images: tuple[Frame, Frame]
@@ -54,11 +56,13 @@ class PersonView(NamedTuple):
 class FlowGuide:
     """Improves the optical flow of single pairs of frames with the help of the people's poses.
 
-    The object holds the flow estimator and the fusion networks. Several threads can use it at once.
+    The object holds a flow estimator, and the small networks that fuse several candidate flows into
+    one. Several threads can use it at once.
 
     Args:
         estimator: The flow estimator that runs on the zoomed crops of the people.
-        settings: The flow settings, of which `use_pose_motion` and `fusion` apply.
+        settings: The flow settings. `use_pose_motion` says whether the limb motion from the pose is
+            a candidate flow, and `fusion` sets how thorough the fusion is.
     """
 
     def __init__(self, estimator: Estimator, settings: FlowSettings) -> None:
@@ -73,20 +77,21 @@ class FlowGuide:
         people: Iterable[PersonView],
         fb_error: FbErrorMap | None = None,
     ) -> Callable[[], FlowResult]:
-        """Begin to improve the flow of one pair of frames, and return a function that finishes it.
+        """Start improving the optical flow around the people in one pair of frames.
 
-        This method does the work up to and including the flow estimator's run on each person's
-        crops. The returned function fuses those estimates and pastes them into the frame. It needs
-        only the CPU, so a GPU can go on to the next pair meanwhile.
+        The work is split into two parts. This method runs the flow estimator on a zoomed crop of
+        each person, possibly on a GPU. It returns a function that does the rest on the CPU: it
+        combines each estimate with other candidate flows, and pastes the result into the flow of
+        the whole frame. Meanwhile, the GPU is free for the next pair.
 
         Args:
-            initial: Either a flow in pixels of the frames, shape (H, W, 2), which then changes only
-                around the people. Or the two RGB frames: their flow is then estimated by dense
-                inverse search and fusion, and its motion boundaries are sharpened at the end.
+            initial: The flow to improve, in pixels of the frames, shape (H, W, 2). If there is none
+                yet, pass the two RGB frames instead. A flow is then estimated from them, starting
+                with dense inverse search (DIS).
             frames: The transforms from the original video to each of the two frames.
             people: The people who have a pose in both frames, from the farthest to the nearest.
-            fb_error: The forward-backward error of the initial flow in pixels, on any grid. If
-                given, it is updated around the people.
+            fb_error: The forward-backward error of the initial flow in pixels, at any resolution.
+                If given, it is updated around the people.
 
         Returns:
             A function without arguments that returns the improved flow in pixels of the frames, and
@@ -152,8 +157,8 @@ class _Canvas:
 
         Args:
             crops: The transforms from the original video to the person's crops in the two frames.
-            fusion: The fusion that has produced `flow`. It knows each pixel's distance from the
-                limbs.
+            fusion: The object that has computed `flow`. It provides each pixel's distance from the
+                person's limbs, and the forward-backward error.
             flow: The flow from the first crop to the second, in pixels of the crops.
         """
         frames, grid = self._frames, pixel_grid(flow.shape[:2])
@@ -185,14 +190,15 @@ class _Canvas:
 
 
 def _weigh_crop(distance_m: _Map, px_per_m: float) -> _Map:
-    """Compute the weight, from 0 to 1, with which a crop's flow is blended into the frame's flow.
+    """Compute the alpha mask for blending the flow of a crop around a person into the full frame.
 
-    The weight is 1 inside the crop, and falls to 0 over the last 5 cm before its border. It stays 1
-    where the person reaches the border.
+    The weight is 1 inside the crop, and fades to 0 at its border to avoid a visible seam. The fade
+    is 5 cm wide, measured at the person's distance. Pixels on the person keep the weight 1 even at
+    the border.
 
     Args:
         distance_m: Each pixel's distance from the person's limbs in metres, shape (H, W).
-        px_per_m: How many pixels of that map make one metre at the person.
+        px_per_m: The scale of `distance_m` in pixels per metre, at the person's distance.
     """
     from_edges_px = [np.minimum(np.arange(n), np.arange(n)[::-1]) for n in distance_m.shape]
     from_edge_m = np.minimum.outer(*from_edges_px) / px_per_m

@@ -1,8 +1,8 @@
 """Read and write one person's 3D pose (pose_k.h5) and detected 2D keypoints (keypoints.h5).
 
-The file pose_0.h5 holds the initial estimate, together with the frames' metadata and the person's
-identity. The file pose_k.h5 holds the pose after cycle k of a method. All datasets are listed in
-docs/results.md.
+The file pose_0.h5 holds the initial pose estimate, the frames' metadata and the person's tracking
+ID. The files pose_1.h5, pose_2.h5, ... hold the pose after the first, second, ... refinement.
+docs/results.md lists all datasets in these files.
 """
 
 import h5py
@@ -112,11 +112,12 @@ def _add_keypoints(h5: h5py.Group, keypoints: Keypoints) -> None:
 
 
 def _add_joint_flow(h5: h5py.Group, flow: JointFlow) -> None:
-    """Store the optical flow that was measured at a person's keypoints in an open HDF5 file.
+    """Write the optical flow that was measured at a person's keypoints to an open HDF5 file.
 
-    The dataset `tracks/n` holds the position of each keypoint after it was tracked for n frames.
-    The forward-backward errors are stored too, and so are the "votes": keypoint positions predicted
-    by tracking confident keypoints from neighbouring frames.
+    * `tracks/n`: the position of each keypoint after it was tracked for n frames.
+    * `fb_error`: the forward-backward error of the tracking.
+    * `votes`: each keypoint's position as predicted by tracking confident detections of it from
+      neighbouring frames.
     """
     joints = METRO_14.joints
     for offset, tracks in enumerate(flow.tracks, 1):
@@ -144,7 +145,7 @@ def read_keypoints(path: File) -> Keypoints:
 def write_initial_estimate(
     pose_path: File, keypoints_path: File, estimate: InitialEstimate, provenance: Provenance
 ) -> None:
-    """Write a person's unrefined 3D pose and 2D keypoints, the input of every method, to two files.
+    """Save a person's initial (unrefined) 3D pose and 2D keypoints to two HDF5 files.
 
     Args:
         pose_path: The HDF5 file for the 3D pose, usually pose_0.h5. It also gets the frame numbers,
@@ -168,7 +169,7 @@ def write_initial_estimate(
 
 
 def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstimate:
-    """Read a person's unrefined 3D pose and 2D keypoints, the input of every method, from HDF5.
+    """Read a person's initial (unrefined) 3D pose and 2D keypoints from two HDF5 files.
 
     Args:
         pose_path: The file pose_0.h5, with the 3D pose, the frames' metadata and the person's
@@ -231,10 +232,11 @@ def _list_frames(mask: FrameMask) -> tuple[int, ...]:
 
 
 def _add_repairs(h5: h5py.Group, repairs: Repairs) -> None:
-    """Store masks of the input errors that the pose refinement has repaired in an open HDF5 file.
+    """Write boolean masks to an open HDF5 file that record which input errors were corrected.
 
-    The masks mark left/right swaps, outlier keypoints, lost keypoints that were propagated by
-    optical flow (`carried`), and frames in which the depth was mirrored.
+    The pose refinement corrects four kinds of error in its input: left/right swaps, outlier
+    keypoints, poses that are mirrored in depth, and missing keypoints. The last are filled in by
+    optical flow, and their mask is called `carried`.
     """
     swap_axes = f"frame {'_'.join(LIMB_GROUPS)}"
     hdf5.add(h5, "repaired", repairs.repaired, axes="frame")
@@ -246,11 +248,14 @@ def _add_repairs(h5: h5py.Group, repairs: Repairs) -> None:
 
 
 def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
-    """Store the flags that say which corrections a pose estimate still needs in an open HDF5 file.
+    """Write the flags for the known shortcomings of a pose estimate to an open HDF5 file.
 
-    The flags say whether the joints are in the camera of a crop, and whether their depth must still
-    be predicted by the 2D-to-3D lifting network. Frames with an impossible pose are stored as the
-    mask `bad`, of length `n_frames`.
+    The pose refinement reads them to decide which corrections to apply:
+
+    * `in_crop_camera`: the 3D joints are in the axes of a virtual camera that looks straight at the
+      person, and must be rotated into those of the real camera.
+    * `needs_lifting`: the depth of the joints must still be predicted from the 2D keypoints.
+    * `bad`: an optional mask of the frames whose pose is implausible.
     """
     h5.attrs.update(in_crop_camera=traits.in_crop_camera, needs_lifting=traits.needs_lifting)
     if traits.bad_frames:
@@ -258,10 +263,14 @@ def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
 
 
 def _read_traits(h5: h5py.Group) -> EstimateTraits:
-    """Read the flags that say which corrections a pose estimate still needs from an HDF5 file.
+    """Read the flags for the known shortcomings of a pose estimate from an open HDF5 file.
 
-    The flags say whether the joints are in the camera of a crop, whether their depth must still be
-    predicted by the 2D-to-3D lifting network, and which frames have an impossible pose.
+    They tell the pose refinement which corrections to apply. The file has:
+
+    * `in_crop_camera`: the 3D joints are in the axes of a virtual camera that looks straight at the
+      person, and must be rotated into those of the real camera.
+    * `needs_lifting`: the depth of the joints must still be predicted from the 2D keypoints.
+    * `bad`: an optional mask of the frames whose pose is implausible.
     """
     return EstimateTraits(
         in_crop_camera=bool(h5.attrs["in_crop_camera"]),
@@ -271,10 +280,11 @@ def _read_traits(h5: h5py.Group) -> EstimateTraits:
 
 
 def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
-    """Store the extra variables that the paper's pose optimisation needs in an open HDF5 file.
+    """Write the extra variables of the pose optimisation of Arko et al. (2022) to an HDF5 file.
 
-    These are METRO's weak-perspective camera with its crop, and the 2D keypoints that are optimised
-    if there is no 3D pose. Either may be absent.
+    There are two, and both are optional. One is the weak-perspective camera of the pose estimator
+    METRO, with the image crop that it refers to. The other is a set of 2D keypoints, which are
+    optimised in place of the 3D pose if there is none.
     """
     axes, joints = "frame joint x_y_score", METRO_AND_NOSE.joints
     hdf5.add(h5, "keypoints_with_confidence", variables.keypoints, axes=axes, joints=joints)
@@ -286,10 +296,11 @@ def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
 
 
 def _read_paper_variables(h5: h5py.Group) -> PaperVariables:
-    """Read the extra variables that the paper's pose optimisation needs from an HDF5 pose file.
+    """Read the extra variables of the pose optimisation of Arko et al. (2022) from an HDF5 file.
 
-    These are METRO's weak-perspective camera with its crop, and the 2D keypoints that are optimised
-    if there is no 3D pose. Each is None if the file lacks it.
+    There are two, and both are optional. One is the weak-perspective camera of the pose estimator
+    METRO, with the image crop that it refers to. The other is a set of 2D keypoints, which are
+    optimised in place of the 3D pose if there is none. A variable that the file lacks is None.
     """
     camera = None
     if "camera" in h5:

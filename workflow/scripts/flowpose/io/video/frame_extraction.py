@@ -1,7 +1,7 @@
 """Decode, crop and scale the selected frames of a video, and write them to frames.h5.
 
-This is the first processing step of a sequence. `frame_selection` has chosen the frames and their
-crop beforehand.
+Later steps, such as the optical flow estimation, work on these frames. The module `frame_selection`
+decides which frames to use and how to crop them.
 """
 
 import io
@@ -30,13 +30,13 @@ class FrameExtraction:
 
     Attributes:
         video: A video file, a folder of images, or images in memory.
-        header: The numbers, timestamps and crop of the frames to extract. A complete iteration
-            updates it: a last frame that could not be decoded is dropped, and the size of any black
-            bars is added.
+        header: The numbers, timestamps and crop of the frames to extract. After a complete
+            iteration, it lists only the frames that could be decoded, and includes the size of any
+            black bars at the image borders.
         fps: The true frame rate of the recording in Hz. A folder of images requires it. For a video
             file, it rescales the timestamps, for example of slow motion; None keeps them.
-        jpeg: Whether to pass the frames through JPEG compression, as the code of the paper's
-            authors does (docs/paper.md, B8). Ignored for a folder of images.
+        jpeg: Whether to pass the frames through JPEG compression, to reproduce the preprocessing of
+            Arko et al. (2022) (docs/paper.md, B8). Ignored for a folder of images.
         threads: The number of decoder threads.
         progress: A function that wraps an iterable to show a progress bar. The default shows none.
     """
@@ -50,7 +50,10 @@ class FrameExtraction:
 
     @property
     def is_compressed(self) -> bool:
-        """Whether the frames get JPEG compression: `jpeg` is set, except for a folder of images."""
+        """Whether the extracted frames are JPEG-compressed.
+
+        This is true if the option `jpeg` is set and the input is not a folder of images.
+        """
         return self.jpeg and not self.header.video.filenames
 
     def __iter__(self) -> Iterator[Frame]:
@@ -59,8 +62,8 @@ class FrameExtraction:
     def decode(self) -> Iterator[Frame]:
         """Decode, crop and scale the selected frames, without the optional JPEG compression.
 
-        After the last frame, `header` is updated to the frames that were really decoded, and to the
-        black bars found in them.
+        After the last frame, the metadata in `self.header` is updated. It then lists only the
+        frames that could be decoded, and includes the size of any black bars at the image borders.
 
         Yields:
             The RGB frames, each of shape (H, W, 3).
@@ -112,13 +115,14 @@ def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) ->
 def jpeg_round_trip(frame: Frame) -> Frame:
     """Add JPEG artefacts to an RGB frame (H, W, 3) by encoding it at quality 75 and decoding it.
 
-    This reproduces the input of the paper's authors, whose code saves all frames as JPEG files.
+    This reproduces the preprocessing of Arko et al. (2022), whose code saves all frames as JPEG
+    files.
     """
     return decode_jpeg(_encode_jpeg(frame))
 
 
 def _encode_jpeg(frame: Frame) -> bytes:
-    """Encode an RGB frame as JPEG bytes with Pillow at quality 75, as the paper's authors do."""
+    """Encode an RGB frame as JPEG bytes with Pillow at quality 75, as Arko et al. (2022) do."""
     stream = io.BytesIO()
     Image.fromarray(frame).save(stream, "JPEG", quality=_PAPER_JPEG_QUALITY)
     return stream.getvalue()

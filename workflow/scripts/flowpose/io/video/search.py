@@ -102,15 +102,15 @@ def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
 
 
 def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list[str]:
-    """List the paths of the videos in a folder, or the path itself if it is a single video.
+    """List the paths of the videos in a folder. For a file, return only that file's path.
 
-    A folder without videos is itself taken as a video, which requires evenly numbered images.
+    A folder that has only evenly numbered images (001.jpg, 002.jpg, ...) counts as one video.
 
     Args:
         path: A video file or a folder.
         deep: Whether to search subfolders too, and to warn about skipped files.
-        sequences: An output list, to which the folders are appended whose images look like video
-            frames but are skipped.
+        sequences: An output list. The function appends each folder whose images it has skipped
+            although they look like video frames.
 
     Raises:
         InputError: The folder has neither videos nor evenly numbered images.

@@ -60,7 +60,11 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
 
 
 def _compile_and_test(raft: Network) -> Int8Raft:
-    """Quantise a float32 RAFT; return its int8 networks, or why they are too inaccurate or slow."""
+    """Quantise the flow network RAFT to int8, and compare it with the float32 original.
+
+    If the int8 version is accurate and fast enough, the result contains it. If not, the result
+    contains no network, and its field `problem` gives the reason.
+    """
     # Without OpenVINO, this fails before any work.
     import_openvino()
     pair, reference = draw_pair(_TEST_SEED), TorchEstimator(raft)

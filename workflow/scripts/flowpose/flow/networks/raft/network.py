@@ -1,4 +1,7 @@
-"""The subclass of `Network` for torchvision's RAFT, which connects its inference and training."""
+"""Wrap torchvision's optical flow network RAFT in flowpose's interface `Network`.
+
+The wrapper creates the objects that run RAFT for inference and for finetuning.
+"""
 
 from torchvision.models.optical_flow import RAFT
 
@@ -39,7 +42,10 @@ class RaftNetwork(Network):
         return load_raft(weights, name)
 
     def make_encoders(self) -> Encoders:
-        """Create the frozen, cached encoders that RAFT's inference and fast finetuning use."""
+        """Create a frozen version of RAFT's feature and context encoders that caches its outputs.
+
+        Inference and finetuning with frozen encoders can then reuse the features of each frame.
+        """
         return Encoders(self)
 
     def make_estimator(self, threads: int = 1) -> TorchEstimator:
@@ -47,10 +53,10 @@ class RaftNetwork(Network):
         return TorchEstimator(self, threads, self.make_encoders())
 
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
-        """Create a forward pass that trains all of RAFT on a sequence, as the paper's authors do.
+        """Create a forward pass for finetuning all layers of RAFT, as Arko et al. (2022) do.
 
         Args:
-            frames: The T RGB frames of the sequence, each of shape (H, W, 3).
+            frames: The T RGB frames of the video to finetune on, each of shape (H, W, 3).
             memory_mb: The memory that the process may use on a CPU, in MB. If the activations would
                 not fit, gradient checkpointing is used. None means no limit.
 
@@ -60,12 +66,14 @@ class RaftNetwork(Network):
         return ExactPass(self, frames, memory_mb)
 
     def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
-        """Create the forward pass of RAFT's fast finetuning: frozen encoders, few iterations.
+        """Create a forward pass for finetuning RAFT quickly on one video.
+
+        It saves time in two ways: RAFT's encoders are frozen, and only a few update iterations run.
 
         Args:
-            frames: The T RGB frames of the sequence, each of shape (H, W, 3).
-            flows: The T-1 flow fields that RAFT gave before the training, in pixels. The iterations
-                start from them.
+            frames: The T RGB frames of the video, each of shape (H, W, 3).
+            flows: The T-1 flow fields that RAFT gave before the training, in pixels. They
+                initialise the update iterations.
 
         Returns:
             An object that loads frame pairs and predicts their flow with gradients.
