@@ -82,7 +82,8 @@ def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]
             run.files.update(filter(None, [*keys.files, keys.conda]))
             skeleton = run.skeletons.setdefault(kind, keys.skeleton)
             problem = f"another estimator gives {keys.model} the skeleton {skeleton}"
-            check(skeleton == keys.skeleton, f"estimators.{name}.{kind}.skeleton", problem)
+            remedy = "use the same skeleton in both estimators"
+            check(skeleton == keys.skeleton, f"estimators.{name}.{kind}.skeleton", problem, remedy)
     return runs
 
 

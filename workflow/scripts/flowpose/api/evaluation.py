@@ -82,7 +82,8 @@ def evaluate(
         [True, False]
     """
     clip.check_owns(pose)
-    check(flows is not None or true_flows is None, "true_flows", "no effect without flows")
+    remedy = "also pass the estimated flow to score, as the argument flows"
+    check(flows is not None or true_flows is None, "true_flows", "no effect without flows", remedy)
     if initial_flows is None and isinstance(flows, OpticalFlow):
         initial_flows = flows.source.initial
     labels = _assemble_labels(clip, truth, truth_2d, skeleton)

@@ -164,7 +164,8 @@ def check_device(device: str, *, is_used: bool = True) -> None:
     Raises:
         InputError: The value is unknown, or is "cuda" although nothing would run on a GPU.
     """
-    check(is_used or device != "cuda", "device", "no effect, as these settings run only on a CPU")
+    problem = "cuda has no effect, as these settings run only on a CPU"
+    check(is_used or device != "cuda", "device", problem, "leave device out")
     problem = f"expected auto, cpu or cuda, found {device!r}"
     check(device in get_args(Device), "device", problem, "CUDA_VISIBLE_DEVICES selects a GPU")
 

@@ -98,20 +98,24 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
     refinement = parse_part("refinement", keys.refinement, PoseSettings)
 
     names_flow = keys.refinement == "guided" or "flow" in refinement.model_fields_set
-    problem = "a dense flow is available only for a Clip or in a study"
+    problem = "a dense flow is available only for a Clip or in a study with the Snakemake workflow"
     remedy = "use guided-sparse, which fits the pose to the flow at the keypoints"
     check(refinement.flow == "sparse" or not names_flow, "refinement", problem, remedy)
     for name in refinement.model_fields_set & {"sigma_flow_m", "sigma_flow_per_speed"}:
-        check(refinement.follow_flow, f"refinement.{name}", "no effect without follow_flow")
+        remedy = "set follow_flow to true, or leave this setting out"
+        check(refinement.follow_flow, f"refinement.{name}", "no effect without follow_flow", remedy)
     if keys.person:
         check(not keys.people, "people", "no effect together with person", "set only one of them")
-        check(len(keys.heights) < 2, "heights", "with person, give only that person's height")
-    problem = "no effect, as the estimator finds the people itself"
+        problem = "several heights are given, but the setting person selects a single person"
+        check(len(keys.heights) < 2, "heights", problem, "give only that person's height")
+    problem = "no effect, as the estimator finds the people itself (leave this setting out)"
     check(estimator.needs_tracks or keys.detector == "mediapipe", "detector", problem)
     for name in "crop", "landmarks":
         check(estimator.needs_tracks or not getattr(keys, name), name, problem)
     for kind, model in estimator.models.items():
-        check(not model.conda, f"estimator.{kind}.conda", "only a Snakemake study can use this key")
+        problem = "only a Snakemake study can use this key"
+        remedy = "leave it out, and install the model's packages in the current environment"
+        check(not model.conda, f"estimator.{kind}.conda", problem, remedy)
     return PosePlan(keys, video, estimator, refinement)
 
 

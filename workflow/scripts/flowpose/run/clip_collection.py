@@ -184,7 +184,7 @@ def _check_one_kind(videos: list[Path]) -> None:
     examples = {video.is_dir(): video for video in videos}
     if len(examples) > 1:
         images, file = examples[True], examples[False]
-        problem = f"the images in {images} need this key, but it would change the timing of {file}"
+        problem = f"the images in {images} need a frame rate, but it would also retime {file}"
         check(False, "fps", problem, "process the images and the video files in separate runs")
 
 

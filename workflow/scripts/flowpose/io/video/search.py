@@ -123,7 +123,7 @@ def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list
         images = list_frames(Path(path))
         check(images != [Path(path)], path, "a folder without images or videos")
         problem = find_break(images)
-        check(not problem, path, problem, "put only the frames into it, and number them evenly")
+        check(not problem, path, problem, "keep only the frames in the folder, numbered evenly")
         skipped = sorted(set(skipped) - set(images))
     if deep and skipped:
         examples = list({file.suffix: str(file) for file in skipped}.values())

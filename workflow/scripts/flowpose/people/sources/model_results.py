@@ -84,7 +84,7 @@ def _parse_pose(values: np.ndarray, n_joints: int, where: str) -> Float[np.ndarr
     known = joints[is_finite(joints)]
     # Some tools put all joints on one point where they have found nobody.
     if len(known) and (extent := _measure_size(known)):
-        problem = f"the person is about {extent:.4g} m in size"
+        problem = f"the person is about {extent:.4g} m in size, which is implausible"
         check(_MIN_EXTENT_M < extent < _MAX_EXTENT_M, where, problem, "convert the joints to m")
     return joints
 
