@@ -1,6 +1,7 @@
-"""Print the disk space that a run will need, and the report of the input check.
+"""Snakemake script: print the disk space that a run will need, and any problems with its inputs.
 
-The job fails if the report lists a sequence with missing or invalid files.
+An earlier job has checked the input files of each video. This script prints that job's report, and
+fails if the report lists missing or invalid files.
 """
 
 from pathlib import Path

@@ -1,6 +1,7 @@
-"""Score the initial pose estimates of all Human3.6M sequences, and write the report.
+"""Snakemake script: compare the unrefined input poses with the ground truth of Human3.6M.
 
-If the estimates are METRO's, the report compares their errors with METRO's published result.
+The script writes a report of the errors, as a check that the data is set up correctly. For poses
+from the estimator METRO, the report also compares the errors with METRO's published result.
 """
 
 from flowpose.evaluation.check_data import SequenceFiles, check_data

@@ -1,8 +1,8 @@
-"""Combine one person's 3D poses and 2D keypoints into the initial estimate of a sequence.
+"""Snakemake script: prepare one person's 3D poses and 2D keypoints in a video for refinement.
 
-The job reads the estimator's files, selects the person and the frames, checks that the estimates
-fit the video, and computes the sparse optical flow at the keypoints. All algorithms start from the
-two outputs, pose_0.h5 and keypoints.h5.
+The script reads the output files of a pose estimator, selects the person and the frames, and checks
+that the estimates match the video. It also computes the optical flow at the keypoints. It writes
+pose_0.h5 and keypoints.h5, from which all refinement methods start.
 """
 
 from flowpose.io.storage.frames_file import read_header

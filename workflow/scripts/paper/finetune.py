@@ -1,8 +1,8 @@
-"""Snakemake script: finetune a flow network on the motion of a pose (the paper's method).
+"""Snakemake script: finetune a flow network on one video, supervised by the person's pose.
 
-The script reads a sequence's frames, pose and flow, and writes the finetuned weights and the
-training loss. Checkpoints are saved in the folder `checkpoints` of the results. So an interrupted
-training resumes, and a training with identical inputs and code is not repeated.
+The script reads the video's frames, pose and flow, and writes the finetuned weights and the
+training loss. It also saves checkpoints, in the subfolder `checkpoints` of the results folder. With
+them, an interrupted training resumes, and an identical training is not repeated.
 """
 
 from pathlib import Path

@@ -57,8 +57,9 @@ def match_truth_files(
 
 
 def _may_exist(path: str) -> bool:
-    """Tell whether a file exists, or is in the downloads folder and so may be fetched later.
+    """Tell whether a file exists, or might still be downloaded by the workflow.
 
-    A broken symbolic link counts as existing, so that the run reports the link as an error.
+    Any path inside the downloads folder gives True. So does a broken symbolic link, which is then
+    reported as an error later instead of being silently skipped.
     """
     return os.path.lexists(path) or Path(path).is_relative_to(DOWNLOADS)

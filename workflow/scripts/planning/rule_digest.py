@@ -1,6 +1,7 @@
-"""Hashes of a Snakemake rule's code: its script with the imports, and its whole .smk file.
+"""Hash the code of a Snakemake rule, so that the rule reruns when its code is edited.
 
-A rule takes these hashes as an input through `code(...)`, and so reruns if its code is edited.
+The hashes cover the rule's script, the modules that the script imports, and the .smk file that
+defines the rule. A rule depends on these hashes by listing `code(...)` among its inputs.
 """
 
 import io

@@ -66,18 +66,18 @@ class FlowSource:
 
     Attributes:
         video: The video to which the flows belong.
-        header: The numbers, times and crop of the T frames. The results are in pixels of these
+        header: The numbers, times and crop of the T frames. The flows are in pixels of these
             cropped and scaled frames.
-        results: The stored flows of all T-1 pairs of frames. Or a function that takes a range of
-            pairs and whether backward flows are wanted, and computes these pairs in one pass.
+        results: Either the stored flows of all T-1 frame pairs, or a function `(pairs, backward)`
+            that yields the flows of a range of pairs.
         has_pose: For each pair, whether a person's pose has guided the flow, shape (T-1,).
-        is_whole: Whether the frames show the whole image. `OpticalFlow` then rescales the flows to
-            pixels of the original video.
-        is_dis: Whether the flows are plain results of dense inverse search (DIS). `adapt_flow` then
+        is_whole: Whether the frames are uncropped. `OpticalFlow` then rescales the flows to pixels
+            of the original video.
+        is_dis: Whether the flows come directly from dense inverse search (DIS). `adapt_flow` then
             improves them in the whole frame, and not only around the person.
         settings: The settings of the flow estimator, which are recorded in a saved HDF5 file.
-        initial: The flows from which these were derived by finetuning or adaptation, if any.
-            `evaluate` scores them as the initial estimate.
+        initial: If these flows are an improved version of other flows, the original ones.
+            `evaluate` reports their error for comparison.
     """
 
     video: Snapshot
@@ -100,11 +100,11 @@ class FlowSource:
 
         Yields:
             For each pair, a list with the forward flow and, if requested, the backward flow. Both
-            are in pixels of the frames that `header` describes.
+            are in pixels of the cropped and scaled frames.
 
         Raises:
-            InputError: Backward flows are requested from stored flows, which have none, or the
-                video has changed.
+            InputError: `backward` is set, but this object only stores forward flows. Or the video
+                has changed since it was opened.
         """
         if not callable(self.results):
             check(not backward, "flows", "the backward flow is available only from video_flow")
@@ -260,16 +260,22 @@ class OpticalFlow:
 
     @property
     def header(self) -> FramesHeader:
-        """The numbers, times and crop of the T frames, at the size at which the flow is computed.
+        """The metadata of the frames that these flows connect: frame numbers, timestamps and crop.
 
-        A slice that is empty or has a step has no such description, and raises an InputError.
+        The image size in the metadata is the one at which the flow is computed.
+
+        Raises:
+            InputError: This object is an empty slice, or a slice with a step such as `flows[::2]`.
         """
         problem, remedy = "the slice is empty, or has a step", "use consecutive flows"
         check(self.pairs and self.pairs.step == 1, "flows", problem, remedy)
         return self.source.header.select(range(self.pairs.start, self.pairs.stop + 1))
 
     def _read(self, *, backward: bool = False) -> Iterator[list[Flow]]:
-        """Yield each pair's forward flow, and optionally its backward flow, resized to `shape`."""
+        """Yield a list for each frame pair: its forward flow and, if requested, its backward flow.
+
+        The flows are resized to the height and width in `self.shape`.
+        """
         for results in self.source.read(self.pairs, backward=backward):
             yield [resize_flow(result.flow, self.shape[1:3]) for result in results]
 
@@ -288,15 +294,16 @@ class OpticalFlow:
 
 
 def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) -> OpticalFlow:
-    """Store the computed flows of a clip in memory, and wrap them in an `OpticalFlow`.
+    """Compute or read all optical flows of a clip, and return them as an in-memory `OpticalFlow`.
 
     Args:
         clip: The clip whose T frames the flows connect.
-        results: The T-1 flows in pixels of the clip's frames, with any forward-backward errors.
-        **attributes: Further fields of the `FlowSource`, such as `has_pose` or `initial`.
+        results: The T-1 flows in pixels of the clip's frames, each with its forward-backward error
+            if there is one.
+        **attributes: Metadata to attach to the flows, as fields of `FlowSource`.
 
     Returns:
-        The flows in the form in which the API returns them.
+        The T-1 flows, ready to be returned to the user.
     """
     unguided = np.zeros(len(clip.frames) - 1, bool)
     source = FlowSource(clip.video, clip.header, list(results), unguided)
@@ -304,26 +311,25 @@ def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) 
 
 
 def find_initial_flows(clip: Clip, flows: ArrayLike, fields: list[Flow]) -> OpticalFlow:
-    """Trace flows back to the initial estimate from which they were finetuned or adapted.
+    """Return the original flow estimate from which `flows` was derived by finetuning or adaptation.
 
-    A step that improves a flow stores the result with its output, so that `evaluate` can compare
-    the last flow with the very first one.
+    Each function that improves a flow attaches this original to its result. So `evaluate` can
+    compare the final flow with the original even after several improvements.
 
     Args:
         clip: The clip to which the flows belong.
-        flows: The input of the step, as the user has passed it.
+        flows: The flows that the user has passed to such a function.
         fields: The values of `flows` after validation, in pixels of the clip's frames.
 
     Returns:
-        The initial flows that `flows` remembers. If it remembers none, `flows` is itself the
-        initial estimate, and the result holds `fields`.
+        The original that is attached to `flows`. If none is attached, the result holds `fields`.
     """
     initial = flows.source.initial if isinstance(flows, OpticalFlow) else None
     return initial or collect_flows(clip, map(FlowResult, fields))
 
 
 def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
-    """Validate the flows that a user has passed for a clip, and convert them to its frames.
+    """Validate the optical flows that a user has passed, and convert them to a clip's resolution.
 
     Args:
         clip: The clip whose T frames the flows should connect.
@@ -331,8 +337,8 @@ def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
             either the original video or the clip's frames.
 
     Returns:
-        The T-1 flows in pixels of the clip's cropped and scaled frames. Flows that the API has
-        computed for this clip retain their forward-backward errors.
+        The T-1 flows in pixels of the clip's cropped and scaled frames. If flowpose itself has
+        computed the flows for this clip, their forward-backward errors are included.
 
     Raises:
         InputError: The number or the size of the flows does not fit the clip, or a value is not

@@ -1,8 +1,8 @@
-"""Improve the optical flow on the people of a video, using their 3D poses as a guide.
+"""Improve the optical flow on the people in a video, using their 3D poses as a guide.
 
-This is the last step of the guided method (docs/method.md). This module reads the video, cuts out a
-zoomed crop of each person, and distributes the pairs of frames over threads. The work on a single
-pair is done in the package `adaptation`.
+This step runs after the poses have been refined (docs/method.md). The module reads the video, cuts
+out a zoomed crop of each person, and distributes the frame pairs over threads. The flow of a single
+pair is computed in the package `adaptation`.
 """
 
 import math
@@ -34,14 +34,15 @@ _Finisher = Callable[[], FlowResult]
 
 
 class _Images(NamedTuple):
-    """The images that are cut from one video frame for estimating its flow.
+    """The inputs of the flow estimation for one video frame: the frame and a crop of each person.
 
     Attributes:
         t: The index of the frame among the frames selected for processing.
         frame: The cropped and scaled RGB frame.
-        encoded: The frame as the flow estimator has encoded it. None if an initial flow is given.
-        crops: For each person who has a pose in this frame, by their index: their zoomed RGB crop,
-            and that crop as the estimator has encoded it.
+        encoded: The result of the flow estimator's `encode` for the frame, such as RAFT's feature
+            maps. None if the flow of the whole frame is already known.
+        crops: A mapping from each visible person's index to their zoomed RGB crop and the result of
+            `encode` for that crop.
     """
 
     t: int
@@ -51,26 +52,25 @@ class _Images(NamedTuple):
 
 
 class GuidedFlow:
-    """Computes the optical flow of a video, improved around each person by using their pose.
+    """Computes the optical flow of a video, and improves it around each person using their pose.
 
-    The flow is estimated again on a zoomed crop of each person. A small network then fuses that
-    estimate with the initial flow and with the motion of the person's limbs. `run` computes the
-    flows one by one while they are consumed, so the video may be of any length.
+    The flow is estimated again on a zoomed crop of each person. A small neural network then fuses
+    three estimates: the flow of the crop, the flow of the whole frame, and the motion of the pose's
+    limbs. The method `run` yields the flows one by one, so the video may be of any length.
 
     Args:
         video: A video file, a folder of images, or images in memory.
         header: The frame numbers, timestamps and crop of the T frames selected for processing. The
             flow is computed between these frames.
-        poses: For each person, the header of the frames in which their pose was estimated, and the
-            pose in pixels of those frames. The pose is interpolated to the frames of `header`.
+        poses: One tuple per person: the frame numbers and crop used to estimate the pose, and the
+            pose itself. The pose is interpolated to the frames of `header`.
         settings: The flow settings, of which `crop_area_px`, `use_pose_motion` and `fusion` apply.
         fps: A frame rate in Hz that overrides the video's own.
-        initial: The T-1 flows to improve, in pixels of the frames. Their forward-backward errors
-            are updated, too. If None, the initial flows are estimated as well, and a pair of frames
-            across a cut gets a flow of zero.
-        is_dis: Whether `initial` comes from dense inverse search. If so, the fusion network
-            replaces that flow in the whole image and not only around the people, unless there is no
-            pose at all.
+        initial: The T-1 flows of the whole frames, in pixels. If None, `run` estimates them, with a
+            flow of zero at each cut between camera shots.
+        is_dis: Whether `initial` comes from OpenCV's dense inverse search (DIS). Such a flow is
+            improved in the whole frame, not only around the people. This requires at least one
+            pose.
 
     Attributes:
         has_pose: For each pair of frames, whether at least one person has a pose in both frames,
@@ -111,12 +111,12 @@ class GuidedFlow:
         """Compute the pose-guided optical flow for each pair of consecutive frames.
 
         Args:
-            estimator: The flow estimator that runs on the crops of the people. If there are no
-                initial flows and it is a network, it also runs on the whole frames.
+            estimator: The flow estimator that runs on the crops of the people. A network also runs
+                on the whole frames, unless their flows were given to the constructor as `initial`.
             pairs: The indices of the pairs to compute, ascending. Pair t goes from frame t to frame
                 t + 1. None computes all pairs.
-            backward: Whether to compute the backward flow, too. This works only without initial
-                flows.
+            backward: Whether to compute the backward flow, too. This is not possible if `initial`
+                was given.
 
         Yields:
             For each pair, a list with the forward flow and, if requested, the backward flow. The
@@ -156,10 +156,11 @@ class GuidedFlow:
                 yield from prefetch_map(finish, filter(None, finishers), estimator.threads)
 
     def _crop_and_encode(self, estimator: Estimator, t: int, image: RgbImage) -> _Images:
-        """Cut frame t and each person's zoomed crop out of a video image, for the flow estimator.
+        """Prepare video image t for flow estimation: crop and scale it, and cut out each person.
 
-        The crops are encoded by the estimator. The frame is encoded only if there is no initial
-        flow.
+        `estimator.encode` is run on each person's crop; for RAFT, this computes the feature maps.
+        It is also run on the whole frame, unless the flow of the whole frame was given to the
+        constructor.
         """
         frame, crops = np.ascontiguousarray(self._header.crop.at(t).apply(image)), {}
         for n in self._present[t]:
@@ -170,11 +171,11 @@ class GuidedFlow:
     def _start(
         self, guide: FlowGuide, estimator: Estimator, first: _Images, second: _Images
     ) -> _Finisher:
-        """Start computing the guided flow from the frame `first` to its neighbour `second`.
+        """Start computing the pose-guided optical flow from frame `first` to frame `second`.
 
-        All calls of the flow estimator happen here. The remaining work needs only the CPU, and is
-        returned as a function, so that another thread can do it while a GPU starts on the next
-        pair.
+        The work is split in two. This method runs the flow estimator, which may use a GPU. It
+        returns the remaining CPU work as a function, which another thread can run while the GPU
+        starts on the next frame pair.
 
         Returns:
             A function without arguments that finishes the flow and returns it.
@@ -198,13 +199,15 @@ class GuidedFlow:
 
 
 class _Person:
-    """One person's zoomed crops and body model, for the frames in which the person appears.
+    """The zoomed crops and the limb geometry of one person, for improving the flow on them.
 
     Args:
-        pose: The person's pose, with one row for each frame of `span`.
-        header: The frame numbers, timestamps and crop of those frames.
-        span: The indices of those frames among all selected frames. The methods take such indices.
-        area_px: The area in pixels to which the crops are zoomed. None chooses a default.
+        pose: The person's pose, in each frame of `span`.
+        header: The frame numbers, timestamps and crop of the frames of `span`.
+        span: The frames in which the person appears, as indices into all processed frames of the
+            video. The methods' frame arguments use the same indices.
+        area_px: The pixel count (width x height) to which the crops are resized. None chooses a
+            default.
 
     Attributes:
         crops: The box of the original video that is cut out in each frame, and the size of the
@@ -231,17 +234,18 @@ class _Person:
     def view(
         self, t: int, first: tuple[Frame, Encoded], u: int, second: tuple[Frame, Encoded]
     ) -> PersonView:
-        """Collect what the flow fusion needs of this person for one pair of frames.
+        """Collect this person's crops and limb motion, to compute the flow from frame t to u.
 
         Args:
             t: The index of the frame at which the flow starts.
-            first: The person's crop in frame t, as an RGB image and in the estimator's encoding.
+            first: The person's crop in frame t, as an RGB image and as the result of the flow
+                estimator's `encode`, such as RAFT's feature maps.
             u: The index of the frame at which the flow ends, t + 1 or t - 1.
-            second: The person's crop in frame u, in both forms.
+            second: The person's crop in frame u, in the same two forms.
 
         Returns:
-            The two crops, their places in the video, and the limbs drawn in frame t with their
-            motion to frame u.
+            The two crops, their positions in the video, and a rendering of the person's limbs in
+            frame t with their motion to frame u.
         """
         crops = self.locate(t), self.locate(u)
         limbs = self._body.render(t - self._span.start, self._shape, step=u - t)

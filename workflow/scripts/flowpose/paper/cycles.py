@@ -1,14 +1,15 @@
-"""The schedule of the paper's cycles, which the workflow's rules and the Python API both follow.
+"""The schedule by which flow finetuning and pose refinement alternate in the algorithm "paper".
 
-Snakemake imports this module while it plans its jobs, so it must not import NumPy or PyTorch.
+The Snakemake workflow and the Python API both use this schedule. Snakemake imports this module
+while it plans its jobs, so it must not import NumPy or PyTorch.
 """
 
 
 def count_refinements(cycles: int) -> int:
-    """Count the cycles of the paper's method that refine the pose after finetuning the network.
+    """Count how often the pose is refined when flow finetuning and pose refinement alternate.
 
-    The paper ends with a finetuning, so the last of several cycles leaves the pose unchanged. A
-    single cycle is the exception, because the pose would otherwise never be refined.
+    Each cycle finetunes the flow network and then refines the pose. The last cycle skips the pose
+    refinement, unless it is the only cycle.
 
     Args:
         cycles: The total number of cycles, at least 1.

@@ -1,8 +1,8 @@
-"""User-defined terms of the paper's pose energy.
+"""User-defined loss terms for the pose refinement of the algorithm "paper".
 
-A user writes a Python function that computes a residual from the joints and the flow, and names it
-in the setting `terms` of a refinement (docs/extend.md). This module imports the function, calls it
-during the optimisation, and checks its result.
+A user writes a Python function that computes a residual from the joints and the optical flow, and
+lists it in the refinement's setting `terms` (docs/extend.md). This module imports the function,
+calls it during the optimisation, and checks its result.
 """
 
 from collections.abc import Sequence
@@ -26,10 +26,10 @@ _NO_GRADIENT = (
 
 
 class UserTerm:
-    """An additional term of the paper's pose energy, computed by a function in a user's file.
+    """A user-defined loss term for the pose refinement, computed by a function in a Python file.
 
-    Creating the term imports that file. The function takes the 3D joints, their 2D projections and
-    the optical flow at the projections, and returns a residual that the optimisation drives toward
+    The constructor imports that file. The function takes the 3D joints, their 2D projections and
+    the optical flow at the projections. It returns a residual that the optimisation drives toward
     0.
 
     Args:
@@ -37,7 +37,7 @@ class UserTerm:
         settings: The function, such as `my_terms.py:acceleration`, and the weight of the term.
 
     Attributes:
-        weight: The factor by which the term's loss is multiplied in the energy.
+        weight: The factor by which the term's loss is multiplied in the total loss.
 
     Raises:
         InputError: The file or the function does not exist.
@@ -110,10 +110,10 @@ class UserTerm:
         check(residual.isfinite().all(), where, "the residual is not finite", remedy)
 
     def _check_backward_pass(self, residual: Tensor, joints: Sequence[Tensor]) -> None:
-        """Run a trial backward pass through a user's residual, to check that it reaches the joints.
+        """Raise an InputError if no gradient reaches the joints from a user-defined loss term.
 
-        The residual is differentiated separately from the rest of the energy, so that an error
-        message can name the term that has failed.
+        The function backpropagates through this term's `residual` alone, so that the error message
+        can name the faulty term. A residual that is zero everywhere passes the check.
         """
         with explain_errors(self._where):
             gradients = torch.autograd.grad(
@@ -124,7 +124,7 @@ class UserTerm:
         check(has_gradient, self._where, *_NO_GRADIENT)
 
     def _check_gradient(self, gradient: Tensor) -> None:
-        """Raise an InputError if the gradient from a user's term is NaN or infinite."""
+        """Raise an InputError if the gradient of a user-defined loss term is NaN or infinite."""
         problem = "the gradient of the residual is not finite"
         remedy = "a square root has no gradient at 0; add a small number to its argument"
         check(gradient.isfinite().all(), self._where, problem, remedy)

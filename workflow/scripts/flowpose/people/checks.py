@@ -45,20 +45,21 @@ def check_estimates(
 ) -> None:
     """Check that a person's 2D keypoints and 3D pose are plausible, and belong to this video.
 
-    This function runs all checks of another tool's output, and changes no data. Clear mistakes,
-    such as a pose in mm or keypoints of another person, are errors. Likely ones get a warning.
+    The checks are meant for estimates that a user imports from another tool. Clear mistakes, such
+    as a pose in mm or keypoints of another person, raise an error. Suspected mistakes are logged as
+    warnings. No data is changed.
 
-    The keypoints and the pose may have different sources. If a source is flowpose's own tracker,
-    its units and axes are known to be right, so most checks are skipped for it, and a jump of the
-    person is only a warning. A pose that was lifted from keypoints counts as having their source.
+    Estimates from flowpose's own tracker skip most checks, because their units and axes are known
+    to be right.
 
     Args:
         assembly: The person's pose and keypoints, from `assemble_pose`.
-        person: The source of the keypoints, with only this person's rows.
+        person: This person's detections, from which the keypoints were taken.
         header: The frames that are processed, with their crop and their camera.
-        settings: The keys `person` and `height` are used. Setting one of them prevents the warning
-            that another person may be meant, or that the body is as small as a child's.
-        n_people: How many people the keypoints have in this person's shot, without spectators.
+        settings: The user's settings. A choice of `person` silences the warning about several
+            people. A given `height` silences the warning about a child-sized body.
+        n_people: The number of people with keypoints in this part of the video, not counting
+            spectators.
         measure_flow: Returns the optical flow at the keypoints, or None if there is no video. It is
             called last, so that a wrong file is refused before the video is decoded.
 
@@ -106,9 +107,11 @@ def check_estimates(
 def _check_given_joints(
     given: GivenPose, fit: PoseFit, header: FramesHeader, height: float | None
 ) -> None:
-    """Check that an estimator's 3D joints cover the frames, are in m, and have the stated axes.
+    """Raise an InputError if the 3D joints from another tool cannot be used as they are.
 
-    A body of a child's size gets a warning, unless the user has set the person's `height`.
+    The joints must exist in at least half of the frames, be in metres, and follow the axis
+    convention that was declared for them. A child-sized body only gets a warning, which is omitted
+    if the user has given the person's `height`.
     """
     where, missing = given.rows.source, ~fit.pose.estimated
     _check_coverage(~missing, where, strict=True)
@@ -126,10 +129,13 @@ def _check_given_joints(
 
 
 def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
-    """Check that a placed pose projects onto the 2D joints it was fitted to, inside the frames.
+    """Raise an InputError if a 3D pose, projected into the image, is not where the person is.
 
-    The first check is skipped if the pose was lifted from these 2D joints, or if they were computed
-    from the pose with the estimator's own camera. `where` names the source of the pose.
+    Two things are checked. The projected joints must match the 2D keypoints, and they must lie
+    mostly inside the frames, at a plausible size. The comparison with the keypoints is skipped if
+    pose and keypoints were derived from each other.
+
+    `where` names the file or the model that the pose came from, for the error message.
     """
     pose, placement = fit.pose, fit.placement
     if fit.given and fit.given.rows.weak_camera is None:

@@ -1,4 +1,4 @@
-"""The work of the command `flowpose`: writing the results of videos into folders.
+"""The implementation of the command `flowpose`, which writes the poses and flows of videos.
 
 A repeated run reuses each result whose inputs are unchanged, and deletes the outdated ones. In this
 package, a *clip* is one video of a data set, and a *result* is a named group of files, such as
@@ -6,9 +6,9 @@ package, a *clip* is one video of a data set, and a *result* is a named group of
 
 For one video, `video.py` takes these steps:
 
-1. Shots: find the cuts (shots.csv).
+1. Shots: find the cuts between camera shots (shots.csv).
 2. Tracks: detect and track the people (tracks.h5), or read another tool's estimates.
-3. Choice: draw all people with their numbers (people.png), and choose who gets a pose.
+3. Choice: draw all people with their IDs (people.png), and choose whose pose to compute.
 4. Models: run the user's own pose models, if there are any (model.h5).
 5. Poses: refine each pose, and write the pose files (people/1/ and so on).
 6. Flow: estimate the optical flow, and write the web page and the flow files.

@@ -1,9 +1,9 @@
-"""The table of the inputs on which each result of the command `flowpose` depends.
+"""Defines which settings and files each output of the command `flowpose` depends on.
 
-A result is stored with a record of the values of its inputs, which are settings and hashes of
-files. If one of these values changes, the result is outdated. The same rule holds for one video and
-for a data set. As an exception, an update of flowpose alone does not make the `FLOW_EXPORTS`
-outdated.
+Each output is saved together with the values of its settings and the hashes of its input files. If
+one of them has changed in a later run, the output is outdated. A new version of flowpose also
+outdates the outputs, except for the exported flows and images (`FLOW_EXPORTS`), which may have
+taken hours.
 
 Snakemake imports this module while it plans its jobs, so the module must not import NumPy.
 """
@@ -69,14 +69,14 @@ _RESULT_NAMES = {"coco": "pose.coco.json", "mmaction": "skeletons.npz", "overlay
 
 
 class Task(NamedTuple):
-    """The work on one video: where the video is, where its results go, and with which settings.
+    """The description of the job for one video: its path, its output folder and its settings.
 
     Attributes:
-        name: The video's name, such as "golf/a". It replaces the placeholder `{sequence}` in the
-            paths of another tool's estimates.
+        name: The video's name, such as "golf/a". If poses are imported from a path such as
+            `poses/{sequence}.npz`, this name replaces `{sequence}`.
         video: The video file, or the folder of images.
         folder: The output folder of this video.
-        keys: The validated settings of the command.
+        keys: The user's validated settings.
     """
 
     name: str
@@ -86,14 +86,15 @@ class Task(NamedTuple):
 
 
 def list_results(keys: ExtractionSettings) -> list[str]:
-    """List the results that a run with these settings must produce for a video.
+    """List the outputs that the command `flowpose` must write for each video with these settings.
 
     Args:
-        keys: The validated settings of the command.
+        keys: The user's validated settings.
 
     Returns:
-        The results' names in `MADE_FROM`: the basic results, the requested exports, and the
-        intermediate files that these need, such as "tracks.h5" or "flow.h5".
+        The names of the outputs. They always include "shots.csv", "people.png" and "poses". The
+        others are requested export formats, such as "bvh", and intermediate files, such as
+        "tracks.h5".
     """
     estimator = EstimateSettings.parse({} if keys.estimator == "mediapipe" else keys.estimator)
     names = ["shots.csv", "people.png", "poses"]
@@ -109,19 +110,22 @@ def list_results(keys: ExtractionSettings) -> list[str]:
 
 
 def list_used_inputs(keys: ExtractionSettings) -> set[Input]:
-    """Name the settings and the files that affect at least one of a run's results.
+    """List the settings and input files that affect the outputs of a run of the command `flowpose`.
 
     Args:
-        keys: The validated settings of the command, which determine the results.
+        keys: The user's validated settings, which determine the outputs to write.
 
     Returns:
-        The names of these inputs, as in `MADE_FROM`. All other inputs have no effect in this run.
+        Names such as "fps" or "video". For example, the setting "bound" is included only if the
+        export "denseflow" is requested.
     """
     return {name for result in list_results(keys) for name in MADE_FROM[result]}
 
 
 def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
-    """Collect the present value of every input of a video's results, ready for JSON.
+    """Collect the current settings and file hashes on which the outputs for a video depend.
+
+    They are saved with the outputs, so that a later run can tell whether the outputs are outdated.
 
     Args:
         task: The video and its settings.
@@ -129,8 +133,8 @@ def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
             of the user's files.
 
     Returns:
-        The settings and the hashes, by the names that `MADE_FROM` uses. Settings with their default
-        value and empty hashes are left out.
+        A JSON-serialisable dictionary with entries such as "fps" (a setting) or "video" (a hash).
+        Settings with their default value and empty hashes are left out.
     """
     values = task.keys.model_dump(mode="json", exclude_unset=True)
     if isinstance(frames := values.get("frames"), dict):

@@ -38,21 +38,22 @@ _log = logging.getLogger(__name__)
 
 
 def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
-    """Write videos.csv and the files for MMAction2 at the end of a run, and log the totals.
+    """Write the summary files of a data set after its videos were processed, and log the totals.
 
-    Only finished clips enter the files for MMAction2. A file whose content would be the same is not
-    written again.
+    videos.csv lists the status of every video. If there are action labels, annotation files for the
+    toolbox MMAction2 are written, too; they include only the finished videos. Files that are up to
+    date are not rewritten.
 
     Args:
-        data: The clips of the data set, with their labels and their output folder.
-        errors: The error message of each clip that has failed, by the clip's name.
+        data: The videos of the data set, with their labels and their output folder.
+        errors: The error message of each video that has failed, by the video's name.
 
     Returns:
-        The table videos.csv, with a row for each clip. The column `error` is empty for a finished
-        clip.
+        The table videos.csv, with a row for each video. The column `error` is empty for a finished
+        video.
 
     Raises:
-        FlowposeError: A file that flowpose has not written is in the way, or the disk is full.
+        FlowposeError: A file of the user's own would be overwritten, or the disk is full.
     """
     # A run takes this lock before it changes a clip, so the lists cannot miss a change.
     with exclusive(data.out / HIDDEN / "lock"):
@@ -88,11 +89,13 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
 def _tabulate(
     data: ClipCollection, rows: Mapping[str, ClipRow], errors: Mapping[str, str]
 ) -> pd.DataFrame:
-    """Build the table videos.csv, with a row for each clip of a data set.
+    """Build the table for videos.csv, with the status and statistics of each video of a data set.
 
-    `rows` holds the values of the finished clips, and `errors` the messages of the failed ones,
-    both by the clip's name. The column `differs` says how a clip's folder differs from that of a
-    fresh run.
+    `rows` maps the name of each finished video to its statistics, such as the number of frames.
+    `errors` maps the name of each failed video to its error message.
+
+    The column `differs` explains why processing a video anew might give other files, for example
+    "is from another flowpose version".
     """
     cells = []
     for name, task in data.tasks.items():
@@ -113,11 +116,16 @@ def _tabulate(
 def _write_lists(
     path: Path, data: ClipCollection, labels: ClassLabels, rows: Mapping[str, ClipRow]
 ) -> None:
-    """Write MMAction2's annotation files for the finished clips into the parent folder of `path`.
+    """Write a data set's annotation files for MMAction2, a toolbox for action recognition.
 
-    These are classes.txt, skeletons.pkl, and lists such as flows.txt for a `RawframeDataset`. Each
-    line of such a list has a clip's flow folder, its number of flows, and its class label. `rows`
-    holds the finished clips' rows of videos.csv.
+    The files are classes.txt, skeletons.pkl, and lists such as flows.txt. Each line of a list gives
+    one video's flow folder, its number of flows, and its class label.
+
+    Args:
+        path: A path in the output folder. Only its parent folder is used.
+        data: The videos of the data set.
+        labels: The action class of each video.
+        rows: The statistics of each finished video, by its name. Only these videos are included.
     """
     write_text(path.with_name("classes.txt"), "".join(f"{name}\n" for name in labels.classes))
     skeletons = {name: data.out / name / "skeletons.npz" for name in rows}
@@ -132,10 +140,10 @@ def _write_lists(
 
 
 def _warn_of_differences(data: ClipCollection, table: pd.DataFrame) -> None:
-    """Warn if the output folder differs from what a fresh run would have written.
+    """Warn if a data set's output folder contains leftovers from earlier runs.
 
-    The causes are clips of another version of flowpose, exports of earlier runs, and the results of
-    videos that are not part of this run.
+    These can be results from another version of flowpose, export formats that are no longer
+    requested, or the results of videos that are not part of this run.
     """
     for difference, names in table[table["differs"] != ""].groupby("differs")["name"]:
         message = "each of these clips %s, so its results differ from those of a fresh run: %s (%s)"
@@ -147,7 +155,10 @@ def _warn_of_differences(data: ClipCollection, table: pd.DataFrame) -> None:
 
 
 def _find_other_clips(data: ClipCollection) -> Iterator[str]:
-    """Yield the names of the result folders that belong to no clip of this run."""
+    """Yield the names of videos that have results in the output folder, but are not in `data`.
+
+    Such results are usually left over from an earlier run on other videos.
+    """
     own = set(map(fold_name, data.tasks))
     for folder, subfolders, _ in os.walk(data.out):
         name = Path(folder).relative_to(data.out).as_posix()
@@ -158,9 +169,13 @@ def _find_other_clips(data: ClipCollection) -> Iterator[str]:
 
 
 def _log_totals(data: ClipCollection, finished: pd.DataFrame, n_videos: int) -> None:
-    """Log the totals of a run: finished and failed videos, clipped flow, classes and splits.
+    """Log a summary after processing a data set, such as how many videos have finished or failed.
 
-    `finished` holds the finished clips' rows of videos.csv, and `n_videos` counts all clips.
+    For the export "denseflow", the log also gives the percentage of pixels whose flow was clipped.
+    For a data set with action labels, it gives the number of classes and the names of the splits.
+
+    `finished` is a table with one row per finished video, and `n_videos` is the number of all
+    videos.
     """
     n_empty, n_warned = (finished["people"] == 0).sum(), (finished["warnings"] != "").sum()
     message = (

@@ -53,17 +53,17 @@ _STOPPED = f"a model has failed for the first {_MAX_FIRST_FAILURES} clips"
 
 
 class Outcome(NamedTuple):
-    """A worker's report on one video: whether it has succeeded, and what it has produced.
+    """The result that a worker process reports after processing one video.
 
     Attributes:
-        error: The error message, or an empty text if the video is finished.
-        may_be_the_model: Whether the cause of the error may be a network or a model rather than
-            this video, so that other videos would fail, too.
+        error: The error message, or an empty string if the video is finished.
+        may_be_the_model: Whether the cause of the error may be a pose model or a flow network
+            rather than this video. Other videos would then fail, too.
         has_died: Whether the worker process has crashed or was killed, for example for lack of
             memory.
         has_people: Whether the worker has computed a pose for at least one person.
         disk_mb: The size of the video's results in MB.
-        notes: Messages that say which earlier results were outdated or deleted, and why.
+        notes: Messages that say which results of an earlier run were outdated or deleted, and why.
     """
 
     error: str = ""
@@ -79,23 +79,26 @@ def extract_videos(
 ) -> pd.DataFrame:
     """Estimate the poses and the optical flow of many videos in parallel, and write the results.
 
-    This function does what the command `flowpose` does for a data set (docs/data-set.md). Each
-    video gets the files that `extract_video` writes. Only videos that are new, changed or
-    unfinished are processed. A video that fails does not stop the others, unless a model fails for
-    the first five videos.
+    This is the Python equivalent of running the command `flowpose` on a data set
+    (docs/data-set.md). Each video gets the files that `extract_video` writes. Only videos that are
+    new, changed or unfinished are processed.
 
-    The worker processes import your script again, so in a script, call this function below `if
+    A video that fails does not stop the others. But if a pose model or a flow network fails for the
+    first five videos, the run stops.
+
+    The worker processes import your script again. So in a script, call this function below `if
     __name__ == "__main__":`.
 
     Args:
-        videos: The path of each video, by the name of its results, as `list_videos` returns them.
+        videos: A mapping from a name for each video to its path, as `list_videos` returns it.
         out: The output folder. It gets the table videos.csv, and a subfolder for each video's name.
-        settings: The keys that the command's `--config` file takes, as a dictionary. These are the
-            arguments of `video_poses`; the arguments `flow` and `max_side` of `video_flow`; `jobs`,
-            the number of worker processes; `exports`, a list of further formats such as "denseflow"
-            or "mmaction"; `page`, whether to write web pages, which by default happens only without
-            exports; `bound`, the limit of the flow in the export "denseflow"; and `labels`, a CSV
-            file with the classes for the export "mmaction".
+        settings: A dictionary with the same options as the `--config` file of `flowpose`. It takes
+            the arguments of `video_poses`, the arguments `flow` and `max_side` of `video_flow`, and
+            five more options. `jobs` is the number of worker processes. `exports` lists further
+            output formats, such as "denseflow" or "mmaction". `page` says whether to write a web
+            page for each video (by default, only if there are no exports). `bound` is the largest
+            flow in pixels that "denseflow" stores. `labels` is a CSV file with the action classes
+            for "mmaction".
         overwrite: Whether to compute all results again.
 
     Returns:
@@ -103,8 +106,8 @@ def extract_videos(
         video, and holds the message for a failed one.
 
     Raises:
-        InputError: A setting or a label is not valid, or one of your files has the name of
-            videos.csv or of a file for MMAction2.
+        InputError: A setting or a class label is not valid, or a file of your own in `out` would be
+            overwritten by videos.csv or by an annotation file for MMAction2.
         FlowposeError: The disk is full, or a download has failed.
 
     Examples:
@@ -128,18 +131,18 @@ def extract_videos(
 
 
 def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[str, Outcome]:
-    """Process the unfinished videos among some clips of a data set in worker processes.
+    """Estimate the poses and the optical flow of the named videos of a data set, in parallel.
 
-    If a model fails for five clips before any clip has produced a pose, the remaining clips are
-    skipped, because they would probably fail, too.
+    The run stops early if a pose model or a flow network fails for five videos before any video has
+    produced a pose, because the remaining videos would probably fail, too.
 
     Args:
-        data: All clips of the data set, with their settings.
-        names: The names of the clips to process. Clips that are already finished are skipped.
+        data: All videos of the data set, with their settings.
+        names: The names of the videos to process. Videos that are already finished are skipped.
         cores: The number of CPU cores that the workers share.
 
     Returns:
-        The outcome of each clip that was not yet finished, by the clip's name.
+        The outcome of each video that was not yet finished, by the video's name.
     """
     # After an update, a data set keeps its finished clips, because they may have taken days.
     rows = data.read_finished(names)
@@ -175,9 +178,10 @@ def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[st
 def _show_progress(
     results: Iterable[tuple[Task, Outcome | Death]], n_tasks: int
 ) -> Iterator[tuple[Task, Outcome]]:
-    """Pass on the workers' outcomes while showing a progress bar and the first errors and notes.
+    """Yield each video's task and outcome as it finishes, while showing a progress bar.
 
-    If a worker process has died, its clip gets an `Outcome` with the cause as its error.
+    The first ten errors are printed, as are the first ten messages about outdated results. If a
+    worker process has crashed, its `Death` is converted to an `Outcome` with an error message.
     """
     disk_mb, n_errors, n_notes = 0.0, 0, 0
     with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
@@ -197,12 +201,19 @@ def _show_progress(
 
 
 def _has_failed(task: Task) -> bool:
-    """Tell whether a model or the worker process failed in the last attempt at this clip."""
+    """Tell whether the last attempt to process this video ended in a model error or a crash.
+
+    Such an attempt leaves a marker file in the video's output folder.
+    """
     return (task.folder / _FAILED).exists()
 
 
 def _mark_failure(task: Task, outcome: Outcome) -> None:
-    """Create a clip's marker file if a model or the worker has failed, and otherwise remove it."""
+    """Record on disk whether the processing of a video has ended in a model error or a crash.
+
+    If it has, a marker file is written into the video's output folder. If not, any such marker is
+    removed. The next run processes the marked videos last.
+    """
     with suppress(OSError):
         if outcome.may_be_the_model:
             write_text(task.folder / _FAILED, outcome.error)
@@ -213,8 +224,8 @@ def _mark_failure(task: Task, outcome: Outcome) -> None:
 def _count_workers(keys: ExtractionSettings, cores: int) -> int:
     """Choose the number of worker processes: one per core, as far as the free memory allows.
 
-    If the settings name a flow network, a pose model or another detector, there is only one worker,
-    because such a network may fill the memory or the GPU.
+    If the user has chosen a flow network, a pose model or a person detector in the settings `keys`,
+    the result is 1, because such a network may fill the memory or the GPU.
     """
     if keys.has_other_network:
         return 1
@@ -222,9 +233,10 @@ def _count_workers(keys: ExtractionSettings, cores: int) -> int:
 
 
 def _extract_clip(task: Task) -> Outcome:
-    """Process one video in a worker process, and report any exception in the outcome.
+    """Process one video of a data set in a worker process, and return whether that has succeeded.
 
-    Warnings are not printed. They are saved with the clip's results, and appear in videos.csv.
+    An exception is not raised, but returned as the error message of the `Outcome`. Warnings are not
+    printed, but saved with the video's results and listed in videos.csv.
     """
     logging.basicConfig(handlers=[logging.NullHandler()], force=True)
     extraction = None

@@ -217,6 +217,11 @@ class FinetuningSettings(Model):
     @model_validator(mode="before")
     @classmethod
     def _add_defaults_of_exact_mode(cls, values: Any) -> Any:
-        """With `mode: exact`, use the values of the paper's authors for keys that are not set."""
+        """Fill in the default finetuning hyperparameters for `mode: exact`.
+
+        This mode reproduces the published training recipe: 8 epochs without a step limit, a
+        learning rate of 1e-5, and BatchNorm in training mode. Values that the user has set take
+        precedence.
+        """
         is_exact = isinstance(values, dict) and values.get("mode") == "exact"
         return _AUTHORS | values if is_exact else values

@@ -70,17 +70,17 @@ class PersonTrack(BoxTrack):
     Attributes:
         size: The longer side of the box, px. It shrinks only slowly, because the person may just be
             crouching.
-        prominence: The box's size in px, reduced if the person stands still or is near the image's
-            edge. It also decays slowly.
+        prominence: A score for ranking people by importance: the box's size in px, reduced if the
+            person stands still or is near the image's edge. It falls only slowly, too.
         pose: The latest pose, translated along with the box.
-        pose_age_s: The time since the network estimated that pose, s.
+        pose_age_s: The time since the pose network estimated that pose, s.
         age_s: The time since the track started, s.
         motion: A moving average of the joints' speed relative to each other, in box sizes per
             second.
         is_seen: Whether the latest search for this person gave a pose, even one with a low score.
         is_slow: Whether the person moves so slowly that the tracker may skip the next frame.
-        is_detected: Whether the latest run of a user's detector matched this track, and the person
-            is not much smaller than the main person.
+        is_detected: Whether a user's person detector found this person in its latest run. It is
+            False for a person who is clearly smaller than the most prominent one.
     """
 
     def __init__(self, box: BoundingBox, pose: Observation) -> None:
@@ -106,9 +106,10 @@ class PersonTrack(BoxTrack):
 
     @property
     def has_ended(self) -> bool:
-        """Whether the track should be deleted: lost for over 1 s, or unconfirmed for over 2 s.
+        """Whether the tracker should delete this track, because its person seems to be gone.
 
-        A track is confirmed by a pose with a high enough score, or by a user's detector.
+        That is the case if the track has been lost for over 1 s. It is also the case after 2 s with
+        neither a high-scoring pose nor a box from a user's person detector.
         """
         return self.lost_s > MAX_LOST_S or self._unconfirmed_s > _MAX_UNCONFIRMED_S
 
@@ -169,7 +170,8 @@ class PersonTrack(BoxTrack):
     def update_pose(self, pose: Observation, *, is_occluded: bool) -> None:
         """Update the track with the pose that was associated with it in the current frame.
 
-        Only a confident pose corrects the track's box and its colours.
+        The pose is always stored. The track's bounding box and its clothing colours, which serve to
+        recognise the person, are updated only if the pose has a high confidence.
 
         Args:
             pose: The newly estimated pose.
@@ -204,14 +206,20 @@ class PersonTrack(BoxTrack):
             self._unconfirmed_s = 0.0
 
     def update_detection(self, box: BoundingBox) -> None:
-        """Correct the track with a box (px) from a user's detector, and mark it as confirmed."""
+        """Update the track's position with a bounding box (px) from a user's person detector.
+
+        The detection also counts as evidence that the person is still there, which keeps the track
+        alive.
+        """
         self.correct(box)
         self._unconfirmed_s = self._detection_age_s = 0.0
 
     def to_observation(self) -> Observation:
-        """Return the track's output for the current frame: its pose, and whether it is confirmed.
+        """Return the tracked person's pose and bounding box in the current frame.
 
-        The returned bounding box encloses both the pose's box and the track's own box.
+        The box encloses both the box of the pose and the box that the tracker maintains. The flag
+        `is_confirmed` says whether a high-scoring pose or a detection supports the track in this
+        frame.
         """
         boxes = np.array([self.box, self.pose.box])
         box = np.concatenate([boxes.min(0)[:2], boxes.max(0)[2:]])
@@ -223,16 +231,18 @@ class PersonTrack(BoxTrack):
         )
 
     def _is_confirmed_by(self, pose: Observation) -> bool:
-        """Check whether a pose's score is high enough to keep this track alive.
+        """Check whether a pose's confidence score is high enough to keep this track alive.
 
-        The threshold is lower for a second after a user's detector has matched the track.
+        The score must be at least 0.43. If a user's person detector has found the person within the
+        last second, 0.22 is enough.
         """
         return pose.score >= (MIN_SCORE if self._detection_age_s < MAX_LOST_S else TRACK_SCORE)
 
     def _blend(self, old: np.ndarray, new: np.ndarray, time_constant_s: float) -> np.ndarray:
-        """Update an exponential moving average, by the time since the last estimated pose.
+        """Return the exponential moving average `old`, updated with the measurement `new`.
 
-        Where one of the two arrays is NaN, the value of the other is used.
+        The weight of `old` is exp(-dt / time_constant_s), where dt is the time since this track's
+        last pose was estimated. Where one of the two arrays is NaN, the value of the other is used.
         """
         mean = new + np.exp(-self.pose_age_s / time_constant_s) * (old - new)
         return np.where(np.isnan(mean), np.fmax(old, new), mean)

@@ -38,18 +38,19 @@ from flowpose.tracking.prominence import (
 
 @dataclass(frozen=True)
 class Track:
-    """The recorded poses of one track, with the optical flow at its joints.
+    """One tracked person's poses over time, with the optical flow at their joints.
 
     Attributes:
         start: The number of the first frame in which the person was observed. This frame need not
             be one of `frames`.
-        first: The pose in that frame, from which backward tracking starts.
+        first: The pose in frame `start`. From there, the person is later tracked backward in time.
         frames: The numbers of the frames that are selected for processing and have a pose, shape
             (n,).
-        columns: Arrays with one row for each of these frames, by name: `joints_2d`, `joints_3d`,
-            `confidence`, `boxes`, `scores`, `flow`, `fb_error` and `votes` as in `People`, and
-            `colours` and `is_detected` as in `Observation`. 2D positions are in px of the original
-            video.
+        columns: Named arrays whose first axis has the length n. They hold the poses (`joints_2d`,
+            `joints_3d`, `confidence`, `boxes`, `scores`), the flow at the joints (`flow`,
+            `fb_error`), the joint positions tracked from neighbouring frames (`votes`), the
+            clothing colours (`colours`), and whether a user's detector has found the person
+            (`is_detected`). 2D positions are in px of the original video.
     """
 
     start: int
@@ -73,18 +74,17 @@ class Track:
         return replace(self, frames=self.frames[rows], columns=columns)
 
     def to_tracklet(self, track_id: int, header: FramesHeader, camera: CameraMotion) -> Tracklet:
-        """Compute the per-frame features of this track that are used to link and to rank people.
+        """Compute the per-frame features for re-identifying and ranking the person of this track.
 
-        The features are position, size, motion, prominence, colours, and the drift of the trunk
-        against the optical flow.
+        The features include the person's position, size, motion and clothing colours.
 
         Args:
             track_id: The ID to store in the tracklet.
             header: The timestamps and the image size of the whole video.
-            camera: The motion of the background in the processed frames of the track's shot.
+            camera: The motion of the background in the part of the video that contains the track.
 
         Returns:
-            A tracklet that covers all frames of the track.
+            The features for all frames of the track.
         """
         keypoints, image_size = self.keypoints, header.video.size
         boxes = enclose(keypoints, image_size)
@@ -129,14 +129,15 @@ class Track:
 
 
 def drop_duplicates(tracks: dict[int, Track]) -> dict[int, Track]:
-    """Remove from each track the frames in which it duplicates a track of higher priority.
+    """Remove duplicate detections, where two tracks follow the same person in the same frame.
+
+    The track with the higher priority keeps the frame, and the other track loses it.
 
     Args:
         tracks: The tracks by their IDs, in the order of decreasing priority.
 
     Returns:
-        The tracks with the same IDs and order. Each lacks the frames in which its pose lies on the
-        body of a person who is listed before it.
+        The tracks without their duplicate frames, with the same IDs and order.
     """
     kept: dict[int, Track] = {}
     for track_id, track in tracks.items():
@@ -157,7 +158,8 @@ class _Recording:
 
     Attributes:
         start: The number of the first frame in which the person was observed.
-        confirmed: The number of the latest frame in which the track was confirmed.
+        confirmed: The number of the latest frame in which the track had a high-scoring pose or a
+            detection.
         first: The pose in the first frame.
         frames: The numbers of the frames recorded so far.
         joint_tracker: Measures the optical flow at the recorded joints.
@@ -200,10 +202,11 @@ class _Recording:
         self.joint_tracker.update(frame.pyramid, keypoints, confidence)
 
     def finish(self, *, has_ended: bool) -> Track:
-        """Convert the recorded poses to a `Track`.
+        """Convert the recorded poses of one person to a `Track`.
 
-        If the track was lost before the last frame (`has_ended`), the poses after its last
-        confirmation are dropped, because they probably show no person.
+        `has_ended` says that the tracker lost the person before the end of the video. The last
+        poses then probably show no person. So the track is cut after the last frame with a
+        high-scoring pose or a detection.
         """
         columns = {
             name: np.frombuffer(rows, np.float32).reshape(-1, *self._shapes[name])
@@ -221,8 +224,8 @@ class Recorder:
     Call `add` with each frame in order, and then `finish` once.
 
     Args:
-        transform: The crop of each image in which people are searched. The added poses are in px of
-            this crop.
+        transform: The mapping from the original video to the cropped images that the tracker works
+            on. The poses passed to `add` are in px of these images.
         used: The numbers of the frames whose poses are stored.
     """
 
@@ -236,12 +239,13 @@ class Recorder:
     def add(self, frame: VideoFrame, people: dict[int, Observation]) -> None:
         """Record the poses in the next frame, and measure the optical flow at their joints.
 
-        A frame that is not selected for processing only updates when each track started and when it
-        was last confirmed.
+        If the frame is not among the frames to store, its poses are not recorded. The frame then
+        only counts toward the first and last time at which each person was seen.
 
         Args:
             frame: The decoded frame, with its number and its image pyramid.
-            people: The poses in this frame by track ID, in px of the searched crop.
+            people: The poses in this frame by track ID, in px of the cropped image that the tracker
+                works on.
         """
         self._latest_ids = set(people)
         for track_id, person in people.items():

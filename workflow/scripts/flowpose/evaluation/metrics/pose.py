@@ -355,8 +355,8 @@ def score_pose(
 
     Args:
         pose: The pose to evaluate, in T frames.
-        initial: The unrefined pose from which the method started. Only joints that it has are
-            evaluated, so that all methods are scored on the same joints.
+        initial: The unrefined pose from which the method started. Joints that are missing in it are
+            not evaluated, so that all methods are scored on the same joints.
         truth: The ground-truth joints in the same frames. Any or all of them may be missing.
         keypoints: The detected 2D keypoints, for the reprojection error and for sanity checks.
         crop: The mapping between the original video and the cropped and scaled frames. It converts
@@ -367,8 +367,8 @@ def score_pose(
         scored, interpolated or repaired.
 
     Raises:
-        InputError: The pose lacks joints of the initial estimate. Or the ground truth has another
-            number of frames, is for another image resolution, or is not in camera coordinates.
+        InputError: `pose` lacks joints that `initial` has. Or the ground truth has another number
+            of frames, is for another image resolution, or is not in camera coordinates.
     """
     _check_joints(pose, initial, truth)
     true_2d = truth.metro_joints_2d()
@@ -395,9 +395,10 @@ def score_pose(
 
 
 def _check_joints(pose: Pose, initial: Pose, truth: GroundTruth) -> None:
-    """Raise an InputError if a pose's shape differs from the ground truth's, or joints are lost.
+    """Raise an InputError if a pose cannot be scored against the ground truth.
 
-    A joint is lost if it is finite in the initial estimate, but not in the pose.
+    The pose must have the same array shape as the ground truth. And it must have no NaN where the
+    unrefined pose `initial` has a value, so that a method cannot drop difficult joints.
     """
     shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
     problem = f"the joints have the shape {shape}, but the ground truth has {true_shape}"
@@ -408,7 +409,7 @@ def _check_joints(pose: Pose, initial: Pose, truth: GroundTruth) -> None:
 
 
 def _flag_repairs(pose: Pose) -> dict[str, FrameMask]:
-    """Mark the frames in which the pose was interpolated, or its inputs were corrected.
+    """Mark the frames in which the pose was interpolated or the keypoints were corrected.
 
     Returns:
         Masks of shape (T,): "interpolated" for frames without a usable estimate, "repaired" for a
@@ -431,9 +432,10 @@ def _percent_correct(errors: Errors, *thresholds: float) -> Errors:
 
 
 def _check_person_size(true: Points2D, keypoints: Points2D) -> None:
-    """Raise an InputError if the person's size differs much between 2D labels and 2D keypoints.
+    """Raise an InputError if the 2D ground truth and the detected keypoints differ in scale.
 
-    The usual cause is ground truth that was made for another resolution of the video.
+    The person's height in the two may differ by a factor of up to 1.33. A larger factor usually
+    means that the ground truth was made for another resolution of the video.
     """
     in_both = is_finite(true + keypoints)
     true_height = person_height(mask_points(true, in_both))

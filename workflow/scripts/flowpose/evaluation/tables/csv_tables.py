@@ -30,8 +30,9 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
         means: The mean of each metric for each method and sequence, from `read_means`.
 
     Returns:
-        A table with the method's configuration, the frame counts and the mean of every metric. A
-        sequence without scores also has its rows, with the reason in the column `missing`.
+        A table with the method's configuration, the frame counts and the mean of every metric. If a
+        sequence could not be scored, its metrics are empty, and the column `missing` gives the
+        reason.
     """
     scored = means.reset_index()
     scored["missing"] = scored["has_person"].map({True: "", False: _NOBODY})
@@ -52,7 +53,7 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
 
 
 def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
-    """Average every metric over the sequences, with one row for each method.
+    """Average every metric over the video sequences, with one row for each method of an experiment.
 
     Args:
         study: The methods and sequences of the experiment.
@@ -60,10 +61,10 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
 
     Returns:
         A table with each method's configuration and statistics. For a metric `<name>`, the column
-        `<name>` is the mean of the sequences' means, and `<name>_difference` is the mean difference
-        from the method's baseline. Both have further columns that end in `_low` and `_high` (the 95
-        % confidence interval), `_n_sequences` and `_partial` (true if the rows cover different
-        data). `<name>_pooled` is the mean over all frames, in which a longer sequence counts more.
+        `<name>` is the mean of the per-sequence means. `<name>_difference` is the mean difference
+        from the method named in the column `compared_with`. Both come with further columns, such as
+        confidence limits, which `summarise` describes. `<name>_pooled` is the mean over all frames,
+        in which a longer sequence counts more.
     """
     by_method = means["precision"].groupby("method", sort=False)
     precisions = by_method.agg(lambda names: " and ".join(sorted(set(names) - {""})))
@@ -78,15 +79,16 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
 
 
 def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
-    """Build the table of table.csv: each method's main errors and their paired differences.
+    """Build the content of table.csv, which compares the methods of an experiment by their errors.
 
     Args:
-        study: The experiment, which says which metrics are the main ones.
-        summary: Each method's statistics over the sequences, from `build_summary`.
+        study: The description of the experiment, which selects the metrics to show.
+        summary: Each method's statistics over the videos, from `build_summary`.
 
     Returns:
-        One row per method: its name, its mean errors, its main settings, and its differences from
-        its baseline with their 95 % confidence intervals.
+        One row per method: its name, its mean errors and its main settings. Further columns give
+        its errors minus those of the method named in the column `compared_with`, with 95 %
+        confidence intervals.
     """
     errors = [metric.name for metric in select_main_metrics(list(summary), study.metrics)]
     differences = [f"{name}_difference" for name in errors]
@@ -107,25 +109,27 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
 
 
 def summarise(means: pd.DataFrame, column: str) -> pd.DataFrame:
-    """Average one metric over the sequences, and name the resulting columns after the metric.
+    """Average one metric over the video sequences, for each method of an experiment.
 
     Args:
         means: The mean of each metric for each method and sequence, from `read_means`.
         column: The column to average, such as "mpjpe_mm" or "mpjpe_mm_difference".
 
     Returns:
-        One row per method, with the mean in `<column>`, its 95 % confidence interval in
-        `<column>_low` and `<column>_high`, and `<column>_n_sequences` and `<column>_partial`.
+        One row per method, with five columns. `<column>` is the mean, and `<column>_low` and
+        `<column>_high` are its 95 % confidence interval. `<column>_n_sequences` counts the
+        sequences. `<column>_partial` flags a value that does not cover the same data as the others.
     """
     statistics = average_sequences(means, column).add_prefix(f"{column}_")
     return statistics.rename(columns={f"{column}_mean": column})
 
 
 def _describe_methods(study: StudyDescription) -> pd.DataFrame:
-    """Build the table columns that identify each method, with one row per method.
+    """Build a table with the configuration of each method in an experiment, one row per method.
 
-    They hold its name, its algorithm, the presets that it uses (estimator, flow and so on), and
-    every setting that differs between the methods of one algorithm.
+    The columns give the method's name, its algorithm, and its components, such as the pose
+    estimator and the flow network. Each parameter that varies between methods with the same
+    algorithm also gets a column.
     """
     varied = study.find_varied_settings()
     rows = [

@@ -1,8 +1,8 @@
-"""The result tables for human readers: table.md, main_table.md and table.tex.
+"""The result tables of an experiment for human readers: table.md, main_table.md and table.tex.
 
-They show each method's mean errors in the main metrics, and its paired differences from its
-baseline. The captions are generated, too: they say which data the means cover, and under which
-conditions the methods ran.
+The tables show each method's mean errors, and how they differ from those of the method that it is
+compared with. The captions are generated, too: they say which videos the means cover, and with
+which settings the methods ran.
 """
 
 import textwrap
@@ -75,9 +75,11 @@ class TextTable:
 
     @property
     def cells(self) -> pd.DataFrame:
-        """The numeric columns as a DataFrame of strings, with sample sizes added where they differ.
+        """The table's numeric columns, as a DataFrame of formatted strings.
 
-        The column index has one level for each line of the headings, such as title and unit.
+        If the means in the table cover different numbers of videos, labels such as "n = 5" are
+        added. The columns have a MultiIndex with one level per line of the heading, such as title
+        and unit.
         """
         return pd.DataFrame(state_counts(self.numbers))
 
@@ -130,12 +132,13 @@ def write_text_tables(
 def write_main_table(
     study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File
 ) -> None:
-    """Write the short Markdown table of mean errors that the workflow prints at the end of a run.
+    """Write a short Markdown table of the methods' mean errors, to print at the end of a run.
 
-    The table has no differences, and leaves out the controls: the rows whose baseline is another
-    method, and not an initial estimate. There are two exceptions. All controls stay if they are at
-    least half of the methods, because the experiment is then an ablation study. And a control with
-    zero finetuning steps always stays, because a finetuned flow cannot be judged without it.
+    To keep the table short, ablations are left out. An ablation is a method that is compared with
+    another method rather than with the unrefined input. There are two exceptions:
+
+    * If at least half of the methods are ablations, all of them are shown.
+    * An ablation with zero finetuning steps is always shown, as the reference for a finetuned flow.
 
     Args:
         study: The methods and sequences of the experiment.
@@ -158,10 +161,11 @@ def write_main_table(
 def _tabulate_means(
     study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, metrics: Sequence[Metric]
 ) -> list[TextTable]:
-    """Build the table of the methods' mean errors, with its caption.
+    """Build the table of the methods' mean errors, with its caption, and return it in a list.
 
-    If the metrics include the end-point error of the paper's protocol, a second table follows. It
-    averages over all frames instead of over sequences, as the paper's original code does.
+    If `metrics` includes `epe_reference`, the list has a second table. That metric is the flow's
+    end-point error as the original implementation of the method computes it. Like that
+    implementation, the second table averages over all frames instead of over videos.
     """
     texts = _name_rows(study, [study.methods[name] for name in summary["method"]])
     if len(set(summary["precision"]) - {""}) > 1:
@@ -218,10 +222,10 @@ def write_tables(
 
 
 def _write_markdown(study: StudyDescription, sections: list[str], path: File) -> None:
-    """Write sections to a Markdown file, together with the warnings about the experiment.
+    """Write formatted result tables to a Markdown file, together with the experiment's warnings.
 
-    A notice of missing sequences comes first. Up to ten warnings about input files that do not
-    match their video come last.
+    If videos are missing from the results, the file starts with a notice. If input files, such as
+    the ground truth, do not match their video, the file ends with up to ten warnings about them.
     """
     missing = [f"**{name_missing(study.missing)}**"] if study.missing else []
     sections = [*missing, *sections, *study.misfits[:_MAX_MISFITS]]
@@ -231,10 +235,11 @@ def _write_markdown(study: StudyDescription, sections: list[str], path: File) ->
 
 
 def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFrame:
-    """Build the leading table columns that tell the methods apart.
+    """Build the left-hand columns of a result table, which identify the method in each row.
 
-    The first column has each method's short label. Further columns show the presets that differ
-    between methods with the same label, and the numeric settings that the experiment sweeps over.
+    The first column has the method's label. If two methods share a label, further columns show how
+    they differ, for example in the flow network. Each parameter that the experiment sweeps over
+    also gets a column.
     """
     by_label = defaultdict(list)
     for row in rows:
@@ -252,7 +257,11 @@ def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFra
 def _tabulate_differences(
     study: StudyDescription, summary: pd.DataFrame, metrics: Sequence[Metric]
 ) -> TextTable:
-    """Build the table of each method's errors minus its baseline's, with confidence intervals."""
+    """Build the table of paired differences between methods, with 95 % confidence intervals.
+
+    Each row gives one method's errors minus those of the method that it is compared with, such as a
+    refined pose minus the unrefined pose.
+    """
     texts = pd.DataFrame(
         {"method": row.name, "compared with": study.name_baseline(row)} for row in study.compared
     )
@@ -277,10 +286,10 @@ def _tabulate_differences(
 
 
 def _format_differences(summary: pd.DataFrame, metric: Metric) -> Column:
-    """Format one metric's differences from the baselines as a table column.
+    """Format a table column with each method's error minus that of the method it is compared with.
 
-    A cell is empty if the method has no value for the metric, and "n/a" if only its baseline has
-    none.
+    A cell is empty if the method has no value for `metric`. It is "n/a" if the method has a value,
+    but the method it is compared with has none.
     """
     ends = "", "_low", "_high", "_partial"
     rows = summary[[f"{metric.name}_difference{end}" for end in ends]].itertuples(index=False)
@@ -295,10 +304,11 @@ def _format_differences(summary: pd.DataFrame, metric: Metric) -> Column:
 def _format_difference(
     metric: Metric, mean: float, low: float, high: float, is_partial: bool
 ) -> str:
-    """Format a mean difference with its confidence interval, such as "−4.0 [−9.0, +1.0]".
+    """Format the mean difference between two methods' errors, such as "−4.0 [−9.0, +1.0]".
 
-    An improvement is bold if its rounded interval excludes 0. If the two methods cover different
-    frames or joints (`is_partial`), the value gets a dagger instead.
+    The brackets hold the confidence interval from `low` to `high`. A significant improvement is
+    marked as bold. `is_partial` means that the two methods were scored on different frames or
+    joints; the value then gets a dagger (†) and is never bold.
     """
     mark = PARTIAL * is_partial
     # An exact 0 shows identical results, such as the poses of methods that differ only in the flow.
@@ -337,9 +347,11 @@ def _describe_frames(
 
 
 def _explain_cycles(summary: pd.DataFrame) -> Iterator[str]:
-    """Yield a caption sentence if the table has the paper's method with both one and two cycles.
+    """Yield a sentence for a table's caption that explains why two rows have equal pose errors.
 
-    The sentence explains why these two rows have identical pose errors.
+    The algorithm "paper" alternates between finetuning the flow and refining the pose, in cycles.
+    Runs with one and with two cycles both refine the pose only once, so their poses are the same.
+    Nothing is yielded unless the table has both runs.
     """
     rows = summary[(summary["algorithm"] == "paper") & summary["cycles"].isin([1, 2])]
     alike = rows.groupby([part for part in PARTS if part != "cycles"], dropna=False)
@@ -350,10 +362,11 @@ def _explain_cycles(summary: pd.DataFrame) -> Iterator[str]:
 def _describe_errors(
     study: StudyDescription, means: pd.DataFrame, metrics: Sequence[Metric]
 ) -> Iterator[str]:
-    """Yield the caption sentences about the conditions under which the errors were measured.
+    """Yield sentences for a table's caption about the conditions under which errors were measured.
 
-    They name the presets that all methods share, the number of joints, the frame rate and the frame
-    width, and end with any caveats and the user's note.
+    The sentences state the settings that all methods share, the number of joints, the frame rate
+    and the frame width. An example is "The 3D errors are averaged over 14 joints." Caveats, such as
+    missing ground truth, and any remark from the user's config come last.
     """
     parts = [row.parts for row in study.methods.values()]
     varied = find_varied(parts)
@@ -377,9 +390,10 @@ def _describe_errors(
 
 
 def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iterator[str]:
-    """Yield the caption sentences about the number format (such as int8) of the flow networks.
+    """Yield sentences for a table's caption about the numerical precision of the flow networks.
 
-    They also point out a network that ran in another format than its settings ask for.
+    An example is "The flow networks ran with the number format int8." A further sentence points out
+    each network that did not run in the precision that the user had requested.
     """
     ran = summary.set_index("method")["precision"]
     ran = ran[ran != ""]

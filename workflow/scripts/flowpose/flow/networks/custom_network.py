@@ -80,9 +80,10 @@ class CustomNetwork(Network):
     @classmethod
     @contextmanager
     def _activate(cls, settings: FlowSettings, *arguments: Any) -> Iterator[None]:
-        """Apply the network's PyTorch settings, and make the user's files importable, in a `with`.
+        """Set up the environment in which the user's network runs, within a `with` block.
 
-        The module's `forward` may import further files that lie beside the user's file.
+        The context manager applies the PyTorch settings of the base class. It also makes the Python
+        files beside the user's file importable, because the network's `forward` may import them.
         """
         imports = allow_imports(settings.file) if Path(settings.file).is_file() else nullcontext()
         with super()._activate(settings, *arguments), imports:
@@ -151,8 +152,8 @@ class CustomNetwork(Network):
             shape: The height and width of the frames before padding, in pixels.
             initial_flow: A flow to start from, in pixels, shape (H, W, 2). Pass it only if the
                 module takes one.
-            iterations: A number of iterations to use instead of the configured number. It is
-                ignored if no number is configured.
+            iterations: The number of update iterations of a recurrent network. It overrides
+                `self.iterations`, but is ignored if `self.iterations` is None.
 
         Returns:
             The flow from the first frame to the second, in pixels, as float32.

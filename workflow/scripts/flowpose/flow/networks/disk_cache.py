@@ -34,8 +34,8 @@ class Cache(NamedTuple):
 
     Attributes:
         folder: The root folder of the cache. Deleting it is safe at any time.
-        code: A hash of the network's source code. Entries that other code has computed are never
-            used.
+        code: A hash of the network's source code. It is part of the cache keys, so a change of the
+            code invalidates the entries.
         frames: The sequence of frames whose encoder outputs are cached. If None, no encoder outputs
             are cached.
     """
@@ -81,11 +81,12 @@ def hash_arrays(text: str, arrays: Iterable[np.ndarray]) -> str:
 class FolderCache:
     """A size-limited cache of NumPy arrays in a folder that several processes share.
 
-    The folder takes at most `MAX_CACHE_BYTES`, and at most half of the disk space that would be
-    free without it. When it is full, the least recently used arrays are deleted, with two
-    exceptions: arrays of this object's own group, and arrays that any process has used since this
-    object was created. Without these exceptions, a long sequence would evict each frame just before
-    it is needed again. Deleting the folder is safe at any time.
+    The size limit is `MAX_CACHE_BYTES` or half of the available disk space, whichever is smaller.
+    When the cache is full, the least recently used arrays are deleted. Deleting the whole folder is
+    safe at any time.
+
+    This object never evicts arrays of its own `group`, nor arrays that were used after its
+    creation. Otherwise, a long video would evict each frame just before that frame is needed again.
 
     Args:
         folder: The folder of the cache. It is created when the first array is stored.
@@ -137,8 +138,8 @@ class FolderCache:
     def _reserve(self, n_bytes: int) -> bool:
         """Try to make room for a new file of `n_bytes` in the cache, and return whether it fits.
 
-        Old files are deleted if necessary. If the new file fits, its size is added to the stored
-        total.
+        Old cache files are deleted if necessary. If the new file fits, `n_bytes` is added to the
+        counter that tracks the cache's total size.
         """
         # Listing the folder each time would be slow, so its size is stored in a file. The stored
         # size may be too high, but is never too low.

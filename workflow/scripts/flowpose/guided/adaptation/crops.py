@@ -1,13 +1,13 @@
-"""Place zoomed crops that follow a person, on which their optical flow is estimated again.
+"""Compute crops that follow a person through a video, to re-estimate their flow at a higher zoom.
 
-The flow adaptation works with three kinds of images, each with its own pixel coordinates:
+Three kinds of images are involved, each with its own pixel coordinates:
 
 * The *video* is the original.
-* The *frames* are the video's images after cropping and scaling. Flows and poses are given in them.
-* The *crops* are cut from the original video, too, but closely around one person.
+* The *frames* are the video's images after cropping and scaling. Flows and poses use their pixels.
+* The *crops* are also cut from the original video, but closely around one person.
 
-A `CropTransform` or a `TrackingCrop` converts between pixels of the video and pixels of the images
-that it cuts out. Its method `to_frame` leads to those images, whether they are frames or crops.
+Frames and crops are both described by a `CropTransform` or a `TrackingCrop`. So for a crop, the
+method `to_frame` converts pixels of the video to pixels of that crop.
 """
 
 import numpy as np
@@ -74,10 +74,11 @@ def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) 
 
 
 def _choose_area(header: FramesHeader) -> float:
-    """Choose the default area of a person's zoomed crops in pixels, from the size of the frames.
+    """Choose the default pixel count (width x height) to which crops around a person are resized.
 
-    If the frames show the whole image, the crops get 36 % of their area. Frames that are already
-    cropped show little but the person, so the crops get their full area. The limit is 110,000.
+    `header` gives the size of the frames, that is, of the video's images after cropping and
+    scaling. If these frames show the whole scene, the result is 36 % of their pixel count. If they
+    are already cropped, it is their full pixel count. The result is at most 110,000.
     """
     area = float(np.prod(header.crop.size))
     if isinstance(header.crop, CropTransform) and header.crop.box[2:] == header.video.size:

@@ -230,11 +230,10 @@ def _lift_rays(
 def _run_augmented(
     points: Pixels, confidence: _WindowValues, depths: _WindowValues, network: File
 ) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
-    """Run the lifting network with test-time augmentation, and average the four predictions.
+    """Run the 2D-to-3D lifting network with test-time augmentation, and average its predictions.
 
-    The network runs on the original and on the left/right mirrored input, each with and without the
-    other estimator's `depths`. The errors of these runs differ, so their mean is more accurate than
-    any single run.
+    The network runs four times: on the original and on the left/right mirrored keypoints, each with
+    and without `depths`. These are the joints' depths according to another 3D pose estimator.
 
     Returns:
         The mean 3D joints and the mean of their expected errors, in metres for a person of average

@@ -27,23 +27,26 @@ _MIN_LOST_DISTANCE = 0.06
 def recover_lost_limbs(
     observations: Observations, votes: Joints2D, swapped: Swaps
 ) -> tuple[Observations, Bool[np.ndarray, "T 14"]]:
-    """Move low-confidence keypoints to the positions that tracking from nearby frames predicts.
+    """Move low-confidence keypoints to the positions predicted by tracking from nearby frames.
 
-    Every keypoint that has such a prediction (a *vote*) is moved there, and gets the highest
-    confidence of the sequence. A keypoint counts as *lost* if it moves by more than 6 % of the
-    person's height. The flow at a lost keypoint gets the weight 0, because it was measured beside
-    the limb. Votes are ignored near the start and the end of a left/right swap.
+    Each keypoint that has a prediction in `votes` is moved there, and gets the highest confidence
+    that occurs in the video. If it moves by more than 6 % of the person's height, the detector is
+    taken to have lost the limb. The optical flow at that keypoint then gets the weight 0, because
+    it was measured beside the limb.
+
+    Predictions are ignored near frames in which the detector starts or stops confusing left and
+    right.
 
     Args:
         observations: The keypoints of T frames and their flow, with left/right swaps already
             undone.
         votes: The predicted positions in pixels of the frames, shape (T, 14, 2); NaN where there is
-            none. Their joints still have the detector's left and right.
+            none. Left/right swaps are not yet undone in this array.
         swapped: In which frames the detector has swapped the hips, the legs and the arms, shape (T,
             3).
 
     Returns:
-        The updated observations, and the mask of the lost keypoints, shape (T, 14).
+        The updated observations, and the mask of the keypoints on lost limbs, shape (T, 14).
     """
     keypoints, order = observations.keypoints, swap_permutations(swapped)
     votes = np.take_along_axis(votes, order[..., None], axis=1)

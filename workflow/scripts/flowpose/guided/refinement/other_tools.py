@@ -1,11 +1,14 @@
-"""Reconciling a third-party 3D pose with 2D keypoints that may define the joints differently.
+"""Reconcile a 3D pose from another tool with 2D keypoints that may define the joints differently.
 
-These steps run just before the refinement, unless the pose is from MediaPipe or lifted from the
-keypoints. One tool may put the hips or the head several centimetres from where another does, and
-such keypoints would pull a good pose away. Unlike an error, this kind of offset is constant, turns
-with the body, and is symmetric between left and right. A constant difference can also come from a
-tilt of the whole estimate, which the keypoints should correct. So the offsets are fitted together
-with one rotation.
+Two tools may place the hips or the head several centimetres apart. Fitting the pose to such
+keypoints would make it worse. So before the pose refinement, this module estimates a constant
+offset for each joint, and removes it from the keypoints. The offsets rotate with the body, and are
+symmetric between left and right.
+
+One rotation of the whole pose is fitted along with the offsets. This keeps a real error, a tilted
+pose, from being mistaken for offsets.
+
+The step is skipped if the pose is from MediaPipe, or was lifted from the keypoints.
 """
 
 import logging
@@ -99,15 +102,17 @@ def weigh_pose_and_keypoints(
     root: Vectors,
     camera: PinholeCamera,
 ) -> tuple[Observations, Weights]:
-    """Set the weights with which the refinement trusts a third-party 3D pose and the 2D keypoints.
+    """Weight a 3D pose from another tool against the 2D keypoints, for the pose refinement.
 
-    The pose is generally trusted more than the keypoints, so the keypoints' confidence is scaled
-    down, most of all in the trunk. But the weight of a joint of the pose falls from 1.5 to 0.3
-    times its given value as its distance from a confident keypoint rises from 5 to 10 cm.
+    Such a pose is usually more reliable than the keypoints. So the keypoints' confidence is
+    multiplied by 0.45 in the trunk, and by 0.7 in the limbs.
+
+    But a 3D joint that projects far from a confident keypoint is probably wrong. So its weight is
+    multiplied by 1.5 up to a distance of 5 cm, and by 0.3 beyond 10 cm, with a linear transition.
 
     Args:
-        observations: The keypoints of T frames, already shifted to the pose's joint definitions.
-        prior_weights: The weights of the estimated joints so far, shape (T, 14).
+        observations: The keypoints of T frames, after `remove_keypoint_offsets`.
+        prior_weights: How strongly each 3D joint is held to its estimate, shape (T, 14).
         joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
         root: The root translation that fits the keypoints, in metres, shape (T, 3).
         camera: The intrinsics of each frame.
@@ -154,11 +159,11 @@ def _remove_root_motion(
     joints: Float[np.ndarray, "n 14 3"],
     weights: Float[np.ndarray, "n 14"],
 ) -> Float[np.ndarray, "k n 14 2"]:
-    """Remove from 2D joint displacements the component that a translation of the root could cause.
+    """Remove from 2D joint displacements the part that a 3D translation of the body could explain.
 
-    In the image, a translation of the root shifts and scales all joints of a frame together. The
-    root was already fitted to the keypoints, so the keypoints cannot show such a component, and the
-    joint offsets must not introduce one.
+    In the image, translating the body shifts and scales all joints together. So in each frame, the
+    best-fitting common shift and scaling is subtracted. This keeps the per-joint offsets, which the
+    caller fits, from changing the position of the whole body.
 
     Args:
         shifts: k sets of displacements parallel to the image, for the joints of n frames.
@@ -166,7 +171,7 @@ def _remove_root_motion(
         weights: The confidence of each joint, for the weighted least-squares fit.
 
     Returns:
-        The displacements minus the best-fitting shift and scaling of each frame.
+        The remaining displacements, with the shape and the unit of `shifts`.
     """
     by_root = np.stack(np.broadcast_arrays(*np.eye(2), joints[..., :2]), -1)  # (n, 14, 2, 3)
     weighted = weights[..., None, None] ** 2 * by_root
@@ -194,10 +199,11 @@ def _fit_offsets(
     axes: Float[np.ndarray, "n 3 3"],
     config: EnergySettings,
 ) -> tuple[Float[np.ndarray, "14 3"], Rotation]:
-    """Fit constant joint offsets and a small global rotation to the keypoints' residuals.
+    """Fit the systematic difference between a 3D pose and 2D keypoints from another tool.
 
-    The fit minimises the Huber loss by iteratively reweighted least squares, with Gaussian priors
-    that keep the offsets and the rotation small.
+    The difference is modelled as one constant 3D offset per joint, plus one small rotation of the
+    whole pose. The fit minimises the Huber loss by iteratively reweighted least squares. Gaussian
+    priors keep the offsets and the rotation small.
 
     Args:
         differences: The vectors from the projected joints to the keypoints in n frames, in metres.

@@ -1,6 +1,7 @@
-"""Read and write the dense optical flow of a sequence (flow_k.h5), one frame pair at a time.
+"""Read and write the dense optical flow of a video as an HDF5 file, one frame pair at a time.
 
-The file flow_0.h5 holds the initial flow, and flow_k.h5 the flow after cycle k of a method.
+By convention, flow_0.h5 holds the first estimate, and flow_k.h5 the flow after it was improved k
+times.
 """
 
 from collections.abc import Iterable, Iterator

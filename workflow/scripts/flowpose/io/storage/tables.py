@@ -62,8 +62,8 @@ def format_markdown_table(cells: pd.DataFrame, n_names: int) -> str:
 
 
 def name_missing(sequences: Iterable[str]) -> str:
-    """Format the warning that heads a table of results from which some video sequences are missing.
+    """Format the warning that a table of results does not include all video sequences.
 
-    For the sequences "a" and "b", the text is "INCOMPLETE, without a, b".
+    If the sequences "a" and "b" are missing, the text is "INCOMPLETE, without a, b".
     """
     return f"INCOMPLETE, without {', '.join(sequences)}"

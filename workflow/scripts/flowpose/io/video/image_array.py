@@ -32,7 +32,7 @@ class ImageArray:
         self.info = VideoInfo(self.size, fps, len(images))
 
     def __str__(self) -> str:
-        """Return "frames", which stands in for a file name in messages."""
+        """Return the word "frames". Messages use it in place of a file name, which arrays lack."""
         return "frames"
 
     def probe(self) -> FramesHeader:

@@ -46,10 +46,10 @@ class Snapshot:
 
     @cached_property
     def listed(self) -> VideoInput:
-        """The video for `open_video`, in a form that is cheap to open many times.
+        """The video as an argument for `open_video`, in a form that is fast to open repeatedly.
 
-        A folder of images is listed only once and then reused. Any other video is the same as
-        `source`.
+        For a folder of images, the result holds the list of the image files, so that the folder is
+        scanned only once. For any other video, the result is simply the attribute `source`.
         """
         if isinstance(self._given, Path) and self._given.is_dir() and self.fps:
             return ImageFolder(self._given, self.fps, self.rotate)

@@ -208,10 +208,11 @@ def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[Trainin
 
 
 def _offer_checkpoint_of_other_code(path: Path) -> None:
-    """Log how to reuse a checkpoint that another version of the code has made from the same inputs.
+    """Tell the user if an identical training was already run with another version of the code.
 
-    Each version of the training code has its own folder of checkpoints. So the function looks for a
-    file with the name of `path` in the neighbouring folders, and logs nothing if there is none.
+    Each version of the training code has its own folder of checkpoints, and `path` is the
+    checkpoint file of this version. If a sibling folder has a file of the same name, a warning is
+    logged with the `cp` command for reusing it.
     """
     others = set(path.parent.parent.glob(f"*/{path.name}")) - {path}
     if others:

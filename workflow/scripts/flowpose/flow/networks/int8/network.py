@@ -1,6 +1,7 @@
-"""RAFT with its frozen encoders in int8 and its other layers in PyTorch.
+"""The flow network RAFT with its frozen encoders in int8 and its other layers in floating point.
 
-The fast finetuning and the flow after it use this mixture if the precision is `int8`.
+With the setting `precision: int8`, this version of RAFT is used to finetune the layers after the
+encoders, and to estimate the flow with the finetuned weights.
 """
 
 import torch
@@ -19,27 +20,32 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 
 
 class Int8Network(RaftNetwork):
-    """RAFT in PyTorch whose frozen encoders run in 8-bit integers, for `precision: int8`.
+    """The flow network RAFT with its frozen encoders in 8-bit integers, for `precision: int8`.
 
-    The layers that a fast finetuning trains stay in floating point. The encoder outputs are shared
-    through the disk cache with the initial flow, which has usually computed them already.
+    The layers after the encoders stay in floating point, so that they can be finetuned. The encoder
+    outputs are cached on disk. So they are usually still there from the flow estimation before the
+    finetuning.
     """
 
     _has_used_int8 = False
 
     @property
     def hardware(self) -> dict[str, str]:
-        """The device name and the precision in which the network runs, to record in result files.
+        """The device name and the numerical precision of the network, to record in result files.
 
-        The precision is reported as "int8" only once `make_encoders` has returned int8 encoders.
+        The precision is "int8" if `make_encoders` has succeeded in creating int8 encoders. Until
+        then, it is the floating-point precision of the network.
         """
         return super().hardware | ({"precision": "int8"} if self._has_used_int8 else {})
 
     def make_encoders(self) -> Encoders:
-        """Create RAFT's frozen encoders in int8 if possible, and in PyTorch otherwise.
+        """Create RAFT's frozen image encoders, in int8 if possible and in floating point otherwise.
 
-        int8 requires a network in evaluation mode on the CPU, a disk cache for the sequence, and a
-        conversion that has passed its test.
+        int8 is used if all of these conditions hold:
+
+        * The network is on the CPU and in evaluation mode.
+        * A disk cache has been set up for the video's frames.
+        * The quantised network has passed a test of its accuracy and speed.
         """
         if not keeps_encodings(self):
             return super().make_encoders()

@@ -129,11 +129,11 @@ class RaftEstimator(Estimator):
     def continue_flow(
         self, image: RaftEncoding, next_image: RaftEncoding, earlier_flow: Flow, near_person: Mask
     ) -> Flow:
-        """Update an existing flow near the person with a few iterations of a finetuned RAFT.
+        """Update an existing optical flow near a person, with a few iterations of a finetuned RAFT.
 
-        RAFT runs at most three iterations from the earlier flow, in the bounding box of the mask.
-        Inside the mask, the flow then moves two thirds of the way to RAFT's result. Changes below
-        0.1 pixel are ignored as noise.
+        RAFT starts from `earlier_flow`, and runs at most three iterations in the bounding box of
+        `near_person`. Inside this mask, the result is 2/3 of RAFT's new flow plus 1/3 of the
+        earlier flow. A pixel keeps its earlier flow if the two differ by less than 0.1 px.
 
         Args:
             image: The first image, as `encode` returns it.
@@ -184,11 +184,17 @@ class RaftEstimator(Estimator):
         initial_flow: Flow | None,
         window: Window,
     ) -> Float[np.ndarray, "_ _ 2"]:
-        """Run RAFT's iterations in a window of the first image, and return that window's flow.
+        """Run RAFT's iterations on a rectangular region of the first image, and return its flow.
 
-        `window` selects rows and columns of the padded image, in cells of 8 x 8 pixels. These cells
-        are matched against the whole second image. `initial_flow` covers the whole unpadded image,
-        and None starts from zero. The result is at full resolution, in pixels.
+        Args:
+            image: The encoded first image.
+            next_image: The encoded second image. The region is matched against all of it.
+            iterations: The maximum number of iterations.
+            initial_flow: The flow of the whole unpadded image to start from. None starts from zero.
+            window: The region, as slices of the rows and columns of RAFT's 1/8-resolution grid.
+
+        Returns:
+            The flow of the region at full resolution, in pixels.
         """
         cells = (..., *window)
         grid = np.indices(image.features.shape[2:], np.float32)[None, ::-1][cells].copy()
