@@ -107,7 +107,8 @@ class FlowSource:
                 has changed since it was opened.
         """
         if not callable(self.results):
-            check(not backward, "flows", "the backward flow is available only from video_flow")
+            problem = "the backward flow is available only from video_flow"
+            check(not backward, "flows", problem, "compute the flows with flowpose.video_flow")
             yield from ([self.results[t]] for t in pairs)
         elif pairs and 0 < pairs.step <= _MAX_STEP_WITHOUT_SEEKING:
             yield from self.results(pairs, backward)
@@ -248,7 +249,7 @@ class OpticalFlow:
         if isinstance(index, slice):
             return OpticalFlow(self.source, self.pairs[index])
         if not isinstance(index, int | np.integer):
-            problem, remedy = "expected one index or a slice", "use numpy.asarray(flows)"
+            problem, remedy = "expected one index or a slice", "use numpy.asarray(flows)[...]"
             check(not callable(self.source.results), "flows", problem, remedy)
             return np.asarray(self)[index]
         t = self.pairs[index]
@@ -267,7 +268,7 @@ class OpticalFlow:
         Raises:
             InputError: This object is an empty slice, or a slice with a step such as `flows[::2]`.
         """
-        problem, remedy = "the slice is empty, or has a step", "use consecutive flows"
+        problem, remedy = "the slice is empty, or has a step", "use consecutive flows, as in [2:5]"
         check(self.pairs and self.pairs.step == 1, "flows", problem, remedy)
         return self.source.header.select(range(self.pairs.start, self.pairs.stop + 1))
 

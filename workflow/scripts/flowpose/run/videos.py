@@ -170,7 +170,8 @@ def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[st
             n_failures += outcome.may_be_the_model and not _has_failed(task)
             _mark_failure(task, outcome)
             if n_failures == _MAX_FIRST_FAILURES and not has_worked:
-                tqdm.write(f"Error: the run has stopped, because {_STOPPED}", sys.stderr)
+                remedy = "correct the errors above, and repeat the run"
+                tqdm.write(f"Error: the run has stopped, because {_STOPPED} ({remedy})", sys.stderr)
                 break
     return outcomes
 

@@ -103,10 +103,11 @@ class FlowSettings(Model):
                 or would ignore a key that is set.
         """
         kind, model = self.kind, self.model
-        check(self.file or not self.files, f"{where}.files", f"no effect with {model}")
+        unused = f"no effect with {model}", "remove this key"
+        check(self.file or not self.files, f"{where}.files", *unused)
         if not self.is_network:
             for name, default in kind.defaults.items():
-                check(getattr(self, name) == default, f"{where}.{name}", f"no effect with {model}")
+                check(getattr(self, name) == default, f"{where}.{name}", *unused)
             return
         names = ", or the name of a checkpoint" if kind.has_named_checkpoints else ""
         problem = f"must be set for {model}: give the path of a file{names}"

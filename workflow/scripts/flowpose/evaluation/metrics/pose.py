@@ -405,7 +405,8 @@ def _check_joints(pose: Pose, initial: Pose, truth: GroundTruth) -> None:
     check(shape == true_shape, "the pose", problem, "both must cover the same frames")
     is_complete = is_finite(pose.joints_2d[is_finite(initial.joints_2d)]).all()
     is_complete &= is_finite(pose.joints_camera[is_finite(initial.joints_3d)]).all()
-    check(is_complete, "the pose", "some joints that the initial estimate has are missing (NaN)")
+    problem = "some joints that the initial estimate has are missing (NaN)"
+    check(is_complete, "the pose", problem, "fill them in, for example from the initial estimate")
 
 
 def _flag_repairs(pose: Pose) -> dict[str, FrameMask]:

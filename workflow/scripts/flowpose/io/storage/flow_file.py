@@ -133,7 +133,7 @@ def write_flows(
         def append(item: Flow | FlowResult) -> float:
             flow, fb_error = item if isinstance(item, tuple) else FlowResult(item)
             problem = f"the flow of frame pair {len(h5.get('flow', ()))} is not finite"
-            remedy = "if the network was finetuned, the training has diverged"
+            remedy = "if the network was finetuned, the training has diverged; lower learning_rate"
             check(np.isfinite(flow).all(), path, problem, remedy)
             unit = 1.0 if lossless else choose_flow_unit(flow)
             stored = flow.astype("f4") if lossless else np.rint(flow / unit).astype("i2")

@@ -96,7 +96,9 @@ class CheckpointFile:
         try:
             checkpoint, self.hardware = self._load()
         except InputError as error:
-            _log.warning("ignoring damaged checkpoint %s", error)
+            _log.warning(
+                "ignoring damaged checkpoint %s; the training starts from the beginning", error
+            )
             return None
         return checkpoint
 
