@@ -106,19 +106,19 @@ def read_settings(path: str) -> dict[str, Any]:
 
 
 def get_sources(inputs, formats) -> dict[str, dict[str, Any]]:
-    """Combine the format of each input of a job with the paths of the input's files.
+    """Build the description of each file that a Snakemake job reads: its format and its path.
 
-    A settings file has only the formats, and Snakemake passes the paths separately. The library's
-    readers need both together, as in `{"pose": {"format": "npz", "file": "walk.npz"}}`.
+    The job gets the formats from its settings, and the paths from Snakemake. This function merges
+    them. For example, the format `{"pose": {"format": "npz"}}` and the input `pose_file="walk.npz"`
+    give `{"pose": {"format": "npz", "file": "walk.npz"}}`.
 
     Args:
-        inputs: The job's `snakemake.input`. An input named `pose_file` gives the key `file` of the
-            source "pose".
-        formats: For some of "pose", "keypoints", "truth" and "true_flow", the format and the other
-            keys that are not paths.
+        inputs: The job's `snakemake.input`, with names of the form `<kind>_<key>`.
+        formats: The format and the reading options for each kind of data: "pose", "keypoints",
+            "truth" or "true_flow".
 
     Returns:
-        The complete keys for each entry of `formats`.
+        A copy of `formats` with the paths added.
     """
     sources = {kind: dict(keys) for kind, keys in formats.items()}
     for (kind, source), (name, path) in product(sources.items(), inputs.items()):
@@ -129,9 +129,10 @@ def get_sources(inputs, formats) -> dict[str, dict[str, Any]]:
 
 
 def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:
-    """Build `VideoSettings` from those of a job's settings that concern the video.
+    """Build a `VideoSettings` object from a dictionary that may also have unrelated settings.
 
-    Keys such as `frames` and `crop` are taken, and keys that `VideoSettings` lacks are ignored.
+    Keys such as `frames` and `crop` are used. Keys that are not fields of `VideoSettings` are
+    ignored.
     """
     names = VideoSettings.model_fields.keys() & values.keys()
     return VideoSettings(**{name: values[name] for name in names})
@@ -145,7 +146,8 @@ def digest_training_code(snakemake, provenance: Provenance) -> str:
 
     Args:
         snakemake: The object that Snakemake defines in a rule's script.
-        provenance: The value that `job` has yielded, with the hashes of the inputs at the start.
+        provenance: The value yielded by the context manager `job`, with the hashes that the input
+            files had when the job started.
 
     Returns:
         The hash, as 16 hexadecimal digits.
@@ -159,10 +161,10 @@ def digest_training_code(snakemake, provenance: Provenance) -> str:
 
 
 def get_cache(snakemake, frames=None):
-    """Locate the disk cache in which a job's flow network keeps compiled models and features.
+    """Return the disk cache for a flow network's compiled models and encoder features.
 
-    The cache is the folder `.cache` in the results, and is safe to delete at any time. Entries are
-    tied to a hash of the network's code.
+    The cache is the folder `.cache` in the results folder, and is safe to delete at any time. Its
+    entries are not reused after the network's code has changed.
 
     Args:
         snakemake: The object that Snakemake defines in a rule's script.
@@ -339,7 +341,10 @@ def _read_json(path: str) -> dict[str, Any]:
 
 
 def _read_all_settings(snakemake) -> dict[str, dict[str, Any]]:
-    """Read every settings file among a job's inputs, and return the contents by file path."""
+    """Read a Snakemake job's JSON input files from the folder `.settings`, keyed by their paths.
+
+    Each file holds settings, and hashes of the code and the files on which the job depends.
+    """
     paths = (path for path in snakemake.input if "/.settings/" in path)
     return {str(path): _read_json(path) for path in paths}
 
@@ -387,9 +392,10 @@ def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
 
 
 def _list_changed_files(snakemake, content: Mapping[str, Any]) -> list[str]:
-    """List the source files and user files whose hashes differ from those in a settings file.
+    """List the code and input files that have been edited since Snakemake planned this job.
 
-    `content` is the parsed settings file, whose hashes date from the planning of the run.
+    `content` is the parsed JSON file in which the workflow saved the hashes of these files at that
+    time.
     """
     changed = list_edited(content["code"])
     user_digests = digest_user_code(content["user_code"])

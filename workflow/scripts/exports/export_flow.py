@@ -1,4 +1,4 @@
-"""Export a method's final optical flow in one video as Middlebury, KITTI or denseflow files."""
+"""Snakemake script: export a video's final optical flow as Middlebury, KITTI or denseflow files."""
 
 from flowpose.exports.flow_formats import export_flow
 from flowpose.io.storage.flow_file import open_flows

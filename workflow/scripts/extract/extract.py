@@ -1,7 +1,8 @@
-"""Write the files that summarise a whole data set, once all shards of videos are processed.
+"""Snakemake script: write the files that summarise the results of a whole data set of videos.
 
-These files are videos.csv and the lists for MMAction2. If any video has failed, the job fails after
-writing them.
+The script runs after the parallel jobs that process the videos. It writes the table videos.csv and
+the annotation lists for the action recognition toolbox MMAction2. If any video has failed, the
+files are still written, and the job then fails.
 """
 
 import json

@@ -1,12 +1,16 @@
-"""The single processing steps of both methods, and further public functions.
+"""Public functions that run single processing steps, for building a pipeline of your own.
 
-* The guided method: `estimate_flow` computes an initial optical flow, `flowpose.refine_pose`
-  refines the pose, and `adapt_flow` improves the flow with that pose.
-* The paper's method: `load_raft` loads the flow network, `finetune` trains it on a clip,
-  `estimate_finetuned_flow` runs the trained network, and `refine_pose_paper` optimises the pose.
-* Comparisons: `filter_pose` is a smoothing baseline, and `mpjpe` and `pa_mpjpe` are pose errors.
-* The work of the command `flowpose`: `list_videos` finds videos, `read_first_frames` reads a table
-  of shots, and `extract_video` and `extract_videos` write the results into folders.
+* The pose-guided method, which needs no training: `estimate_flow` computes an initial optical flow,
+  `flowpose.refine_pose` refines the pose with it, and `adapt_flow` improves the flow with that
+  pose.
+* The method of "Bootstrapping Human Optical Flow and Pose": `load_raft` loads the flow network,
+  `finetune` trains it on a clip, `estimate_finetuned_flow` runs the trained network, and
+  `refine_pose_paper` optimises the pose.
+* Evaluation: `filter_pose` smooths a pose as a simple baseline, and `mpjpe` and `pa_mpjpe` measure
+  a pose's error.
+* The steps of the command-line tool `flowpose`: `list_videos` finds videos, `read_first_frames`
+  reads a video's cuts from a CSV file, and `extract_video` and `extract_videos` compute the results
+  and write them into folders.
 * `fetch_demo_video` downloads a video on which to try all this.
 """
 

@@ -1,7 +1,8 @@
-"""Estimates of the disk space and the time that a run needs.
+"""Estimates of the disk space and the time that a run of the Snakemake workflow needs.
 
-The rule `check` prints the disk estimate. The checks in this module stop a finetuning that would
-fill the temporary folder, or that would take many hours because no GPU was found.
+The Snakemake rule `check` prints the disk estimate. Two further functions raise an error before a
+flow network is finetuned: one if the temporary folder is too small, and one if no GPU was found and
+the training would take hours.
 """
 
 import math
@@ -49,19 +50,23 @@ class Extent:
 
     @property
     def scratch_bytes(self) -> int:
-        """The bytes of temporary disk space for the flows of a finetuning that trains BatchNorm."""
+        """The disk space in bytes for a temporary float32 copy of all the video's flow fields.
+
+        Finetuning the flow network needs such a copy if it trains the BatchNorm layers.
+        """
         return self.n_pairs * self.frame_px * _SCRATCH_BYTES
 
 
 def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
-    """Estimate the disk space of all flow files of a sequence, per pixel and frame pair.
+    """Estimate the disk space of all optical flow files of one video, per pixel and frame pair.
 
-    The sum covers the initial flow and every cycle of every method. A file that several methods
-    share is counted once.
+    Each configured method saves an initial flow. A method that alternates between improving the
+    flow and the pose saves another flow in each iteration. A file that several methods share is
+    counted once.
 
     Args:
-        dataset: The sequences and the methods of the config.
-        sequence: The name of the sequence.
+        dataset: The videos and the methods that the config defines.
+        sequence: The name of the video in the config.
 
     Returns:
         The number of bytes for each pixel of each pair of frames.
@@ -79,7 +84,11 @@ def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
 
 
 def needs_scratch(dataset: Dataset) -> bool:
-    """Tell whether any finetuning trains BatchNorm, and so needs temporary disk space for flows."""
+    """Tell whether the workflow needs temporary disk space for finetuning a flow network.
+
+    That is the case if any configured finetuning has `batch_norm: train`, because it then stores
+    its flow fields in a temporary folder.
+    """
     names = dataset.study.list_names("finetuning")
     return any(dataset.config.finetunings[name].batch_norm == "train" for name in names)
 
@@ -87,13 +96,15 @@ def needs_scratch(dataset: Dataset) -> bool:
 def describe_disk(
     sequences: Mapping[str, Mapping[str, Any]], folder: str, scratch: str | None = None
 ) -> str:
-    """Report how much disk space the frames and flows of a run need, and how much is free.
+    """Report how much disk space a workflow run needs for frames and flows, and how much is free.
 
     Args:
-        sequences: For each sequence by name, the path of its `video`, its video `settings` as a
-            dictionary, and its `flow_bytes` per pixel and frame pair.
+        sequences: A dictionary for each video, by name. Its key "video" is the path, "settings"
+            holds the video's settings, and "flow_bytes" is the size of its flow files per pixel and
+            frame pair.
         folder: The folder in which the results will be saved.
-        scratch: The temporary folder, or None if no finetuning needs one.
+        scratch: The temporary folder that finetuning the flow network will use, or None if none is
+            needed.
 
     Returns:
         A few lines of text for the user.
@@ -126,10 +137,10 @@ def describe_disk(
 
 
 def check_scratch(extent: Extent, folder: str, memory_mb: float) -> None:
-    """Check that the temporary folder has room for the flows that a finetuning stores there.
+    """Check that a temporary folder has room for the flow fields saved while finetuning a model.
 
     Args:
-        extent: The number and the size of the sequence's frames.
+        extent: The number and the size of the video's processed frames.
         folder: The job's temporary folder.
         memory_mb: The memory that the job has reserved, in MB. If the folder is a RAM disk (tmpfs),
             the flows must also fit into this memory.
@@ -156,11 +167,11 @@ def _is_in_memory(folder: str) -> bool:
 
 
 def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:
-    """Roughly estimate the CPU time for finetuning a whole flow network, as the exact mode does.
+    """Roughly estimate the CPU time for finetuning all layers of a flow network on one video.
 
     Args:
         finetuning: The training settings, which determine the number of optimiser steps.
-        extent: The number and the size of the sequence's frames.
+        extent: The number and the size of the video's processed frames.
 
     Returns:
         The processor time in seconds, summed over all cores.
@@ -169,13 +180,13 @@ def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> fl
 
 
 def check_time_without_gpu(seconds: float) -> None:
-    """Stop a run whose exact-mode finetunings would take more than two hours on a CPU.
+    """Raise an error if finetuning a whole flow network on the CPU takes over two core hours.
 
-    This guards `device: auto` against silently falling back to the CPU. With `device: cpu`, the
-    check is not called.
+    This keeps `device: auto` from silently starting a very slow run when no GPU is found. If the
+    user has set `device: cpu`, the check is not called.
 
     Args:
-        seconds: The estimated processor time of the finetunings.
+        seconds: The estimated processor time of the finetuning, summed over all cores.
 
     Raises:
         InputError: The time is over the limit.

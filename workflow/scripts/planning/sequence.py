@@ -16,18 +16,20 @@ from planning.pose_models import ModelRun, list_runs, name_run
 
 
 class SourceFiles(dict[str, SourceKeys]):
-    """A dictionary that describes some of a sequence's inputs by their file formats and paths.
+    """A dictionary of the file formats and paths of the input data that belong to one video.
 
-    The keys are among "pose", "keypoints", "truth" and "true_flow". Each value is a source such as
-    `{"format": "npz", "file": "walk.npz"}`. The properties split the sources into the paths, which
-    become the inputs of a Snakemake job, and the other keys, which go into the job's settings file.
+    An example is `{"pose": {"format": "npz", "file": "walk.npz"}}`. The possible keys are "pose"
+    (3D), "keypoints" (2D), "truth" (ground-truth joints) and "true_flow" (ground-truth flow). A
+    Snakemake job needs the paths and the formats separately, and gets them from the properties
+    `files` and `formats`.
     """
 
     @cached_property
     def files(self) -> dict[str, str]:
-        """The paths of all files and folders, by names for Snakemake inputs such as `pose_file`.
+        """The paths of all these input files and folders, as named inputs for a Snakemake rule.
 
-        A downloaded folder is represented by its manifest file.
+        For example, `{"pose": {"format": "npz", "file": "walk.npz"}}` gives `{"pose_file":
+        "walk.npz"}`. For a downloaded folder, the path is that of the manifest file in the folder.
         """
         paths = {}
         for kind, source in self.items():
@@ -41,7 +43,11 @@ class SourceFiles(dict[str, SourceKeys]):
 
     @property
     def formats(self) -> dict[str, dict[str, Any]]:
-        """The `format` and the other keys of each source, without any paths."""
+        """The file format and the reading options of each input, without its paths.
+
+        For example, `{"pose": {"format": "npz", "file": "walk.npz"}}` gives `{"pose": {"format":
+        "npz"}}`.
+        """
         return {
             kind: {key: source[key] for key in source if f"{kind}_{key}" not in self.files}
             for kind, source in self.items()
@@ -49,7 +55,7 @@ class SourceFiles(dict[str, SourceKeys]):
 
     @property
     def readers(self) -> list[Format]:
-        """The entry in the table of file formats for each source, which names its reader."""
+        """For each input, the `Format` object that says which function reads its file format."""
         return [FORMATS[kind][source["format"]] for kind, source in self.items()]
 
 
@@ -60,10 +66,10 @@ class VideoSequence:
     Attributes:
         name: The name of the sequence, such as "S9 Walking 1".
         folder: The folder for the sequence's results.
-        entry: The keys that the sequence itself sets in the config. For Human3.6M and 3DPW, the
-            keys are generated, and include extras such as `placeholders`.
-        settings: The effective settings: the config's, overridden by the sequence's own.
-        picked: The names of the pose estimators that the methods use.
+        entry: The sequence's own entry in the config's `sequences`, as a dictionary. For the data
+            sets Human3.6M and 3DPW, flowpose generates this entry.
+        settings: The config's global settings, overridden by those of `entry`.
+        picked: The names of the pose estimators that the config's `methods` use.
     """
 
     name: str
@@ -79,7 +85,10 @@ class VideoSequence:
 
     @property
     def truth(self) -> SourceFiles:
-        """The format and files of the ground-truth joints. The format is `none` without labels."""
+        """The file format and the paths of this video's ground-truth joints, under the key "truth".
+
+        If the video has no ground truth, the format is "none".
+        """
         return SourceFiles(truth=self.entry.get("truth") or {"format": "none"})
 
     @property
@@ -97,8 +106,9 @@ class VideoSequence:
 
         Args:
             *keys: The names of the settings, such as "frames" and "crop".
-            estimator: The name of the pose estimator for which the settings are meant. If its
-                keypoints can hold only one person, `person` is reset to its default, "largest".
+            estimator: The name of a pose estimator, or None. If this estimator can only ever give
+                one person, choosing a person has no effect. The result then has the default
+                "largest" for `person`.
 
         Returns:
             The value of each setting, by name.
@@ -110,10 +120,12 @@ class VideoSequence:
         return values
 
     def get_estimator(self, name: str) -> EstimateSettings:
-        """Return the settings of a pose estimator by name, with placeholders not yet filled in.
+        """Look up the settings of a pose estimator by its name in the config's `estimators`.
+
+        Paths in these settings may still contain placeholders such as `{sequence}`.
 
         Raises:
-            InputError: Neither the config nor this sequence defines the estimator.
+            InputError: No estimator of this name is defined, either for all videos or for this one.
         """
         remedy = "define it in this sequence, or in estimators for all sequences"
         where, estimators = f"sequences.{self.name}.estimators", self.settings.estimators
@@ -121,16 +133,18 @@ class VideoSequence:
         return estimators[name]
 
     def locate_estimates(self, estimator: str) -> SourceFiles:
-        """Locate the files from which an estimator's 3D pose and 2D keypoints are read.
+        """Locate the files from which this video's initial 3D pose and 2D keypoints are read.
 
-        Each of the two is a file that the config names, the saved output of a user's model, or by
-        default the output of flowpose's own tracker.
+        Each of the two comes from a file that the config names, from the saved output of a user's
+        model, or by default from the output of flowpose's own tracker.
 
         Args:
-            estimator: The name of the estimator.
+            estimator: The name of the entry in the config's `estimators` that says where they come
+                from.
 
         Returns:
-            The format and the paths under "pose" and "keypoints", with placeholders filled in.
+            The format and the paths under "pose" and "keypoints". Placeholders in the paths, such
+            as `{sequence}`, are replaced by their values.
 
         Raises:
             InputError: There is no such estimator, or a placeholder has no value.
@@ -152,28 +166,42 @@ class VideoSequence:
 
     @property
     def used_estimators(self) -> dict[str, EstimateSettings]:
-        """The settings of the estimators that the methods use or the frames follow, by name."""
+        """The settings of all pose estimators that are needed for this video, by name.
+
+        These are the estimators that the config's `methods` use, and the one whose keypoints are
+        used to crop or trim the video.
+        """
         names = filter(None, [*self.picked, self.followed])
         return {name: self.get_estimator(name) for name in names}
 
     @cached_property
     def models(self) -> dict[str, ModelRun]:
-        """The runs of users' pose models that this sequence needs, by their output names."""
+        """The user's own pose models that must be run on this video, with their settings.
+
+        Each key is the name under which a model's output is saved, such as `my_model-3fa2c01b`.
+        """
         return list_runs(self.used_estimators)
 
     def locate_boxes(self, model: str) -> SourceFiles:
-        """Locate the tracker's output from which a user's pose model gets its bounding boxes.
+        """Locate the file of tracked people from which a user's pose model gets its bounding boxes.
 
         Args:
-            model: The name of the model's run, which is a key of `models`.
+            model: The name under which the pose model's output is saved, which is a key of
+                `models`.
 
         Returns:
-            The format and the file under "keypoints". Empty if the model takes no boxes.
+            The file's format and path, under the key "keypoints". The dictionary is empty if the
+            model finds the people itself.
         """
         return SourceFiles(keypoints=self._tracks) if self.models[model].boxes else SourceFiles()
 
     def list_model_inputs(self, estimator: str) -> list[str]:
-        """List the weights and the tracker outputs that the named estimator's pose models read."""
+        """List the input files that a user's own pose models need, apart from the video.
+
+        These are the models' weights and, for a model that takes bounding boxes, the output of
+        flowpose's person tracker. `estimator` is the name of the entry in the config's `estimators`
+        that names the models.
+        """
         paths = []
         for model in self.get_estimator(estimator).models.values():
             paths += [model.weights, *self.locate_boxes(name_run(model)).files.values()]
@@ -181,15 +209,18 @@ class VideoSequence:
 
     @property
     def _tracks(self) -> SourceKeys:
-        """The format and the path of the file in which flowpose's tracker saves the people."""
+        """The format and path of the file in which flowpose's person tracker saves its output."""
         return self.entry.get("tracks", {"format": "people", "file": f"{self.folder}/people.h5"})
 
     def locate_flows(self, name: str, flow: FlowSettings) -> str:
-        """Return this sequence's folder of precomputed flows, with the placeholders filled in.
+        """Return the path of the folder with this video's precomputed optical flow.
+
+        The path comes from a setting such as `model: folder:flows/{sequence}`. Placeholders like
+        `{sequence}` are replaced by their values for this video.
 
         Args:
-            name: The name of the flow preset in the config, for error messages.
-            flow: The preset's settings, whose `model` is `folder:PATH`.
+            name: The name of the entry in the config's `flows`, for error messages.
+            flow: The settings of that entry.
 
         Raises:
             InputError: A placeholder has no value.
@@ -198,30 +229,36 @@ class VideoSequence:
 
     @property
     def followed(self) -> str | None:
-        """The name of the estimator whose person the frames are cropped or trimmed to, or None.
+        """The name of the pose estimator whose keypoints serve to crop or trim the video, or None.
 
-        This is the setting `follow`, which defaults to "mediapipe" if the crop follows the person.
+        This is the setting `follow`. If that is not set, the value is "mediapipe" for `crop:
+        person`, and None for any other crop.
         """
         return self.settings.follow or ("mediapipe" if self.settings.crop == "person" else None)
 
     @property
     def follows_tracker(self) -> bool:
-        """Whether the sequence is trimmed to the time in which the tracker sees the person.
+        """Whether the video is trimmed to the time in which flowpose's tracker sees the person.
 
-        This is the case if the estimator that the frames follow is flowpose's own tracker.
+        This is the case if the pose estimator named by `followed` is flowpose's own tracker, rather
+        than another tool.
         """
         return bool(self.followed) and self.get_estimator(self.followed).are_tracked
 
     @property
     def followed_sources(self) -> SourceFiles:
-        """The file of 2D keypoints that frame extraction needs to crop or trim to the person.
+        """The format and path of the 2D keypoints used to crop or trim the video to the person.
 
-        The dictionary is empty if the frames do not depend on where or when the person appears.
+        The dictionary is empty if the video is neither cropped around the person nor trimmed to the
+        time in which they appear.
         """
         if not (self.follows_tracker or self.settings.crop == "person"):
             return SourceFiles()
         return SourceFiles(keypoints=self.locate_estimates(self.followed)["keypoints"])
 
     def _fill(self, value: Any, where: str) -> Any:
-        """Fill in this sequence's placeholders in the value of the config key `where`."""
+        """Replace placeholders such as `{sequence}` in a config value, for this video.
+
+        `where` is the config key that has the value, for error messages.
+        """
         return fill_placeholders(value, self.name, self.entry, where)

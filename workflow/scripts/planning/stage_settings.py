@@ -1,9 +1,9 @@
-"""The content of the settings files, which decide which jobs Snakemake reruns.
+"""Generation of the small JSON files that make Snakemake rerun a job when its settings change.
 
-A settings file is a small JSON file in `results/<dataset>/.settings/`. It has the settings of one
-preset (a named group of settings) or of one processing step, and hashes of the code and of the
-user's files on which that step depends. Rules take these files as inputs, and the rule
-`write_settings` rewrites a file only if its content has changed.
+These "settings files" are in `results/<dataset>/.settings/`. Each holds the settings of one part of
+the workflow, and hashes of the code and of the user's files on which that part depends. Rules take
+these files as inputs. A file is rewritten only if its content has changed, so only the affected
+jobs run again.
 
 Each file is identified by a key, such as "flows/raft", "sequences/cam01/frames" or
 "code/paper/finetune".
@@ -37,17 +37,18 @@ _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
 @dataclass(frozen=True)
 class Content:
-    """Everything that one settings file tracks: values, input files and code.
+    """The settings, input files and code on which one step of the Snakemake workflow depends.
 
-    If any of these changes, the jobs that have the settings file as an input run again.
+    These are saved in a JSON file that is an input of the step's jobs. So if any of them changes,
+    the jobs run again.
 
     Attributes:
         values: The settings that the job's script reads.
         paths: The files that the config names, by the names of the job's inputs. A user's file is
             tracked by its content, so moving the file reruns nothing.
         code: The hashes of flowpose's modules and of the rule's .smk file, by path.
-        user_code: The user's functions, such as `my.py:build`, each with the further files that it
-            reads. Such a function is a flow network, a pose model, a detector or an energy term.
+        user_code: The user's own functions that the step calls, such as `my.py:build` for a flow
+            network. Each is mapped to a list of the other files that it reads.
     """
 
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -87,12 +88,13 @@ def format_settings(dataset: Dataset, key: str, uses_conda: bool) -> str:
 
 
 def is_current(dataset: Dataset, key: str, text: str) -> bool:
-    """Tell whether a settings file on disk is up to date, so that its jobs need not run again.
+    """Tell whether the saved JSON file of a step's settings matches the config and the code.
 
-    The paths of input files are ignored, because only the content of the files matters.
+    Snakemake reruns a step's jobs whenever this file is rewritten, so an up-to-date file must be
+    left alone. Input files are compared by their content, not by their paths.
 
     Args:
-        dataset: The sequences and the methods of the config.
+        dataset: The videos and the methods that the config defines.
         key: The name of the existing settings file, such as "flows/raft".
         text: The JSON that the file would have with the current config and code.
 
@@ -114,7 +116,11 @@ def is_current(dataset: Dataset, key: str, text: str) -> bool:
 
 
 def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
-    """Collect the values, inputs and code for the settings file `key`, such as "flows/raft"."""
+    """Collect the settings, input files and code on which one part of the workflow depends.
+
+    `key` names the part. For example, "flows/raft" is the flow estimator "raft" of the config.
+    Snakemake reruns the jobs of that part if anything in the result changes.
+    """
     config, study = dataset.config, dataset.study
     match key.split("/"):
         case ["code", *name]:
@@ -152,7 +158,11 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
 
 
 def _describe_refinement(refinement: Model) -> Content:
-    """Collect a pose refinement's settings, with the user's energy terms and network weights."""
+    """Collect the settings, files and code whose change must rerun a pose refinement.
+
+    Besides the refinement's settings, these are the Python functions of any energy terms that the
+    user has added, and any custom weights of the 2D-to-3D lifting network.
+    """
     values, user_code = refinement.model_dump(mode="json"), defaultdict(list)
     for term in refinement.terms.values() if isinstance(refinement, PaperSettings) else ():
         user_code[term.function] += term.files
@@ -162,7 +172,11 @@ def _describe_refinement(refinement: Model) -> Content:
 
 
 def _locate_results(study: Study, method: Method) -> dict[str, str]:
-    """Return the paths of a method's final "pose" and "flow", relative to a sequence's folder."""
+    """Return the paths of the final pose file and flow file that one configured method produces.
+
+    The keys are "pose" and, if the method uses optical flow, "flow". The paths are relative to the
+    results folder of a video.
+    """
     return {
         result: study.locate(method, result, "{sequence}").rpartition("{sequence}/")[2]
         for result in (("pose", "flow") if method.has("flow") else ("pose",))
@@ -170,10 +184,11 @@ def _locate_results(study: Study, method: Method) -> dict[str, str]:
 
 
 def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]) -> Content:
-    """Collect the content of a settings file that belongs to one sequence.
+    """Collect the settings, input files and code on which one processing step of a video depends.
 
-    `key` is the rest of the file's name after `sequences/<name>/`, split at slashes, such as
-    `["frames"]` or `["estimators", "metro"]`.
+    Snakemake reruns the step if any of them changes. `key` identifies the step: for example,
+    `["frames"]` is the extraction of the frames, and `["estimators", "metro"]` is reading the
+    output of the pose estimator "metro".
     """
     match key:
         case ["people"]:
@@ -215,8 +230,9 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
 def _describe_model(sequence: VideoSequence, name: str) -> Content:
     """Collect the settings and files on which the output of a user's pose model depends.
 
-    The frame selection is included only with `only_used_frames`. So a model that sees the whole
-    video does not run again when other frames are selected.
+    Snakemake reruns the model if any of them changes. By default, a model processes the whole
+    video, so the choice of frames is not among them. It is included only if the model has the
+    setting `only_used_frames`.
     """
     run, frames = sequence.models[name], sequence.select("frames")["frames"] | _UNSCALED
     if sequence.follows_tracker:
@@ -239,8 +255,8 @@ def _describe_model(sequence: VideoSequence, name: str) -> Content:
 def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
     """Collect the settings and files on which the detection and tracking of people depends.
 
-    The tracker runs before the frames are scaled or cropped to the person. Those settings are left
-    out, so that changing them does not rerun the tracker.
+    Snakemake reruns the tracker if any of them changes. The settings that scale the frames or crop
+    them around the person are left out, because they apply only after tracking.
     """
     values = sequence.select(*FRAME_KEYS, "detector")
     crops_to_person = sequence.settings.crop == "person"
@@ -258,25 +274,26 @@ def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
 
 
 def _describe_sources(sources: SourceFiles, **values: Any) -> Content:
-    """Collect the formats, paths and reader code of some input files, plus further `values`.
+    """Collect the dependencies of a job that reads keypoints, poses or ground truth from files.
 
-    Only the readers of these formats are hashed, so editing another reader reruns nothing.
+    These are the files' formats and paths, hashes of the code that reads these formats, and any
+    further settings in `values`. Snakemake reruns the job if any of them changes.
     """
     code = digest_modules(*(reader.module for reader in sources.readers))
     return Content(values | {"formats": sources.formats}, sources.files, code)
 
 
 def _with_video(sequence: VideoSequence, content: Content) -> Content:
-    """Return a copy of a settings file's content that also tracks the sequence's video."""
+    """Return a copy of a job's dependencies with the video file added to the input paths."""
     return replace(content, paths={**content.paths, "video": sequence.video})
 
 
 def _identify(dataset: Dataset, path: str) -> dict[str, Any]:
-    """Describe an input file so that a settings file changes whenever the input does.
+    """Compute a fingerprint of an input file, by which the workflow notices that it has changed.
 
-    A user's file is identified by the SHA-256 of its content. A file that a rule may create is
-    identified by its path and, for a download, its origin; Snakemake tracks such a file by its
-    date.
+    For a file that the user provides, this is the SHA-256 of its content. A file that the workflow
+    creates or downloads may not exist yet. Its fingerprint is its path and the source of the
+    download, if any.
     """
     if not (dataset.is_made(path) or dataset.is_module):
         return {"sha256": digest_file(path)}

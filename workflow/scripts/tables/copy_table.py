@@ -1,4 +1,4 @@
-"""Copy the current dataset's tables to the top of the results folder.
+"""Snakemake script: copy the result tables of the configured data set to the top results folder.
 
 Each copy is written atomically, so that another program never reads a half-written table.
 """

@@ -27,7 +27,11 @@ class _Built(NamedTuple):
 
 
 def name_model(model: str | Callable[..., Any]) -> str:
-    """Return a model's name for messages: its config value, or its function's or class's name."""
+    """Return the name by which error messages refer to a user's model.
+
+    A string such as `my_model.py:build` is its own name. For a function, this is the function's
+    name, and for another callable object, the name of its class.
+    """
     return model if isinstance(model, str) else getattr(model, "__name__", type(model).__name__)
 
 

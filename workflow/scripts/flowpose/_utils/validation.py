@@ -77,9 +77,11 @@ class Model(BaseModel):
     @field_validator("*", mode="wrap")
     @classmethod
     def _convert(cls, value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
-        """Validate a setting, parsing a string as a number, list, boolean or null if that is valid.
+        """Validate the value of one setting, which may be given as a string such as "3" or "true".
 
-        This is needed because the command line and CSV tables give all values as strings.
+        The command line and CSV tables give all values as strings. So a string is first parsed as a
+        number, list, boolean or null. If the setting does not accept the parsed value, the string
+        itself is tried.
         """
         value = _to_plain(value)
         if (parsed := _parse_text(value)) != value:
@@ -171,9 +173,10 @@ def _show(value: Any) -> str:
 
 
 def _to_plain(value: Any) -> Any:
-    """Convert paths, tuples and NumPy values to the strings, lists and numbers of a config file.
+    """Convert a setting's value to the plain types that a YAML config file would give.
 
-    A leading `~/` in a path is expanded to the home folder.
+    Paths become strings, tuples and NumPy arrays become lists, and NumPy scalars become Python
+    numbers. A leading `~/` in a path is expanded to the home folder.
     """
     if isinstance(value, PathLike) or (isinstance(value, str) and value.startswith("~/")):
         return str(Path(value).expanduser())

@@ -114,7 +114,10 @@ class _Worker:
             self.pipe.send((function, task))
 
     def receive(self) -> Any:
-        """Wait for the result of the current task. Return a `Death` if the process has died."""
+        """Wait for the worker process to finish its current task, and return the result.
+
+        If the process dies instead, the return value is a `Death` object that describes the cause.
+        """
         try:
             return self.pipe.recv()
         except (EOFError, OSError):

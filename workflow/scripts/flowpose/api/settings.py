@@ -48,12 +48,12 @@ _ModelT = TypeVar("_ModelT", bound=Model)
 def parse_video(frames: FrameSettings | Keys | None, **keys: Any) -> VideoSettings:
     """Validate the settings that describe a video, and fill in the defaults of the Python API.
 
-    By default, the crop follows the person, and about 30 frames per second are scaled to at most
-    320 pixels.
+    By default, about 30 frames per second are processed. Each is cropped around the person, and
+    scaled down to a longer side of at most 320 pixels.
 
     Args:
-        frames: The settings that select and scale the frames. Each one replaces only its own
-            default.
+        frames: The settings that select and scale the frames, such as `{"start": 2}`. Keys that are
+            left out keep their defaults.
         **keys: Further fields of `VideoSettings`, such as `fps`, `crop` and `focal_length`.
 
     Returns:
@@ -94,8 +94,8 @@ def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:
         The keys that the user has set to a value other than None, without any defaults.
 
     Raises:
-        InputError: A value is not valid, or a key applies only to a `Clip` or to the workflow, as
-            `count`, `width`, `max_side` and `jpeg` do.
+        InputError: A value is not valid, or one of the keys `count`, `width`, `max_side` and `jpeg`
+            is set. These two functions do not support those keys.
     """
     if not isinstance(frames, Model):
         frames = VideoSettings.parse({"frames": frames or {}}).frames
@@ -177,11 +177,12 @@ def list_keys(name: str, value: str | Model | Keys, kind: type[Model]) -> Keys:
 
 
 def _name_model(network: Module, flow: FlowSettings) -> str:
-    """Choose the value of the setting `model` that fits a PyTorch module from the user.
+    """Choose the value of the setting `flow.model` for a flow network passed as a PyTorch module.
 
-    That value decides which wrapper runs the module: the one for torchvision's RAFT, for ptlflow's
-    models, or for any other network. If `flow` already names a ptlflow model or a custom network,
-    its value is retained.
+    The value tells flowpose how to call the network. It is, for example, "raft_large" for
+    torchvision's RAFT, "ptlflow:gma" for a model of the package ptlflow, and a placeholder for any
+    other module. If `flow.model` already names a ptlflow model or a user's Python file, it is
+    returned unchanged.
     """
     name = type(network).__name__
     problem = f"expected a torch.nn.Module, found {name}"

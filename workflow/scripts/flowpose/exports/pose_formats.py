@@ -150,10 +150,10 @@ def write_angles(path: File, person: Person) -> None:
 def write_openpose(path: File, person: Person) -> None:
     """Write a person's refined 2D joints as a folder of OpenPose JSON files (BODY_25).
 
-    Like OpenPose, this writes one file for every frame of the person's shot, because tools such as
-    Pose2Sim count the files. Frames that were skipped in processing are interpolated, and frames
-    without a pose have an empty list of people. Positions are in pixels of the original video.
-    Visible joints get the confidence 1, and all others 0.
+    There is one file for every frame of the shot (the part of the video between two cuts) in which
+    the person appears. Tools such as Pose2Sim rely on that. Frames that were skipped in processing
+    are interpolated, and frames without a pose have an empty list of people. Positions are in
+    pixels of the original video. Visible joints get the confidence 1, and all others 0.
 
     The files have OpenPose's names: `pose_000000000012_keypoints.json` for frame 12 of a video
     file, and `f012_keypoints.json` for the image `f012.jpg` of a folder.
@@ -190,22 +190,22 @@ def write_openpose(path: File, person: Person) -> None:
 def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> None:
     """Write the refined 2D joints of one or more people as a COCO keypoint annotation file.
 
-    Only frames in which a person was processed are listed, because COCO treats an image without
-    annotations as showing nobody. The image ids are the frame numbers, and positions are in pixels
-    of the listed images. Keypoints that are not visible are marked as not labelled. People from
-    flowpose's own tracker also get the fields `score` and `sure`, which is false if the track may
-    be an animal or an object.
+    Each frame in which a person was processed is listed as an image, with the frame number as its
+    id. Positions are in pixels of these images. Keypoints that are not visible are marked as not
+    labelled. For people found by flowpose's own tracker, an annotation has two extra fields:
+    `score` is the confidence of the pose, and `sure` is false if the "person" may be an animal or
+    an object.
 
-    If the video is a folder of images, these keep their names, such as `f012.jpg`. Frame 12 of a
-    video file is called `000012.png`, unless `rgb` is given.
+    No images are written. For a folder of images, the annotations use the existing file names. For
+    a video file, they call frame 12 `000012.png`, unless `rgb` is given.
 
     Args:
         path: The JSON file to create or replace.
-        *people: The people of one video. An annotation's `track_id` is the person's number as in
-            people.png, or else their position in this list, from 1.
-        rgb: The frame numbers and the size of JPEG frames that were exported to the folder
-            `denseflow` beside `path`. The annotations of a video file then refer to these images,
-            which may be scaled.
+        *people: The people of one video. An annotation's `track_id` is the person's number in the
+            video. A person without a number gets their position in this list, from 1.
+        rgb: The frame numbers and the size of JPEG images that were already exported from a video
+            file to the folder `denseflow` beside `path`. If given, the annotations refer to these
+            images.
     """
     video = people[0].header.video
     frames = sorted({frame for person in people for frame in person.frames.tolist()})

@@ -212,7 +212,10 @@ class TrackingCrop:
 
     @property
     def scale(self) -> Float[np.ndarray, "T 2"]:
-        """The factors (x, y) by which each frame is scaled from the video, shape (T, 2)."""
+        """The scale factors in x and y from the original video to each cropped frame, shape (T, 2).
+
+        A factor of 0.5 means that the frame has half the resolution of the video.
+        """
         return np.array(self.size) / self.boxes[:, 2:]
 
     def at(self, t: int) -> CropTransform:
@@ -274,7 +277,10 @@ class FramesHeader:
 
     @property
     def scales(self) -> Float[np.ndarray, "T 2"]:
-        """The factors (x, y) by which each frame is scaled from the video, shape (T, 2)."""
+        """The scale factors in x and y from the original video to each cropped frame, shape (T, 2).
+
+        A factor of 0.5 means that the frame has half the resolution of the video.
+        """
         return np.broadcast_to(self.crop.scale, (len(self.index), 2))
 
     @property
@@ -288,9 +294,10 @@ class FramesHeader:
 
     @property
     def shot(self) -> Int[np.ndarray, "T"]:
-        """The number of the shot that each frame belongs to, shape (T,).
+        """For each selected frame, the number of its shot, shape (T,).
 
-        The numbers start at 1, and increase at each cut of the video.
+        A shot is a continuous part of the video between two cuts. The video's first shot has the
+        number 1.
         """
         return np.searchsorted(self.video.cuts, self.index, "right") + 1
 
@@ -300,69 +307,73 @@ class FramesHeader:
         return np.diff(self.shot) > 0
 
     def split_at_cuts(self) -> list[range]:
-        """Group the selected frames by the shot that they belong to.
+        """Split the selected frames into shots, the continuous parts of the video between its cuts.
 
         Returns:
-            One range for each shot, in order. The ranges have indices into the T selected frames,
-            not frame numbers of the video.
+            One range for each shot, in order. The ranges hold positions in the list of selected
+            frames, not frame numbers of the video.
         """
         bounds = [0, *(np.flatnonzero(self.is_cut) + 1).tolist(), len(self.index)]
         return [range(start, stop) for start, stop in pairwise(bounds)]
 
     def with_cuts(self, cuts: Iterable[int]) -> "FramesHeader":
-        """Copy the header with a new list of cuts: the frame numbers at which new shots begin."""
+        """Copy this frame metadata, replacing the video's list of scene cuts.
+
+        `cuts` has the number of the first frame after each cut.
+        """
         return replace(self, video=replace(self.video, cuts=tuple(cuts)))
 
     def count_time_from(self, origin_s: float) -> "FramesHeader":
-        """Copy the header with its timestamps counted from another origin.
+        """Copy this frame metadata, with `origin_s` subtracted from all timestamps.
 
-        The new times are rounded to 10 decimals. A shot then gets exactly the same timestamps
-        wherever it is in a film, and so the same results.
+        The new times are rounded to 10 decimals. This removes floating-point noise, so that a scene
+        gives identical results wherever it is placed in a longer video.
 
         Args:
             origin_s: The time in seconds that becomes 0.
 
         Returns:
-            The header with shifted timestamps.
+            A copy with the shifted timestamps.
         """
         return replace(self, time=(self.time - origin_s).round(10))
 
     def select(self, rows: range | list[int]) -> "FramesHeader":
-        """Return the header of a subset of the frames.
+        """Return the metadata (frame numbers, timestamps and crop) of a subset of the frames.
 
         Args:
-            rows: Indices into the T frames of this header, not frame numbers of the video.
+            rows: The positions of the wanted frames in `index`. For example, 0 is the first
+                selected frame, whatever its number in the video.
 
         Returns:
-            The frame numbers, timestamps and crop of only those frames.
+            A new `FramesHeader` that describes only those frames.
         """
         crop = self.crop
         crop = replace(crop, boxes=crop.boxes[rows]) if isinstance(crop, TrackingCrop) else crop
         return FramesHeader(self.index[rows], self.time[rows], self.video, crop)
 
     def scale_to(self, max_side: int | None) -> "FramesHeader":
-        """Copy the header with its crop replaced by the whole image, optionally scaled down.
+        """Copy this frame metadata, but with the frames uncropped and optionally scaled down.
 
         Args:
             max_side: The maximum length of the frames' longer side in pixels. None keeps the size
                 of the original video.
 
         Returns:
-            The header of the same frame numbers, uncropped.
+            A copy with the same frame numbers and timestamps, whose crop is the whole image.
         """
         whole_image = CropTransform.from_video_size(self.video.size, None, None, max_side)
         return replace(self, crop=whole_image)
 
     @classmethod
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
-        """Create the header that selects every frame of a video, without cropping or scaling.
+        """Create the frame metadata for processing all frames of a video, uncropped and unscaled.
 
         Args:
             video: The properties of the video.
             times: The timestamp of each of its F frames in seconds, shape (F,).
 
         Returns:
-            The header of all F frames.
+            The frame numbers 0 to F-1 with their timestamps, and a crop that is the whole image.
         """
         return cls(np.arange(len(times)), times, video, CropTransform((0, 0, *video.size)))
 

@@ -1,4 +1,4 @@
-"""Find how a 3D pose in unknown axes is rotated against the camera, from its 2D joints.
+"""Find the rotation between a 3D pose's axes and the camera's, by fitting the pose to 2D joints.
 
 This is needed for poses that are given in world axes, such as those from motion capture.
 """
@@ -19,10 +19,11 @@ _KEYPOINT_SIGMA_FRACTION = 0.05
 
 
 def solve_rotation(joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera) -> Rotation:
-    """Find the single rotation that turns a 3D pose sequence from unknown axes into camera axes.
+    """Find the rotation that maps a 3D pose sequence from unknown axes to the camera's axes.
 
-    The rotation minimises a robust reprojection error in up to 60 evenly spaced frames, each of
-    which gets its own translation. The camera is assumed not to turn.
+    The rotation minimises a robust reprojection error against the 2D joints, in up to 60 evenly
+    spaced frames. All frames share the rotation, so the camera's orientation must be constant. Each
+    frame gets its own translation.
 
     Args:
         joints_3d: The pose in metres, in any fixed right-handed axes, shape (T, 14, 3).
@@ -52,7 +53,11 @@ def solve_rotation(joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCame
         return np.where(valid[..., None], rays - target_rays, 0).ravel()
 
     def compute_median_error(rotation: Rotation) -> float:
-        """Compute the median over the frames of a rotation's summed absolute reprojection error."""
+        """Score a rotation of the pose by its reprojection error; lower is better.
+
+        The absolute errors are summed over the joints of each frame, and the median of these sums
+        is returned.
+        """
         errors = np.abs(compute_residuals(np.zeros(3), rotation)).reshape(len(frames), -1).sum(1)
         return float(np.median(errors[valid.any(1)])) if valid.any() else 0.0
 

@@ -113,13 +113,16 @@ def check_pose_fits_keypoints(
 ) -> None:
     """Check that a 3D pose has a small reprojection error against the 2D joints it was fitted to.
 
-    In each frame, the pose is translated to fit the confident 2D joints. A median error above 6 %
-    of the person's height gets a warning. So does a single joint that is usually far off, or a fit
-    that clearly improves when left and right are swapped.
+    In each frame, the pose is translated to fit the confident 2D joints. A warning is logged in
+    each of these cases:
+
+    * The median error is above 6 % of the person's height.
+    * One joint is far from its 2D position in most frames.
+    * The error drops clearly when left and right are swapped.
 
     Args:
-        joints: The METRO_14 joints in the axes of the camera, in m, with any origin, shape (T, 14,
-            3); NaN in frames without a pose.
+        joints: The 14 joints in metres in the axes of the camera, with any origin; NaN in frames
+            without a pose. The shape is (T, 14, 3).
         keypoints: The 2D joints in px of the cropped and scaled frames.
         camera: The camera of these frames.
         where: The files or models of the pose and the 2D joints, for the messages.
@@ -168,7 +171,11 @@ def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, whe
     size = measure_person_size(pose_2d[frames])[:, None, None]
 
     def measure_change(points: Joints2D) -> Values:
-        """Measure how far each frame's posture is from the mean one, in sizes of the person."""
+        """Measure in each frame how far the 2D joints are from their average posture over time.
+
+        The joints are first centred in each frame. The result is their mean distance from their
+        time-averaged positions, as a fraction of the person's size in the image.
+        """
         centred = subtract_mean(mask_points(points, is_known)[frames], 1) / size
         return np.asarray(np.nanmean(norm(subtract_mean(centred, 0)), axis=1))
 
@@ -258,7 +265,7 @@ def _try_swaps(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> 
     from flowpose.geometry.orientation import solve_rotation
 
     def fit(points: Joints2D) -> float:
-        """Measure the typical reprojection error after rotating the pose to fit these points."""
+        """Rotate the 3D pose to fit the 2D points, and return the remaining reprojection error."""
         rotated = joints @ solve_rotation(joints, points, camera).as_matrix().T
         return _summarise(_measure_misfit(rotated, points, camera))
 
@@ -309,11 +316,11 @@ def _scale_tracks(keypoints: Keypoints, flow: JointFlow, header: FramesHeader) -
 
 
 def _describe_frozen_or_random(tracks: _Tracks) -> str:
-    """Detect keypoints that jump at random or never move although the optical flow says otherwise.
+    """Detect 2D keypoints that are frozen or jump at random, by comparing them with optical flow.
 
     Returns:
-        The end of a sentence that begins with "the keypoints" and describes the fault. The text is
-        empty if there is no such fault, or too little reliable flow to tell.
+        A phrase for a warning about the keypoints, such as "never move, but the pixels under them
+        do". It is empty if neither fault is found, or if there is too little reliable flow to tell.
     """
     points, ends, is_reliable = tracks
     jumps = norm(ends - points[1:])
@@ -330,19 +337,21 @@ def _describe_frozen_or_random(tracks: _Tracks) -> str:
 
 
 def _measure_following(tracks: _Tracks, fps: float) -> tuple[Values, Values]:
-    """Measure how well the optical flow follows each large, steady motion of a keypoint.
+    """Measure how well the optical flow at 2D keypoints agrees with the keypoints' own motion.
 
-    A motion is the displacement of one keypoint within a sliding window of 0.3 s.
+    Each keypoint is examined in sliding windows of 0.3 s. A window counts only if the keypoint
+    moves far and without sudden jumps in it.
 
     Args:
         tracks: The keypoints, and the positions that the flow predicts for them.
         fps: The rate of the frames in Hz.
 
     Returns:
-        Two arrays with one value for each motion, in the order of time. The first is the flow's
-        displacement along the motion, as a fraction of the motion: 1 is full agreement, and a
-        negative value is the opposite direction. The second is the length of the flow's path,
-        divided by the length of the keypoint's path.
+        Two arrays with one value for each such keypoint and window, in the order of time. The first
+        is the summed flow, projected onto the keypoint's displacement and divided by the length of
+        that displacement: 1 is full agreement, and a negative value means the opposite direction.
+        The second is the path length according to the flow, divided by the path length of the
+        keypoint.
     """
     points, ends, is_reliable = tracks
     steps = np.array([ends - points[:-1], np.diff(points, axis=0)])

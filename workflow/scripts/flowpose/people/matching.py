@@ -15,12 +15,15 @@ _MIN_COVERED = 0.3
 
 
 def match_poses(poses: People, keypoints: People, number: int) -> People:
-    """Select the 3D poses that belong to one person of the 2D keypoints, by bounding-box overlap.
+    """Select the 3D poses that belong to one person, who is identified by their 2D keypoints.
 
-    A track of poses belongs to the person if, in most of their common frames, the pose and the
-    person's keypoints are each other's best overlap. Several tracks may match, for example before
-    and after an occlusion. Poses without bounding boxes are assumed to be of one person, and are
-    returned unchanged.
+    This is needed if poses and keypoints come from different tools, which number the people
+    differently. In a frame, a pose matches the person if their two bounding boxes overlap each
+    other better than any other box. A track of poses is selected if it matches in most of the
+    frames that it shares with the person. Several tracks may be selected, for example before and
+    after an occlusion.
+
+    Poses without bounding boxes are assumed to be of one person, and are returned unchanged.
 
     Args:
         poses: The 3D poses of all people.
@@ -28,7 +31,7 @@ def match_poses(poses: People, keypoints: People, number: int) -> People:
         number: The number of the person among the keypoints, from 1.
 
     Returns:
-        The person's poses, with at most one row for each frame.
+        The person's poses, at most one for each frame.
 
     Raises:
         InputError: No track of poses matches this person.
@@ -55,17 +58,18 @@ def match_poses(poses: People, keypoints: People, number: int) -> People:
 
 
 def _find_overlapping(people: People, rows: Indices, others: People, fraction: float) -> Indices:
-    """For each given detection, find the best-overlapping box of another source in the same frame.
+    """Match detections of people to another tool's detections, by bounding-box overlap per frame.
 
     Args:
-        people: The first source, with one row for each person in each frame.
-        rows: The indices of the rows of `people` to match.
-        others: The second source.
-        fraction: A candidate must cover more than this fraction of the box in `people`.
+        people: The detections of the first tool, one for each person in each frame.
+        rows: The indices of the detections in `people` to match.
+        others: The detections of the second tool.
+        fraction: A box in `others` can match only if it covers more than this fraction of the box
+            in `people`.
 
     Returns:
-        For each of the `rows`, the index of the candidate in `others` with the highest intersection
-        over union, or -1 if there is no candidate.
+        For each index in `rows`, the index of the detection in `others` that is in the same frame
+        and has the highest intersection over union. It is -1 if no box overlaps enough.
     """
     frames, boxes = people.frames[rows], people.boxes[rows, None]
     starts, stops = np.searchsorted(others.frames, [frames, frames + 1])

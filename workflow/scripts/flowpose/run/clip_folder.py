@@ -1,8 +1,8 @@
-"""The output folder of one video, which decides whether each result is reused or recomputed.
+"""Management of one video's output folder: which results are reused, and which recomputed.
 
-Each result is stored with a *record* of the inputs from which it was made. `run/inputs.py` lists
-these inputs. A finished folder also has a `Summary`, by which a run on a data set can skip the
-video quickly.
+Each result is stored with the settings and file hashes from which it was made. If these change, the
+result is outdated. `run/inputs.py` lists what each result depends on. A finished folder also gets a
+completion marker (`Summary`), so that a later run over many videos can skip this one quickly.
 
 Snakemake imports this module while it plans its jobs, so the module must not import NumPy.
 """
@@ -49,19 +49,21 @@ _log = logging.getLogger(__name__)
 
 
 class Summary(NamedTuple):
-    """The note that marks a video's output folder as finished, with the state of its inputs.
+    """The content of the marker file that says that a video's output folder is complete.
 
-    A later run on a data set compares the file states (inode, size and dates) in this note with the
-    present ones. As long as they are equal, the content hashes are still valid, and no input needs
-    to be read. The note is deleted before any result in the folder changes.
+    The marker lets a later run skip the video without reading it. It stores the file metadata
+    (inode, size and dates) and the content hashes of all input files. If the metadata is unchanged,
+    the later run reuses these hashes. The marker is deleted before any result in the folder
+    changes.
 
     Attributes:
-        video: The video's absolute path, and a hash of its file state.
-        states: A hash of the file state of each of the user's files and folders, such as a model's
+        video: The video's absolute path, and a hash of its file metadata.
+        states: A hash of the metadata of each other input file or folder, such as a model's
             weights, by path.
         digests: The version of flowpose, the video's title, and the content hashes of the video and
             of the user's files.
-        row: The video's values for the table videos.csv, such as its number of people.
+        row: The video's row in the overview table videos.csv, with values such as its number of
+            people.
     """
 
     video: list[str]
@@ -71,13 +73,14 @@ class Summary(NamedTuple):
 
 
 def read_summary(folder: Path) -> Summary | None:
-    """Read the note that a finished run has left in a video's output folder.
+    """Read the completion marker that flowpose writes into a video's output folder when it is done.
 
     Args:
         folder: The output folder of one video.
 
     Returns:
-        The summary, or None if the folder is new or unfinished, or if the note cannot be read.
+        The marker's content, which describes the input files and the results. None if the folder is
+        new or unfinished, or if the marker cannot be read.
     """
     with suppress(OSError, ValueError, TypeError):
         return Summary(**json.loads((folder / _SUMMARY).read_bytes()))
@@ -119,9 +122,9 @@ def hash_user_files(path: str) -> str:
 class ClipFolder(ResultFolder):
     """The output folder of one video, which reuses valid results and deletes outdated ones.
 
-    A result, such as "tracks.h5" or "bvh", is outdated if one of its inputs in the table
-    `MADE_FROM` has changed. A run holds the folder's lock, and calls `begin`, then `update` for
-    each result, and then `finish`.
+    A result, such as "tracks.h5" or "bvh", is outdated if a setting or an input file on which it
+    depends has changed. To use the class, lock the folder, call `begin`, then `update` for each
+    result, and then `finish`.
 
     Args:
         task: The video, its output folder and the settings of this run.
@@ -148,12 +151,13 @@ class ClipFolder(ResultFolder):
         self.notes: list[str] = []
 
     def make_record(self, name: str) -> Record:
-        """Collect the present values of all inputs on which a result depends.
+        """Collect the current settings and file hashes on which one output of a video depends.
 
-        This record is stored with the result, and a later run compares it with its own record.
+        These values are saved with the output. A later run compares them with its own values to
+        decide whether the output must be recomputed.
 
         Args:
-            name: The result's name in `MADE_FROM`, such as "tracks.h5".
+            name: The name of the output, such as "tracks.h5".
 
         Returns:
             The settings and the hashes of files, by their names. Settings with their default value
@@ -166,28 +170,31 @@ class ClipFolder(ResultFolder):
         return {key: inputs[key] for key in MADE_FROM[name] if key in inputs}
 
     def list_retained(self) -> list[str]:
-        """List the results of earlier runs that are in the folder, but not requested now."""
+        """List the earlier results in the output folder that this run does not request."""
         return [name for name in MADE_FROM if name in self.entries and name not in self._asked]
 
     def list_old_flows(self) -> list[str]:
-        """List the flow exports in the folder that another version of flowpose has computed."""
+        """List the flow and frame exports in this folder that another flowpose version wrote.
+
+        The items are names such as "flo", "denseflow" or "rgb".
+        """
         records = {name: self.entries[name].record for name in FLOW_EXPORTS if name in self.entries}
         version = self._inputs["version"]
         return [name for name, old in records.items() if old.get("version", version) != version]
 
     def note(self, message: str) -> None:
-        """Log a status message, and add it to `notes`, which a worker reports to its parent."""
+        """Log a status message, and append it to `notes` for the parent process to show."""
         status.info(message)
         self.notes.append(message)
 
     def begin(self) -> None:
-        """Check that a run may write into the folder, and log why earlier results are outdated.
+        """Check that a run may write into a video's output folder, before anything is computed.
 
-        Nothing is deleted yet.
+        If the folder has outdated results, the reason is logged. They are not deleted yet.
 
         Raises:
-            InputError: The folder holds another video's results, a file of the user would be
-                replaced, or another program has a file open that must be replaced.
+            InputError: The folder holds another video's results, a file that flowpose did not write
+                would be overwritten, or another program has a file open that must be replaced.
         """
         for name in self._asked:
             # Only a result with a suffix is known to be one file with that name.
@@ -212,40 +219,46 @@ class ClipFolder(ResultFolder):
             self.note(f"Inputs that have changed since the last run: {', '.join(sorted(changes))}.")
 
     def is_current(self, name: str) -> bool:
-        """Tell whether a result can be reused, because its inputs and its files are unchanged.
+        """Tell whether a result in the output folder is up to date, and so need not be recomputed.
 
         Args:
-            name: The result's name in `MADE_FROM`, such as "tracks.h5".
+            name: The name of the result, such as "tracks.h5" or "bvh".
 
         Returns:
-            False if the result is missing or outdated, or if the run overwrites all results.
+            False if the result is missing, if its inputs or its own files have changed, or if the
+            user has asked to overwrite all results.
         """
         if self._overwrites or name not in self.entries or self._list_changes(name):
             return False
         return self.has(name, self.entries[name].record)
 
     def is_finished(self) -> bool:
-        """Tell whether all requested results are up to date, and no outdated result is left."""
+        """Tell whether a video's output folder needs no more work.
+
+        That is the case if all requested results are up to date, and no outdated result remains to
+        be deleted.
+        """
         has_outdated = any(map(self._must_delete, self.list_retained()))
         return not has_outdated and all(map(self.is_current, self._asked))
 
     def update(self, name: str, write: Callable[[Path], None]) -> Path:
-        """Compute and write a result, unless the folder already has an up-to-date one.
+        """Compute a result and write it to the output folder, unless it is up to date there.
 
-        For a reused result, the warnings of its computation are logged again. After a new result is
-        written, all results that it makes outdated are deleted.
+        If the result is reused, the warnings from its original computation are logged again. If it
+        is recomputed, other results that thereby become outdated are deleted.
 
         Args:
-            name: The result's name in `MADE_FROM`, such as "tracks.h5".
-            write: The function that computes the result. It gets a path with this name in an empty
-                temporary folder, and may write any files into that folder. These files are then
-                moved into the output folder.
+            name: The name of the result, such as "tracks.h5" or "bvh".
+            write: The function that computes and saves the result. It is called with the path
+                `<empty temporary folder>/<name>`. All files that it writes into that folder are
+                then moved to the output folder.
 
         Returns:
-            The path with the result's name in the output folder.
+            The path `<output folder>/<name>`.
 
         Raises:
-            InputError: A file of the user is in the way, or another program has a file open.
+            InputError: A file that flowpose did not write would be overwritten, or another program
+                has a file open that must be replaced.
         """
         if self.is_current(name):
             status.info("Up to date: %s", self.describe(name))
@@ -265,17 +278,18 @@ class ClipFolder(ResultFolder):
         return self.path / name
 
     def open_checkpoints(self, name: str, **more: str) -> Path:
-        """Return the folder for the partial results from which an interrupted run can resume.
+        """Return the folder for the checkpoints from which an interrupted computation can resume.
 
-        The tracker saves each finished shot there, and the flow each finished chunk of frames.
-        Partial results that were computed from other inputs are deleted.
+        For example, the flow computation saves each finished chunk of frames there. Checkpoints
+        that were made with other settings or input files are deleted.
 
         Args:
             name: The name of the result that is being computed, such as "tracks.h5".
             **more: Further values that must be the same for a run to resume, such as the device.
 
         Returns:
-            The path of the folder, which exists only if an earlier run has left partial results.
+            The path of the folder. The folder is not created, so it exists only if an earlier run
+            has left checkpoints.
         """
         folder = self.hidden / "parts" / name / digest_value(self.make_record(name) | more)
         if folder.exists():
@@ -285,10 +299,11 @@ class ClipFolder(ResultFolder):
         return folder
 
     def make_way(self, name: str) -> None:
-        """Delete a result's earlier files and all outdated results, before new files are moved in.
+        """Delete the old files of a recomputed result, just before its new files are moved in.
 
-        The base class calls this method once the new files are complete, so a failed computation
-        deletes nothing. If the run overwrites, all earlier results and partial results go now.
+        All other outdated results in the output folder are deleted, too. If the user has asked to
+        overwrite everything, that includes all earlier results and checkpoints. The method is
+        called only once the new files are complete, so a failed computation deletes nothing.
 
         Args:
             name: The name of the result whose new files are ready.
@@ -302,21 +317,23 @@ class ClipFolder(ResultFolder):
             self._overwrites = False
 
     def finish(self, summary: Summary) -> None:
-        """Delete the remaining outdated results, and mark the folder as finished.
+        """Delete any outdated results in a video's output folder, and write its completion marker.
 
         Args:
-            summary: The state of the inputs, which is saved in the folder for later runs.
+            summary: The content of the marker: the metadata and hashes of the input files, by which
+                a later run can tell that nothing has changed.
         """
         self._delete_outdated()
         write_text(self.path / _SUMMARY, json.dumps(summary._asdict()))
 
     def describe_results(self) -> ClipRow:
-        """Describe the results in the folder, for this video's row in the table videos.csv.
+        """Summarise the files in one video's output folder, for the overview table videos.csv.
 
         Returns:
-            A dictionary with the size of all results ("disk_mb"), the version of flowpose
-            ("version"), the results that are retained from earlier runs ("kept"), the flows of
-            other versions ("old flows"), and a hash of all result files ("digest").
+            A dictionary with five keys. "disk_mb" is the total size, "version" is the version of
+            flowpose, and "digest" is a hash of all result files. "kept" names the results of
+            earlier runs that this run did not request. "old flows" names the optical flow results
+            that another version of flowpose computed.
         """
         files = [item for entry in self.entries.values() for item in entry.files.values()]
         return {
@@ -328,15 +345,14 @@ class ClipFolder(ResultFolder):
         }
 
     def _list_changes(self, name: str) -> set[str]:
-        """Name the inputs of an existing result that have changed since it was computed.
+        """Return the names of the settings and files that have changed since a result was computed.
 
-        Inputs without an effect in this run are ignored. For example, a run that does not export
-        denseflow retains an earlier denseflow export with any `bound`. The pose files count as an
-        input whenever they exist.
+        Settings that the current run does not use are ignored. For example, a changed `bound`,
+        which only the denseflow export uses, does not count if that export is not requested.
 
-        A flow export of another version of flowpose may have taken hours. So neither the new
-        version nor the new poses count as a change, unless the user has changed the settings of the
-        poses.
+        Optical flow can take hours to compute, so an update of flowpose does not count as a change
+        for it. Neither do the poses that the new version recomputes, as long as their settings are
+        the same.
         """
         old, new = self.entries[name].record, self.make_record(name)
         known = self._used - {"pose files"}
@@ -348,16 +364,20 @@ class ClipFolder(ResultFolder):
         return {key for key in known & set(MADE_FROM[name]) if old.get(key, ()) != new.get(key, ())}
 
     def _may_be_replaced(self, name: str) -> bool:
-        """Tell whether this run may delete or rewrite the existing result with this name."""
+        """Predict whether this run might delete or rewrite an existing result, such as "tracks.h5".
+
+        That can happen if the result is outdated, or if it depends on poses that will be
+        recomputed.
+        """
         gets_new_poses = "pose files" in MADE_FROM[name] and not self.is_current("poses")
         is_redone = name in self._asked and not self.is_current(name)
         return gets_new_poses or is_redone or self._must_delete(name)
 
     def _must_delete(self, name: str) -> bool:
-        """Tell whether the folder has an earlier result with this name that is no longer valid.
+        """Tell whether a result of an earlier run, such as "tracks.h5", must be deleted as invalid.
 
-        That is so if an input has changed, if the run overwrites all results, or if the user has
-        deleted all files of the result.
+        A result is invalid if one of its inputs has changed, if the user has asked to overwrite all
+        results, or if all its files are gone from the output folder.
         """
         if name not in self.entries:
             return False
@@ -369,7 +389,11 @@ class ClipFolder(ResultFolder):
         return self._overwrites or is_deleted or bool(self._list_changes(name))
 
     def _delete_outdated(self) -> None:
-        """Delete all results that are no longer valid, unless a program has one open."""
+        """Delete all outdated results from the video's output folder.
+
+        If another program has one of their files open, an InputError is raised and nothing is
+        deleted.
+        """
         self.check_closed(filter(self._must_delete, MADE_FROM))
         for name in MADE_FROM:
             if self._must_delete(name):
@@ -377,12 +401,15 @@ class ClipFolder(ResultFolder):
                 self.delete(name)
 
     def _begin_change(self) -> None:
-        """Mark the folder as unfinished, and delete the data set's lists that name this clip.
+        """Prepare a video's output folder for a change, by marking it as unfinished.
 
-        This happens once, before the first result changes, so that lists such as videos.csv never
-        describe files that have changed since. The summary is deleted first. A run that writes the
-        lists holds the data set's lock, so it either sees the clip as unfinished, or writes lists
-        that are then deleted here.
+        First, the folder's completion marker is deleted. Then the index files in its parent folders
+        that list this video, such as videos.csv, are deleted, because they would become stale. Only
+        the first call does anything.
+
+        The order matters if another process is writing the index files. That process either sees
+        the video as unfinished, or holds a lock until its files are written, and they are then
+        deleted here.
         """
         if self._has_changed:
             return
@@ -400,6 +427,10 @@ class ClipFolder(ResultFolder):
 
 
 def _names_clip(entry: Entry, clip: str) -> bool:
-    """Tell whether a stored result is a list, such as videos.csv, that may name a given clip."""
+    """Tell whether a stored output is an index file of a data set that lists the video `clip`.
+
+    An example is videos.csv. An index file that does not record which videos it lists counts as
+    listing all of them.
+    """
     names = map(fold_name, entry.record.get("names", [clip]))
     return entry.video == DATA_SET and fold_name(clip) in names

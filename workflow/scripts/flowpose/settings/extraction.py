@@ -18,10 +18,11 @@ Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay",
 
 
 def only_guides(flow: Any) -> bool:
-    """Tell whether flow settings only adjust how the poses guide the flow, and name no model.
+    """Tell whether the setting `flow` has only options for improving the flow with the poses.
 
-    Such settings, for example `{"fusion": "preview"}`, must not switch a video from its default
-    estimator, dense inverse search (DIS), to RAFT, which is the default of `FlowSettings`.
+    An example is `{"fusion": "preview"}`. Such a value names no flow estimator, so the caller keeps
+    its default, dense inverse search (DIS). Without this test, validation would fill in RAFT as the
+    estimator.
 
     Args:
         flow: The value of the setting `flow` as the user wrote it, before validation.
@@ -59,17 +60,23 @@ class PeopleSettings(Model):
 
 
 class ExtractionSettings(PeopleSettings):
-    """The options of the command `flowpose`: the pose settings, the flow, and the files to write.
+    """The options of the command-line tool `flowpose`, which extracts poses and flow from videos.
+
+    The options for the poses are inherited. This class adds those for the optical flow and for the
+    output files.
 
     Attributes:
-        flow: The optical flow estimator, as the name of a preset such as "dis", or as its settings.
-        max_side: The flow of a larger video is computed at this longer side, in px.
+        flow: The optical flow estimator: a name such as "dis" or "raft", or a dictionary of its
+            settings.
+        max_side: The maximum length in px of the frames' longer side for computing the flow. A
+            larger video is scaled down.
         jobs: How many videos, or how many flows of a single video, are computed at a time.
         exports: The additional file formats to write, such as "bvh" or "flo".
         bound: The flow in the JPEG images of the export "denseflow" is clipped to ± this value, in
             px.
         page: Whether to write the web page that shows the results.
-        labels: The path of a CSV file with the class and the split of each clip of a data set.
+        labels: The path of a CSV file that gives each video's action class and split, such as
+            training or test.
     """
 
     flow: Any = "dis"
@@ -82,10 +89,10 @@ class ExtractionSettings(PeopleSettings):
 
     @property
     def has_other_network(self) -> bool:
-        """Whether these settings use a flow network, a pose model or a non-default detector.
+        """Whether these settings need a neural network beyond the default ones.
 
-        Such networks need PyTorch, more memory and possibly a GPU, unlike the defaults, MediaPipe
-        and dense inverse search.
+        That is a flow estimator other than dense inverse search, a user's pose model, or a person
+        detector other than MediaPipe's. Such networks need PyTorch, more memory and possibly a GPU.
         """
         names = [
             get_value(self.estimator, key) for key in ("model", "pose.model", "keypoints.model")
@@ -94,11 +101,12 @@ class ExtractionSettings(PeopleSettings):
         return any(names) or not is_dis or self.detector != "mediapipe"
 
     def for_clips(self) -> "ExtractionSettings":
-        """Derive the settings for a single clip from the settings of a whole data set.
+        """Derive the settings for a single video from the settings of a whole data set.
 
         Returns:
-            A copy without `jobs` and without the keys of subclasses. If any `exports` are
-            requested, `page` defaults to false.
+            A copy without the keys that concern only the data set, such as `jobs`, `videos` and
+            `shards`. If `exports` lists any file formats, the web page of results (`page`) is off
+            by default.
         """
         names = self.model_fields_set & ExtractionSettings.model_fields.keys() - {"jobs"}
         given = {name: getattr(self, name) for name in names}

@@ -12,16 +12,16 @@ from typing import Any
 
 @dataclass(frozen=True, eq=False)
 class FlowKind:
-    """One kind of optical flow estimator, such as RAFT, a ptlflow model or a folder of flows.
+    """A family of optical flow estimators, such as RAFT, ptlflow's models or precomputed flows.
 
     Attributes:
-        pattern: A regular expression for the values of the setting `model` that are of this kind.
-            The first group captures the model's name or path.
+        pattern: A regular expression that matches this family's values of the setting `model`, such
+            as "ptlflow:gma". The first group captures the name or path, here "gma".
         network_class: The `Network` subclass that runs the estimator, as `module:class` relative to
             `flowpose.flow.networks`. None if the estimator is not a neural network.
         environment: The name of the conda environment in envs/ in which its jobs run.
-        package: The Python package that is required in addition to PyTorch, if any. A new version
-            of the package reruns the estimator's jobs.
+        package: The Python package that is required in addition to PyTorch, if any. If its version
+            changes, the flow is recomputed.
         defaults: The flow settings whose defaults differ from those of `raft_large`.
         is_optimised: Whether this is flowpose's own implementation of RAFT, which supports
             bfloat16, int8, a fast training step, and recomputing activations to save memory.
@@ -70,14 +70,15 @@ FLOW_KINDS = (RAFT, RAFT_SMALL, DIS, FOLDER, PTLFLOW_RAFT, PTLFLOW, CUSTOM)
 
 
 def parse_model(model: str) -> tuple[FlowKind, str]:
-    """Determine which kind of flow estimator a value of the setting `model` names.
+    """Parse the setting `model`, which names an optical flow estimator.
 
     Args:
         model: A value such as "raft_large", "ptlflow:gma" or "my.py:build".
 
     Returns:
-        The kind, and the name or path within the value, such as "gma" or "my.py". An invalid value
-        is returned unchanged as a user's own network; `FlowSettings` rejects it afterwards.
+        The family of the estimator, and the name or path within the value, such as "gma" or
+        "my.py". A value that matches no family gives `(CUSTOM, model)`. No error is raised here,
+        because `FlowSettings` rejects such a value later.
     """
     for kind in FLOW_KINDS:
         if match := re.fullmatch(kind.pattern, model):

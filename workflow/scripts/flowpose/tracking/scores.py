@@ -45,12 +45,13 @@ def compute_pose_confidence(presence: float, peaks: Float[np.ndarray, "35"]) -> 
 
     Args:
         presence: The network's probability that the crop shows a person.
-        peaks: The heatmap maxima at the 33 landmarks and at the two points of the region of
-            interest, from 0 to 1, shape (35,).
+        peaks: The maximum of each of the network's heatmaps, from 0 to 1, shape (35,). There are 33
+            body landmarks, and two auxiliary points that define the next crop.
 
     Returns:
-        A score from 0 to 1: the presence times the mean peak of three equally weighted groups,
-        which are the six best body joints, the shoulders, and the points of the region of interest.
+        A score from 0 to 1. It is `presence` times the average of three values: the mean of the six
+        highest peaks among the body joints, the mean peak of the shoulders, and the mean peak of
+        the two auxiliary points.
     """
     best_joints = np.sort(peaks[BODY_JOINTS])[-_N_BEST_JOINTS:]
     groups = best_joints, peaks[_SHOULDERS], peaks[len(MEDIAPIPE_33) :]
@@ -75,18 +76,19 @@ def weigh_tilt(up: Float[np.ndarray, "2"]) -> float:
 def find_cut_off_trunks(
     joints: Points2D, scores: Float[np.ndarray, "T"] | None, size: Size
 ) -> FrameMask:
-    """Find the frames in which the image probably shows a person's legs, but not their shoulders.
+    """Find the frames in which the image border probably cuts off a person's upper body.
 
-    If the image ends at the chest, MediaPipe's landmark network often places a small trunk and a
-    head inside the belly, and reports them as visible. But its heatmaps have no peaks there, so the
-    pose's score is low. A low score has other causes, too. So a knee must also be in the image, and
-    the neck must be within a trunk's length of the image's edge, in the direction away from the
-    feet.
+    If the image ends at the chest, MediaPipe often squeezes a small trunk and a head into the
+    belly, and reports them as visible. A frame is marked if all of these hold:
+
+    * The pose has a low confidence score.
+    * At least one knee is inside the image.
+    * Extending the body beyond the neck by one trunk length leads out of the image.
 
     Args:
-        joints: The 2D joints of METRO_14 or WITH_FEET in px of the original video, shape (T, J, 2).
-        scores: The confidence score of each pose, shape (T,). None for another tool's poses, in
-            which case no frame is marked.
+        joints: The 14 joints, or 18 with heels and toes, in px of the original video, shape (T, J,
+            2).
+        scores: The confidence score of each pose, shape (T,). If None, no frame is marked.
         size: The width and height of the original video, px.
 
     Returns:

@@ -26,18 +26,18 @@ TermValues = Mapping[str, tuple[float, float]]
 
 @dataclass(frozen=True)
 class EstimateTraits:
-    """The known shortcomings of an initial pose estimate, which the guided method corrects.
+    """The known shortcomings of an initial 3D pose estimate, which the refinement must correct.
 
     Attributes:
         in_crop_camera: Whether the joints are in the axes of a virtual camera that looks straight
             at the person, because the estimator saw only a crop. They must then be rotated into the
             real camera's axes.
-        needs_lifting: Whether the depth of the joints must come from the lifting network, which
-            predicts it from 2D keypoints. This is the case for MediaPipe's joints, and for joints
-            that were detected only in 2D.
-        bad_frames: The indices of the frames in which another tool's estimate is physically
-            impossible. They are listed in the pose's `missing`, too, but keep their joints until
-            `bridge_bad_frames` interpolates them.
+        needs_lifting: Whether the depth of the joints must be predicted from the 2D keypoints by a
+            2D-to-3D lifting network. This is the case for MediaPipe's joints, and for joints that
+            were detected only in 2D.
+        bad_frames: The indices of the frames in which an imported pose is physically impossible.
+            These frames are also listed in `Pose.missing`. Their wrong joint positions stay in the
+            pose until `bridge_bad_frames` replaces them by interpolation.
     """
 
     in_crop_camera: bool = False
@@ -47,14 +47,16 @@ class EstimateTraits:
 
 @dataclass(frozen=True)
 class PaperVariables:
-    """The variables, other than the 3D joints, that the paper's pose optimisation adjusts.
+    """Extra data of a pose for the method of "Bootstrapping Human Optical Flow and Pose".
+
+    That method optimises these variables in addition to, or instead of, the 3D joints.
 
     Attributes:
         weak_camera: The weak-perspective camera of the pose estimator METRO, which projects the
             joints to pixels of the original video.
-        keypoints: The optimised 2D keypoints, for data without a 3D pose, shape (T, 15, 3): x and y
-            in pixels of the cropped and scaled frames, and the confidence. The joints are those of
-            `METRO_14` and the nose. Undetected keypoints are 0.
+        keypoints: The 2D keypoints, which are optimised if there is no 3D pose, shape (T, 15, 3): x
+            and y in pixels of the cropped and scaled frames, and the confidence. The joints are the
+            14 of a `Pose` and the nose. Undetected keypoints are 0.
     """
 
     weak_camera: WeakCamera | None = None
@@ -63,17 +65,19 @@ class PaperVariables:
 
 @dataclass(frozen=True)
 class Repairs:
-    """A record of the errors that the pose refinement has found and corrected in its inputs.
+    """The errors that the pose refinement has corrected in the 2D keypoints and initial 3D pose.
 
-    Left/right swaps are recorded for three groups of joints: the hips, the legs and the arms.
+    All attributes are boolean masks over the T frames. Left/right swaps are recorded for three
+    groups of joints: the hips, the legs and the arms.
 
     Attributes:
         keypoints_swapped: Where left and right were swapped in the 2D keypoints, shape (T, 3).
         pose_swapped: Where left and right were swapped in the 3D estimate, shape (T, 3).
         outliers: Which keypoints were ignored as outliers, shape (T, 14). The joints are in their
             order after the swaps are undone.
-        carried: Which keypoints had lost their limb, and were moved back onto it by tracking from
-            neighbouring frames with optical flow, shape (T, 14). The order is that of `outliers`.
+        carried: Which keypoints the detector had placed off their limb, shape (T, 14). They were
+            moved back by tracking them from neighbouring frames with optical flow. The order of the
+            joints is that of `outliers`.
         depth_mirrored: The frames in which the 3D estimate was mirrored in depth, shape (T,), or
             None.
     """
@@ -126,8 +130,8 @@ class Pose:
         root_translation: The position of the root, a point near the hips, in camera coordinates in
             metres, shape (T, 3).
         joints_2d: The 3D joints projected into the frames, in pixels, shape (T, 14, 2).
-        missing: The indices of the frames without a usable estimate. Their joints are interpolated,
-            except in the `traits.bad_frames` of an initial estimate.
+        missing: The indices of the frames without a usable estimate. Their joints are interpolated.
+            An initial estimate may still have wrong joints in some of them (`traits.bad_frames`).
         fused_2d: The projected joints blended with the detected keypoints, in pixels, shape (T, 14,
             2), or None.
         feet: The right heel and toe and the left heel and toe, each relative to its ankle in
@@ -137,17 +141,16 @@ class Pose:
         camera_to_world: The rigid transform from camera to world coordinates, shape (4, 4). In the
             world, y points up, the ground is at y = 0, and the person mostly faces +x. The
             refinement finds this transform, so it is None in an initial estimate.
-        camera_estimate: The estimated rotation and focal length of the camera. If it has a
-            rotation, the 3D joints of all frames are in the camera axes of the first frame, while
-            the 2D joints stay in each frame's own image. An initial estimate has no rotation, and
-            its 3D joints are in the camera axes of each frame.
+        camera_estimate: The estimated focal length of the camera and, after refinement, its
+            rotation if it pans or tilts. With a rotation, the 3D joints of all frames are in the
+            camera axes of the first frame. Without one, they are in each frame's own camera axes.
         residual: The distance in the image between each refined joint and its keypoint, converted
             to metres at the person's depth, shape (T, 14). It is NaN where there is no keypoint,
             and None in an initial estimate.
         repairs: The left/right swaps and bad keypoints that the refinement has corrected. None if
             it has not searched for them.
         traits: The shortcomings of an initial estimate that the refinement has yet to correct.
-        paper: Further variables that only the paper's method uses.
+        paper: Extra variables for the method of "Bootstrapping Human Optical Flow and Pose".
         loss: The energy that the refinement minimises, at the start and after each iteration. None
             in an initial estimate.
         terms: For each term of that energy, by name, its weighted value at the first and at the
@@ -223,14 +226,18 @@ class Pose:
 
     @property
     def estimated(self) -> FrameMask:
-        """Whether each frame has a usable pose estimate, and is not `missing`, shape (T,)."""
+        """A mask of the frames that have a usable pose estimate, shape (T,).
+
+        It is false for the frames that are listed in `missing`.
+        """
         return ~np.isin(np.arange(len(self.joints_3d)), self.missing)
 
     @property
     def px_per_m(self) -> Float[np.ndarray, "T"]:
-        """How many pixels of the frames make one metre at the person, in each frame, shape (T,).
+        """The image scale at the person's distance in each frame, in pixels per metre, shape (T,).
 
-        This is the least-squares scale from the x and y of the 3D joints to the 2D joints.
+        Pixels are those of the cropped and scaled frames. The value is the least-squares scale from
+        the x and y of the 3D joints to the 2D joints.
         """
         centred_m = subtract_mean(self.in_moving_camera().joints_3d[..., :2], axis=1)
         centred_px = subtract_mean(self.joints_2d, axis=1)
@@ -259,13 +266,14 @@ class Pose:
         )
 
     def in_first_camera(self, camera: CameraEstimate) -> "Pose":
-        """Remove the camera's rotation from the pose, by rotating it into the first frame's axes.
+        """Express the 3D joints of all frames in the camera axes of the first frame.
 
-        The pose must be in the camera axes of each frame. The 2D joints do not change.
+        This compensates for a camera that pans or tilts. Before the call, each frame's joints must
+        be in that frame's own camera axes. The 2D joints do not change.
 
         Args:
-            camera: The estimated rotation of each frame's camera. Without a rotation, the joints
-                stay as they are.
+            camera: The estimated rotation of the camera in each frame. If its `rotation` is None,
+                the joints stay as they are.
 
         Returns:
             A copy with the rotated 3D joints, root and feet, and with `camera` as its
@@ -275,13 +283,15 @@ class Pose:
         return replace(pose, camera_estimate=camera)
 
     def in_moving_camera(self) -> "Pose":
-        """Rotate the pose from the first frame's camera axes into each frame's own camera axes.
+        """Express each frame's 3D joints in the camera axes of that same frame.
 
-        Only in these axes do the 3D joints project to `joints_2d`. This undoes `in_first_camera`.
+        If the camera pans or tilts, a refined pose stores all frames in the camera axes of the
+        first frame. This method converts it back, so that the 3D joints project onto `joints_2d`.
+        It is the inverse of `in_first_camera`.
 
         Returns:
-            A copy without a camera rotation and without `camera_to_world`. If the camera is static,
-            the pose itself.
+            A rotated copy, in which `camera_estimate.rotation` and `camera_to_world` are None. If
+            the camera is static, the pose itself.
         """
         camera = self.camera_estimate
         if camera.rotation is None:
@@ -324,8 +334,8 @@ class Pose:
             camera: The camera that projects to pixels of the cropped and scaled frames.
 
         Returns:
-            The new pose, without the `loss` and `terms` of an earlier refinement. Joints that were
-            NaN in the old pose stay NaN.
+            The new pose. Its `loss` and `terms`, the energy values of an earlier optimisation, are
+            reset to None. Joints that were NaN in the old pose stay NaN.
         """
         joints = mask_points(joints, is_finite(self.joints_3d))
         joints_2d = camera.project(joints + root_translation[:, None])
@@ -402,16 +412,18 @@ class Keypoints:
         return Keypoints(self.joints_2d, confidence, feet, raw)
 
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
-        """Correct the keypoints by the left/right swaps and outliers that the refinement has found.
+        """Undo the left/right swaps and discard the outliers that were found in these 2D keypoints.
 
-        Swapped joints are swapped back, and outliers get the confidence 0. The heel and toe also
-        get the confidence 0 if their ankle was an outlier or had to be moved by optical flow.
+        Swapped joints are swapped back, and outliers get the confidence 0. A heel and toe also get
+        the confidence 0 if their ankle was an outlier, or was so misplaced that it had to be
+        tracked by optical flow.
 
         Args:
-            repairs: The errors that were found. With None, the keypoints are returned unchanged.
+            repairs: The errors that the pose refinement has found. With None, the keypoints are
+                returned unchanged.
 
         Returns:
-            The corrected keypoints, without `raw_confidence`.
+            A corrected copy, whose `raw_confidence` is None.
         """
         if repairs is None:
             return self

@@ -41,11 +41,12 @@ class FlowPanels:
 
     Args:
         header: The frame numbers, cuts and crop of the frames between which the flow was computed.
-        versions: The flows to show side by side, by the titles of their panels, in pixels of the
-            cropped and scaled frames. The camera's motion is estimated from the last one, which
-            should be the most accurate.
-        step: If above 1, the flows exist only for every `step`-th pair of frames. Each other pair
-            shows the nearest flow of its shot, shifted along with the moving objects.
+        versions: The sequences of flow fields to show side by side, such as before and after an
+            improvement, keyed by the panel's title. The flows are in pixels of the cropped and
+            scaled frames. The camera's motion is estimated from the last sequence, which should be
+            the most accurate.
+        step: If above 1, the flows exist only for every `step`-th pair of frames. The pairs in
+            between show the nearest available flow, warped to where the objects have moved.
 
     Attributes:
         titles: The title of each panel.
@@ -74,7 +75,9 @@ class FlowPanels:
     def arrange(self, size: Size) -> list[Box]:
         """Lay out the flow panels below a landscape video, or to the right of a portrait one.
 
-        Two panels get half the video's size each, unless that would hide detail of the flow.
+        A single panel is as large as the video. Two panels each get half the video's width and
+        height. But if the flow has about the resolution at which the video is drawn, they get the
+        full size, too.
 
         Args:
             size: The width and height in pixels at which the video is drawn, at the top left.
@@ -119,7 +122,9 @@ class FlowPanels:
             yield [cv2.warpAffine(item, to_panel, size, borderValue=[255] * 3) for item in images]
 
     def _find_nearest(self, t: int) -> int | None:
-        """Find the frame pair closest to pair t that has a computed flow within the same shot.
+        """Find the frame pair nearest to pair t for which an optical flow was computed.
+
+        Only every `step`-th pair has a flow. Pairs beyond a scene cut are not considered.
 
         Returns:
             The index of that pair, or None if there is none nearby.
@@ -130,11 +135,14 @@ class FlowPanels:
         return min(pairs, key=lambda u: abs(u - t), default=None)
 
     def _read(self, t: int) -> tuple[list[Flow], Flow]:
-        """Read the flows of frame pair t, and subtract the motion of the camera and the crop.
+        """Read each panel's optical flow for frame pair t, and subtract the camera's motion.
+
+        The apparent motion that a moving crop causes is subtracted as part of the camera's motion.
 
         Returns:
-            The corrected flow of each panel, in pixels of the original video; and the last panel's
-            flow without any correction, in pixels of the cropped and scaled frames.
+            A pair. The first item lists the corrected flow of each panel, in pixels of the original
+            video. The second is the uncorrected flow of the last panel, in pixels of the cropped
+            and scaled frames.
         """
         flows = [version[t // self.step] for version in self._versions]
         camera = estimate_camera_flow(flows[-1], perspective=True)
@@ -181,11 +189,15 @@ def write_flow_video(path: File, flows: Flows, header: FramesHeader) -> None:
 def _choose_magnitudes(
     header: FramesHeader, read: Callable[[int], list[Flow]], n_samples: int, step: int = 1
 ) -> list[float]:
-    """Choose the colour scale of the flow for each shot, from a sample of its frame pairs.
+    """Choose the flow magnitude that is drawn with full colour saturation, for each frame.
+
+    The value is constant within each shot (the frames between two cuts), and is estimated from a
+    sample of the shot's flows.
 
     Args:
-        header: The T frames, with the cuts that divide them into shots.
-        read: A function that returns the flows of the pair with a given index.
+        header: The metadata of the T frames, with the video's cuts.
+        read: A function that takes the index of a frame pair, and returns a list of its flow
+            fields.
         n_samples: The maximum number of pairs to read in each shot.
         step: Only every `step`-th pair has a flow.
 
@@ -233,7 +245,11 @@ def _colour(flow: Flow, magnitude_px: float) -> RgbImage:
 
 @cache
 def _make_table() -> RgbImage:
-    """Build the lookup table of flow colours: an RGB image indexed by the y and x flow."""
+    """Build a lookup table for colour-coding optical flow.
+
+    The table is an RGB image. Its row stands for the vertical flow and its column for the
+    horizontal flow, with zero flow at the centre.
+    """
     reach = _TABLE_STEPS * _TABLE_REACH
     axis = np.arange(-reach, reach + 1) / _TABLE_STEPS
     return flow_to_rgb(np.dstack(np.meshgrid(axis, axis)))

@@ -14,11 +14,11 @@ from flowpose.types.pose import Pose
 
 
 def draw_pose_flow(flows: Flows, pose: Pose) -> Iterator[FlowResult]:
-    """Overwrite the optical flow on a person's limbs with the image motion of their pose.
+    """Overwrite the optical flow on a person's body with the image motion of their pose.
 
-    The limbs, the head and the torso are drawn as capsules. Each pixel inside a capsule gets the
-    motion of that body part, and all other pixels keep their flow. This baseline often lowers the
-    endpoint error at the joints, although it makes the flow on the person as a whole worse.
+    This is a naive baseline against which better ways of improving the flow are compared. The
+    limbs, the head and the torso are drawn as capsules. Each pixel inside a capsule gets the motion
+    of that body part, and all other pixels keep their flow.
 
     Args:
         flows: The T-1 flow fields between consecutive frames, each of shape (H, W, 2), in pixels of
@@ -28,7 +28,7 @@ def draw_pose_flow(flows: Flows, pose: Pose) -> Iterator[FlowResult]:
 
     Yields:
         The new flow of each pair of frames, with the shape and unit of the input, rounded to the
-        precision of a flow file. The results have no forward-backward error.
+        precision at which flows are saved. No forward-backward error is computed.
     """
     body = Body(pose)
     for t in range(len(flows)):

@@ -1,7 +1,8 @@
-"""Estimate the optical flow of a whole image by dense inverse search, improved by fusion.
+"""Estimate the optical flow of a whole image by fusing several classical flow estimates.
 
-The fusion network chooses among candidate flows from coarse to fine. This step needs no pose, and
-it runs before the flow is improved on the crop of each person.
+Dense inverse search, block matching and other simple methods each give a candidate flow. A small
+neural network weights the candidates at each pixel, from coarse to fine. This step needs no pose. A
+later step uses the poses to improve the flow around each person.
 """
 
 import cv2
@@ -36,14 +37,15 @@ _MAX_RESTING_PX = 0.2
 
 
 def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
-    """Estimate the optical flow of two frames by dense inverse search, and improve it by fusion.
+    """Estimate the optical flow of two frames, combining several classical estimates by a network.
 
-    A small network chooses each pixel's flow among several candidates, first at 1/8 and then at 1/4
-    of the image size.
+    Dense inverse search (DIS), block matching and a fit of the camera's motion each give a
+    candidate flow. A small neural network weights the candidates at each pixel, first at 1/8 and
+    then at 1/4 of the image size.
 
     Args:
         images: The two RGB frames, each of any shape (H, W, 3).
-        choose: The network that weights the candidates: a `FusionNetwork`, or one in training.
+        choose: The network that weights the candidate flows, usually a `FusionNetwork`.
 
     Returns:
         The flow from the first frame to the second in pixels, shape (H, W, 2).
@@ -71,13 +73,17 @@ def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
 def preview_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
     """Estimate the optical flow of two frames quickly, well enough for display.
 
-    If the camera moves, this is the full `fuse_image`. If the camera is nearly static, the fusion
-    network is skipped and dense inverse search is used. That method invents motion on blank walls,
-    so the camera's own motion replaces it wherever it matches the images equally well.
+    The flow is first computed by dense inverse search (DIS). What follows depends on the camera:
+
+    * If the camera moves, the slower `fuse_image` is used, which improves the flow with a small
+      neural network.
+    * If the camera is nearly static, only the spurious motion that DIS finds on blank walls is
+      removed. The flow caused by the camera replaces the DIS flow wherever it matches the images
+      equally well.
 
     Args:
         images: The two RGB frames, each of shape (H, W, 3).
-        choose: The fusion network, which is used only if the camera moves.
+        choose: The neural network that `fuse_image` needs. It is used only if the camera moves.
 
     Returns:
         The flow from the first frame to the second in pixels, shape (H, W, 2).
@@ -101,20 +107,22 @@ def preview_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
 def _propose(
     images: ImagePair, flow: Flow, initial: SmallFlow, matched: SmallFlow
 ) -> tuple[Proposals, Flow]:
-    """Build the fusion network's foreground candidates for a whole image, without using a pose.
+    """Build alternative flow fields for an image, among which a network then chooses per pixel.
 
-    The foreground is whatever moves differently from the camera. It plays the role that the limbs
-    of the pose play on the crop of a person.
+    The image is split into foreground and background. The foreground is whatever moves differently
+    from the camera. The alternatives include the flow of the nearest foreground pixel, a smoothed
+    flow, the flow caused by the camera, and zero flow.
 
     Args:
-        images: The two images at the resolution of this round.
-        flow: The current flow at that resolution.
-        initial: The flow from dense inverse search, which becomes a candidate.
-        matched: The flow from block matching, which becomes a candidate.
+        images: The two images, scaled down to the current pyramid level.
+        flow: The current flow estimate at that level.
+        initial: The flow from dense inverse search, which is one of the alternatives.
+        matched: The flow from block matching, which is one of the alternatives.
 
     Returns:
-        The candidates and features, and a further flow that extends the motion of the nearest
-        background pixel across the foreground.
+        A pair. The first item holds the alternative flows and the feature maps that the network
+        gets as input. The second is one more flow, in which the background's motion is extended
+        across the foreground.
     """
     still = np.zeros_like(flow)
     camera = fit_camera_motion(images.grey[0], flow, np.ones(images.shape, bool), still)

@@ -1,17 +1,17 @@
 """Deciding which joints of a pose are visible, and estimating the errors of its joint angles.
 
 `flowpose.Person` uses both to mark uncertain angles in its tables and exports (docs/exports.md).
+The error estimate needs no ground truth, and has two main parts:
 
-A detector often has a high confidence in a wrong keypoint, and a low one in a correct keypoint. But
-the refined pose cannot follow a wrong keypoint, because it has to move like a body. So the residual
-between the refined joint and its keypoint is the best sign of an error.
+* The distance between a projected 3D joint and its detected 2D keypoint. The 3D pose has to move
+  like a body, so it cannot follow a wrong keypoint. This distance therefore reveals errors better
+  than the detector's confidence does.
+* The angle's sensitivity to typical errors in depth and in the direction of gravity. The joints are
+  shifted along the line of sight, the vertical axis is tilted, and the resulting change of the
+  angle is added to the estimate.
 
-A camera also shows the direction of a bone in the image much better than its depth. So each kind of
-bone is moved along the line of sight by its typical depth error, and the vertical is tilted by its
-typical error. An angle's expected error grows by as much as these perturbations change the angle.
-
-The constants of the expected error were chosen on real video: the development half of LAAS Parkour,
-the six clips of docs/method.md, and one recording of Human3.6M.
+The constants were chosen on real video: the half of the data set LAAS Parkour that was set aside
+for development, the six clips of docs/method.md, and one recording of Human3.6M.
 """
 
 from collections.abc import Mapping
@@ -99,21 +99,23 @@ def find_visible_joints(
     confidence: JointValues,
     residual: Weights | None,
 ) -> JointMask:
-    """Find the joints that the video really shows, as opposed to those that the pose only guesses.
+    """Decide which joints of an estimated pose are visible in each frame, and not merely guessed.
 
-    An observable joint is visible unless one of these holds:
+    A joint that is inside the image counts as visible, unless one of these holds:
 
-    * In most frames of a window of 0.4 s, its confidence is below 0.2, or it is more than 13 cm
-      from its keypoint.
-    * Its confidence stays below 0.4 from 1 s before the frame to 1 s after it.
-    * The pose flips between front and back, or faces the wrong way. Then no joint is visible.
+    * In most frames within a window of 0.4 s, the joint is badly detected. That means a confidence
+      below 0.2, or a distance of more than 13 cm between the projected joint and the detected 2D
+      keypoint.
+    * The joint's confidence stays below 0.4 from 1 s before the frame to 1 s after it.
+    * The estimated body has made an impossibly sudden half turn, and so probably faces the wrong
+      way. Then no joint of that frame counts as visible.
 
     Args:
-        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in camera coordinates, in
-            metres, shape (T, J, 3).
+        joints: The 14 joints, or 18 with heels and toes, in camera coordinates in metres, shape (T,
+            J, 3).
         time: The time of each frame in seconds, shape (T,).
-        observable: The mask of the joints that are inside the image, in frames that have an
-            estimate, shape (T, J).
+        observable: True where the joint is inside the image and the frame has a pose estimate,
+            shape (T, J).
         confidence: The detector's confidence from 0 to 1, shape (T, J). NaN counts as full
             confidence.
         residual: The distance of each projected joint from its keypoint, in metres at the person's
@@ -145,21 +147,24 @@ def estimate_angle_errors(
 ) -> dict[str, JointValues]:
     """Estimate the mean absolute error of each joint angle in each frame, without ground truth.
 
-    The error starts from a constant for each kind of joint. It grows with the distance between the
-    angle's joints and their keypoints, for joints that are not visible, and with the angle's
-    sensitivity to an error of the vertical. If the depth was estimated from one camera, the error
-    also grows with the angle's sensitivity to depth errors, as when a bone points at the camera.
+    The estimate starts from a constant for each kind of joint, and grows in these cases:
+
+    * The projected joints that define the angle are far from their detected 2D keypoints.
+    * These joints are not visible.
+    * The angle is sensitive to an error in the upward direction `up`.
+    * The angle is sensitive to errors in depth, as when a bone points at the camera. This counts
+      only if `is_lifted` is true.
 
     Args:
-        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in camera coordinates, in
-            metres, shape (T, J, 3).
+        joints: The 14 joints, or 18 with heels and toes, in camera coordinates in metres, shape (T,
+            J, 3).
         time: The time of each frame in seconds, shape (T,).
         seen: The mask of the visible joints, as `find_visible_joints` returns it, shape (T, J).
         residual: The distance of each projected joint from its keypoint, in metres at the person's
             depth, shape (T, 14). NaN or None means unknown, and counts as 0.
         up: The unit vector that points up, in the camera's axes, shape (3,).
-        is_lifted: Whether the depth comes only from MediaPipe or from flowpose's lifting network.
-            Only then are depth errors added, because another tool may have used several cameras.
+        is_lifted: Whether the depth is known to be estimated from a single camera, by MediaPipe or
+            by flowpose's 2D-to-3D lifting network.
 
     Returns:
         For each kind of angle in `ANGLES`, such as "flexion", the expected error in degrees at each
@@ -193,11 +198,11 @@ def estimate_angle_errors(
 
 
 def _find_cartwheels(joints: Points3D, up: Float[np.ndarray, "3"]) -> FrameMask:
-    """Find the upside-down frames that the trunk enters or leaves sideways, as in a cartwheel.
+    """Find the frames in which a person is upside down by a sideways rotation, as in a cartwheel.
 
-    An upside-down trunk has leaned by 180 degrees, either forward or to the side. A single frame
-    does not tell which, and `joint_angles` always reports a forward lean. In the frames that this
-    function marks, that is wrong. `up` is the vertical in the axes of the joints.
+    `joint_angles` reports every upside-down trunk as leaning forward, as in a somersault. That is
+    wrong in these frames, so their lean angles are marked as uncertain. `up` is the upward
+    direction in the coordinate system of `joints`.
     """
     is_cartwheel = root_relative(joints)[:, NECK] @ up < 0
     for run in find_runs(is_cartwheel):
@@ -238,10 +243,11 @@ def _propagate_errors(
 
 
 def _list_shifts(row: Mapping[tuple[str, ...], float]) -> Float[np.ndarray, "J"]:
-    """Expand one entry of `_DEPTH_ERRORS_M` into a depth shift in metres for each of the 18 joints.
+    """Convert depth shifts given by joint name into an array with a shift for each of 18 joints.
 
-    The entry maps prefixes or suffixes of joint names, such as "r_" or "knee", to a shift. Joints
-    that match none get 0.
+    The keys of `row` are tuples of prefixes or suffixes of joint names, and the values are shifts
+    in metres. For example, `{("knee", "ankle"): 0.04}` gives 0.04 for both knees and both ankles,
+    and 0 for all other joints.
     """
     shifts = np.zeros(len(WITH_FEET))
     for names, shift_m in row.items():
@@ -267,10 +273,10 @@ def _list_needed_joints(n_joints: int) -> dict[int, list[int]]:
 
 
 def _expand_residuals(residual: Weights | None, joints: Points3D) -> JointValues:
-    """Extend the 14 joints' distances from their keypoints to all joints of a pose, shape (T, J).
+    """Extend the reprojection errors of the 14 body joints to the heels and toes, if present.
 
-    Heels and toes get the distance of their ankle. Unknown distances become 0, and so do all if
-    `residual` is None. `joints` only gives the shape.
+    Heels and toes get the error of their ankle. NaN becomes 0, and if `residual` is None, all
+    errors are 0. The result has the shape (T, J) of the first two axes of `joints`.
     """
     if residual is None:
         return np.zeros(joints.shape[:2], np.float32)

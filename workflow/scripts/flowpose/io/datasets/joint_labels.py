@@ -179,7 +179,7 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
 
 
 def read_no_labels() -> Labels:
-    """Read nothing, for a video without ground truth, so that no errors are computed.
+    """Return empty labels for a video without ground truth, so that it is not scored.
 
     Returns:
         Empty labels with zero frames.

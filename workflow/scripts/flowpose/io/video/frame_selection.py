@@ -62,9 +62,10 @@ def select_indices(
 
 
 def select_span(settings: FrameSettings, times: VideoTimes) -> range:
-    """Compute the range of consecutive video frames that spans the selection of the settings.
+    """Compute the contiguous range of video frames that covers all selected frames.
 
-    Unlike the selection itself, the span includes the frames that `step` or `rate` skips.
+    The range includes the frames that `step` or `rate` skips. For example, with `first: 0`, `step:
+    5` and `count: 3`, the frames 0, 5 and 10 are selected, and the result is `range(0, 11)`.
 
     Args:
         settings: The config section `frames`, with the time interval (`start`, `end`), the offset
@@ -116,9 +117,9 @@ def select_frames(
         whole: The frame numbers, timestamps and properties of the whole video, from `probe_video`.
         settings: The config section `frames`, which selects the frames and sets their size.
         crop: A fixed box (x, y, width, height) in pixels of the original video, or None for the
-            whole image. It may also be a function that gets the selected frame numbers and `whole`,
-            and returns a box or a crop that follows the person.
-        frame_range: If given, only the selected frames between its start and stop are retained.
+            whole image. It may also be a function that computes the crop. The function is called
+            with the selected frame numbers and `whole`, and returns a fixed box or a moving crop.
+        frame_range: If given, selected frames whose numbers are outside this interval are dropped.
 
     Returns:
         The numbers and timestamps of the selected frames, with their crop and scale.

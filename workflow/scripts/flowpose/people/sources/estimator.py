@@ -1,9 +1,11 @@
-"""Getting the keypoints and the 3D poses of an estimator: from files, models or the tracker.
+"""Get a video's initial 2D keypoints and 3D poses: from files, a user's models or the tracker.
 
-An *estimator* is the setting that says where the initial 2D keypoints and 3D poses come from. For
-example, `{keypoints: {format: coco, file: walk.json}}` reads the keypoints from a file. It names no
-source for the poses, so flowpose's own tracker provides these. The command `flowpose` and the
-Python API call the three functions of this module in their order.
+The setting `estimator` says where they come from. For example, `{keypoints: {format: coco, file:
+walk.json}}` reads the keypoints from a file. This example names no source for the 3D poses, so
+flowpose's built-in tracker provides them.
+
+Call `read_estimates` for the files, then `run_models` for the models, and then `complete_estimates`
+to fill in the rest from the tracker.
 """
 
 from collections.abc import Mapping, Sequence
@@ -27,16 +29,18 @@ def read_estimates(
     estimator: EstimateSettings,
     kinds: Sequence[str] = ESTIMATE_KINDS,
 ) -> Estimates:
-    """Read the files of keypoints and of 3D poses that an estimator names.
+    """Read the 2D keypoints and the 3D poses that another tool has saved to files for a video.
 
     Args:
-        video: The video of which the files are estimates.
-        header: The frames that are used. People are numbered within each of its shots.
-        estimator: The sources of the keypoints and of the poses.
+        video: The video that the files belong to.
+        header: The frames selected for processing, and the video's cuts. The numbering of the
+            people starts anew after each cut.
+        estimator: The settings that give the format and the path of each file.
         kinds: The estimates to read: "keypoints", "pose", or both.
 
     Returns:
-        The people in each file. The result is empty if the estimator names no file.
+        The people in each file, under the keys "keypoints" and "pose". A key is absent if the
+        settings name no file for it.
 
     Raises:
         InputError: A file is not valid, or does not fit the video.
@@ -57,23 +61,26 @@ def run_models(
     device: str,
     progress: Progress,
 ) -> Estimates:
-    """Run the user's pose models that an estimator names on a video (docs/own-model.md).
+    """Run the user's own pose models on a video, to get 2D keypoints, 3D poses or both.
 
-    A model that gives both the keypoints and the 3D poses runs only once.
+    A model that gives both the keypoints and the 3D poses runs only once. docs/own-model.md
+    describes how to write such a model.
 
     Args:
         video: A video file, a folder of images, or images in memory.
-        header: The frames that are used. People are numbered within each of its shots.
-        estimator: The sources of the keypoints and of the poses.
-        settings: The keys `frames` and `fps` are used.
-        tracks: The people whom flowpose's tracker has found. A model with the key `boxes` gets
-            their bounding boxes. Other models find the people themselves.
+        header: The frames selected for processing, and the video's cuts. The numbering of the
+            people starts anew after each cut.
+        estimator: The settings that name the model for the keypoints and the model for the poses.
+        settings: The video's settings, of which `frames` and `fps` are used.
+        tracks: The people whom flowpose's tracker has found. Their bounding boxes are passed to a
+            model if its setting `boxes` is true. Other models find the people themselves.
         chosen: The numbers of the tracked people whose boxes the models get.
-        device: Where a model with the key `gpu` runs: "cpu", "cuda" or "auto".
+        device: The device for models whose setting `gpu` is true: "cpu", "cuda" or "auto".
         progress: Shows the progress of the loop over the frames.
 
     Returns:
-        The output of the models. The result is empty if the estimator names no model.
+        The people that the models have found, under the keys "keypoints" and "pose". A key is
+        absent if the settings name no model for it.
 
     Raises:
         InputError: A model cannot be loaded, or its output is not valid.
@@ -104,16 +111,20 @@ def run_models(
 def complete_estimates(
     estimates: Mapping[str, People], estimator: EstimateSettings, tracks: People | None
 ) -> tuple[People, People | None]:
-    """Take the keypoints or the 3D poses from flowpose's tracker if they have no other source.
+    """Return the 2D keypoints and 3D poses, using flowpose's tracker for those not supplied.
+
+    A user can supply the keypoints, the poses, both or neither. The built-in tracker, which is
+    based on MediaPipe, provides the rest.
 
     Args:
-        estimates: The people from files, models or arrays, under "keypoints" and "pose".
-        estimator: The sources of the keypoints and of the poses.
+        estimates: What the user has supplied, under the keys "keypoints" and "pose". Either key may
+            be absent.
+        estimator: The settings that say where the 2D keypoints and the 3D poses come from.
         tracks: The people whom the tracker has found, or None if the tracker was not needed.
 
     Returns:
-        The keypoints and the poses. The poses are None for `pose: {format: none}`, which means that
-        they are to be lifted from the keypoints.
+        The keypoints and the poses of all people. The poses are None if the settings say `pose:
+        {format: none}`. The 3D poses are then predicted from the keypoints later.
     """
     tracked = {kind: tracks for kind in ESTIMATE_KINDS if tracks and not getattr(estimator, kind)}
     complete = {**tracked, **estimates}

@@ -79,9 +79,10 @@ def quantize_raft(raft: Network, pairs: Iterable[tuple[Frame, Frame]]) -> dict[s
 
 
 def _find_convolutions(module: nn.Module) -> dict[str, nn.Conv2d]:
-    """Find the convolutions of a module that should be quantised, and return them by name.
+    """Find the convolutions in a part of RAFT that are to be quantised, and return them by name.
 
-    The two layers that read or write the flow itself are left out, and stay in float32.
+    Two convolutions are left out and stay in float32: the one whose input is the current flow, and
+    the one that outputs the flow update.
     """
     return {
         name: layer
