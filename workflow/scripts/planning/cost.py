@@ -121,7 +121,7 @@ def describe_disk(
             unknown.append(name)
     lines = [
         f"{n_pairs:,} pairs of frames and their flows take about {format_size(n_bytes)}.",
-        f"Finetuned weights come on top, and a cache of up to {format_size(MAX_CACHE_BYTES)}.",
+        f"This excludes finetuned weights, and a cache of up to {format_size(MAX_CACHE_BYTES)}.",
         f"The disk has {format_size(measure_free(folder))} free.",
     ]
     if scratch:

@@ -102,7 +102,7 @@ def parse_selection(frames: FrameSettings | Keys | None) -> dict[str, Any]:
     keys = frames.model_dump(exclude_unset=True, exclude_none=True)
     for name in sorted(keys.keys() & {"count", "width", "max_side", "jpeg"}):
         remedy = "use frames.end" if name == "count" else "use max_side, outside frames"
-        check(False, f"frames.{name}", "only a Clip or a study can use this key", remedy)
+        check(False, f"frames.{name}", "only a Clip or a Snakemake study can use this key", remedy)
     return keys
 
 

@@ -104,7 +104,7 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
     size = np.median(measure_person_size(pose_2d[np.isfinite(distances).any(1)]))
     misfit = _summarise(distances) / size
     problem = f"these keypoints are {misfit:.1f} times the person's size away from the pose"
-    remedy = "are they of another video or person? The key person selects among several people"
+    remedy = "are they of another video or person? Choose the person with the setting `person`"
     check(misfit < _MAX_DISTANCE, where, problem, remedy)
 
 

@@ -92,7 +92,7 @@ class FrameSettings(Model):
         for one, other in ALTERNATIVES:
             if getattr(self, one) is not None and getattr(self, other) is not None:
                 both = f"{{{one}: {getattr(self, one)}, {other}: null}}"
-                problem = f"{other} is set, too; set one of them to null: frames={both}"
+                problem = f"cannot be combined with {other}; set one of them to null: frames={both}"
                 raise make_error([((one,), problem)])
         return self
 

@@ -159,7 +159,7 @@ def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
     """
     joints = joints[is_finite(joints[:, _PELVIS])]
     pelvis = joints[:, _PELVIS]
-    check(len(pelvis) > 0, where, "the pelvis is missing in every frame")
+    check(len(pelvis) > 0, where, "the pelvis is missing (NaN) in every frame; check this file")
     is_root_relative = float(np.abs(pelvis).max()) <= _ROOT_RELATIVE_TOLERANCE_M
     problem = "the pelvis is at the origin in all frames: the labels are relative to it"
     check(not is_root_relative, where, problem, "labels in world or camera coordinates are needed")
@@ -172,7 +172,7 @@ def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
     if _MIN_CAMERA_DEPTH_M <= z <= _MAX_CAMERA_DEPTH_M:
         return "camera"
     is_above_floor = _MIN_WORLD_HEIGHT_M <= z <= _MAX_WORLD_HEIGHT_M
-    problem = f"the pelvis is mostly at ({x:.3g}, {y:.3g}, {z:.3g})"
+    problem = f"the pelvis is mostly at ({x:.3g}, {y:.3g}, {z:.3g}) m, which is implausible"
     remedy = "it must be in the middle of the room, or a few metres in front of a camera"
     check(is_above_floor and np.hypot(x, y) <= _MAX_WORLD_RADIUS_M, where, problem, remedy)
     return "world"
@@ -193,8 +193,8 @@ def _read_labels_3d(
     where = f"{path}: {subject} {key}"
     joints = validate_joints(_get_action(actions, key, path, subject), (len(H36M_32), 3), where)
     actual = infer_coordinate_frame(joints, where)
-    problem = f"this key calls for {expected} coordinates, but the pelvis is in {actual} ones"
-    check(actual == expected, where, problem, "make the file again")
+    problem = f"this name implies {expected} coordinates, but the joints are in {actual} ones"
+    check(actual == expected, where, problem, "create the label file again from the raw data")
     return joints, expected
 
 
@@ -253,7 +253,9 @@ def read_subject(path: File, entry_name: str, subject: str) -> dict[str, object]
     """
     subjects = read_pickled(path, entry_name)
     where = f"{path}: {entry_name}"
-    check(isinstance(subjects, dict), where, "expected labels by subject and action")
+    check(
+        isinstance(subjects, dict), where, "expected a dictionary of labels by subject and action"
+    )
     available = ", ".join(map(str, subjects))
     problem = f"expected labels of subject {subject}, found those of {available}"
     check(isinstance(subjects.get(subject), dict), where, problem)
@@ -291,5 +293,6 @@ def validate_joints(
         InputError: The value is not a numeric array of this shape, or has no finite element.
     """
     joints = as_float_array(value, where, "frames", *frame_shape)
-    check(np.isfinite(joints).any(), where, "all joints are missing")
+    problem = "all joints are missing: every coordinate is NaN or infinite"
+    check(np.isfinite(joints).any(), where, problem, "download or create this file again")
     return joints

@@ -30,6 +30,7 @@ from flowpose.types.ground_truth import Labels
 
 _M_PER_MM = 1e-3
 _DIMENSIONS = {"joints_3d": 3, "joints_2d": 2}
+_ALL_MISSING = "all joints are missing: each is NaN, 0 or unlabelled (check how they were exported)"
 # Labels relative to the hips have about half of their joints behind the camera.
 _MIN_FRACTION_IN_FRONT = 0.9
 # The projected 3D labels have at least this correlation with the 2D labels.
@@ -71,7 +72,7 @@ def read_multiview(file: File, camera: str) -> Labels:
     world_mm = get_numbers(read_npz(file), file, "joints_world_mm", "frames", len(METRO_14), 3)
     world_mm = world_mm.astype(float)
     world_mm[(world_mm == 0).all(-1)] = np.nan
-    check(np.isfinite(world_mm).any(), source, "all joints are missing")
+    check(np.isfinite(world_mm).any(), source, _ALL_MISSING)
     return _project_to_camera(world_mm, file, camera, source)
 
 
@@ -100,8 +101,8 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
         time = np.array(content["time"], np.float64)
         origins = [content["bodies"][body]["translation"] for body in _OPENSIM_BODIES]
         joints = np.array(origins, np.float64).reshape(len(origins), len(time), 3).swapaxes(0, 1)
-    check(np.isfinite(joints).all(), f"{file}: translation", "some values are not finite")
-    check((np.diff(time) > 0).all(), f"{file}: time", "the times do not increase")
+    check(np.isfinite(joints).all(), f"{file}: translation", "some positions are not finite")
+    check((np.diff(time) > 0).all(), f"{file}: time", "the timestamps do not increase")
     world_mm = 1000 * convert_joints(joints, _OPENSIM_SKELETON, METRO_14)
     labels = _project_to_camera(world_mm, calibration, camera, str(file))
     video_start_s = make_camera_reader(calibration, camera)("start_s")
@@ -162,7 +163,7 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
     known = {name: np.full((*shape, n_axes), np.nan) for name, n_axes in _DIMENSIONS.items()}
     for name, values in points.items():
         known[name] = mask_points(values.astype(float), is_finite(values) & values.any(-1))
-        check(np.isfinite(known[name]).any(), sources[name], "all joints are missing")
+        check(np.isfinite(known[name]).any(), sources[name], _ALL_MISSING)
 
     joints_3d, joints_2d = known.values()
     remarks: tuple[str, ...] = ()
@@ -172,7 +173,7 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
         remedy = "are they fractions of the image? Multiply x by the video's width, y by its height"
         check(is_in_px, sources["joints_2d"], problem, remedy)
     else:
-        remarks = ("the truth has no joints_2d, so the flow is not scored at the joints",)
+        remarks = ("the ground truth has no joints_2d, so the flow is not scored at the joints",)
     if "joints_3d" in points:
         _check_camera_coordinates(joints_3d, joints_2d, skeleton, sources["joints_3d"])
     return Labels(sources[first], joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)
@@ -199,7 +200,8 @@ def _check_camera_coordinates(
     names the labels in the error message.
     """
     has_hips = is_finite(convert_joints(joints_3d, skeleton, METRO_14)[:, HIPS]).all(1)
-    check(has_hips.any(), where, "l_hip and r_hip are needed, as errors are relative to them")
+    problem = "no frame has labels for both l_hip and r_hip"
+    check(has_hips.any(), where, problem, "add them, as 3D errors are relative to the hips")
     remedy = "use the camera's coordinates: its centre is the origin, x is right, y down, z forward"
     in_front = joints_3d[..., 2] > 0
     fraction = in_front.sum() / is_finite(joints_3d).sum()

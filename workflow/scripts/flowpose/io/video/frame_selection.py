@@ -165,8 +165,8 @@ def warn_of_slow_motion(video: VideoInput, whole: FramesHeader) -> None:
     slowest, fastest = np.quantile(1 / np.diff(whole.time), [0.1, 0.9])
     if recorded and not slowest / _MAX_SPEED_FACTOR < recorded < fastest * _MAX_SPEED_FACTOR:
         message = (
-            "%s seems to be a %s: its tag says that it was recorded at %g Hz, but it plays at %.3g "
-            "Hz. If so, all times and speeds are wrong by that factor (for the true times, %s)"
+            "%s seems to be a %s: its metadata says that it was recorded at %g Hz, but it plays at "
+            "%.3g Hz. If so, all times and speeds are wrong by that factor (for the true times, %s)"
         )
         kind = "slow motion" if recorded > fastest else "time lapse"
         advice = advise_key("fps", int(recorded) if recorded % 1 == 0 else recorded)
@@ -186,7 +186,7 @@ def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
     """
     selected = f"{len(indices)} (one in {indices.step}, from frame {indices.start})"
     problem = f"the video has {format_count(n_frames, 'frame')}, and the settings select {selected}"
-    remedy = f"at least {MIN_FRAMES} are needed: check the start, the end and the step"
+    remedy = f"at least {MIN_FRAMES} are needed: check the settings start, end and step"
     check(len(indices) >= MIN_FRAMES, video, problem, remedy)
 
 
