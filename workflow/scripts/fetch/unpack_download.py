@@ -1,4 +1,4 @@
-"""Unpack a single file or folder from a download that has already been fetched."""
+"""Snakemake script: unpack one file or folder from downloaded data, such as a zip archive."""
 
 from pathlib import Path
 

@@ -1,4 +1,9 @@
-"""Draw cycles.png: a flow before and after the paper's finetuning, and its error per cycle."""
+"""Snakemake script: draw cycles.png, which shows how finetuning changes the optical flow.
+
+The method of Arko et al. (BMVC 2022) alternates between finetuning the flow network and refining
+the pose. One such iteration is a cycle. The figure shows an example flow before and after the
+finetuning, and plots the flow's error after each cycle.
+"""
 
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.viz.cycles_figure import draw_cycles

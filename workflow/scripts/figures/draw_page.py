@@ -1,6 +1,7 @@
-"""Write the web page or the overlay video of one method in one video sequence.
+"""Snakemake script: show one method's results for one video, as a web page or as a video.
 
-The rules `draw_page` and `draw_overlay` share this script. The output's suffix tells them apart.
+If the output file ends in `.html`, the script writes the web page (rule `draw_page`). For any other
+suffix, it writes a copy of the video with the estimated pose drawn on it (rule `draw_overlay`).
 """
 
 from contextlib import ExitStack

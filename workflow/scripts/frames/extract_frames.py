@@ -1,7 +1,7 @@
-"""Decode, crop and scale the selected frames of a video, and save them as frames.h5.
+"""Snakemake script: decode, crop and scale a video's frames, and save them in an HDF5 file.
 
-The frame size is also written to a small text file, from which Snakemake estimates the memory of
-later jobs without opening the HDF5 file.
+The config selects the frames to use. The script also writes their width and height to a small text
+file. This lets Snakemake estimate how much memory later jobs need, without opening the HDF5 file.
 """
 
 from flowpose.io.storage.atomic import write_text

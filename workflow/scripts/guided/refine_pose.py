@@ -1,8 +1,9 @@
-"""Script of the rule `refine_pose`: refine one person's 3D pose with the guided method.
+"""Snakemake script: refine one person's 3D pose so that it agrees with the optical flow.
 
-The script reads the initial 3D pose, the 2D keypoints and, unless the sparse flow at the joints is
-used, the dense optical flow. It repairs and refines the pose, logs the terms of the energy, and
-writes the result to an HDF5 file.
+The inputs are the initial 3D pose, the 2D keypoints and the optical flow. The flow is either dense
+or measured only at the joints. The script repairs gross errors such as left/right swaps, and then
+optimises the pose by least squares. It logs each term of the objective function, and writes the
+refined pose to an HDF5 file.
 """
 
 from contextlib import nullcontext

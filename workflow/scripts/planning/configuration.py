@@ -132,7 +132,10 @@ class Download(Model):
 
     @model_validator(mode="after")
     def _check_combination(self) -> Self:
-        """Reject a combination of keys that does not describe exactly one download."""
+        """Check that the keys of a download form a valid combination, and raise an error if not.
+
+        For example, `url` with `sha256` is valid, but `url` with `folder` is not.
+        """
         keys = set(self.model_dump(exclude_none=True))
         whole = ({"url"}, {"url", "sha256"}, {"requirement", "sha256"}, {"gdrive"}, {"folder"})
         is_from_archive = {"file", "sha256"} < keys <= {"file", "sha256", "url", "requirement"}
@@ -178,10 +181,11 @@ class Human36m(Model):
     """`true` leaves out three recordings of S9 whose labels are shifted."""
 
     def locate_raw(self) -> dict[str, str]:
-        """Find the folder or archive with the original 3D joint positions of each subject.
+        """Find the folder or archive with Human3.6M's original 3D joint positions for each subject.
 
         Returns:
-            A path for each subject under the key `raw`, such as "S9".
+            The paths by subject name, such as "S9". Only the subjects listed in the setting `raw`
+            are included.
         """
         return {subject: locate_raw_positions(path) for subject, path in self.raw.items()}
 
@@ -200,10 +204,11 @@ class ThreeDpw(Model):
 
 
 class SequenceSettings(VideoSettings):
-    """The settings that a config can set for all sequences, and override for a single one.
+    """The settings that a config can define for all videos, and override for a single video.
 
-    A sequence is one person in one video. In addition to the inherited settings of the video, these
-    settings define the pose estimators, and say which estimator a moving crop follows.
+    The base class says how a video is read, cropped and scaled. This class adds `estimators`, which
+    defines the pose estimators, and `follow`, which selects the estimator whose keypoints are used
+    to crop the video around the person.
     """
 
     estimators: dict[PartName, EstimateSettings] = {}
@@ -217,9 +222,10 @@ class SequenceSettings(VideoSettings):
 
 
 class SequenceEntry(SequenceSettings):
-    """One entry under the config key `sequences`: a video, its ground truth and its own settings.
+    """The config's entry for one person in one video: the video's path, ground truth and settings.
 
-    Any setting that the entry has overrides the value at the top level of the config.
+    These entries are in the section `sequences`. A setting in an entry overrides the config's
+    global value, for this entry only.
     """
 
     video: FilePath
@@ -238,11 +244,12 @@ class SequenceEntry(SequenceSettings):
     """The action's name, for tables and for `{action}` in paths."""
 
     def list_replaced_keys(self) -> set[str]:
-        """List the top-level config keys that this sequence overrides with its own values.
+        """List the config's global settings that this video's entry overrides with its own values.
 
         Returns:
-            Dotted keys, such as `crop` or `frames.step`. Setting one of two keys that exclude each
-            other, such as `frames.step` and `frames.rate`, overrides both.
+            The names of the settings, such as `crop` or `frames.step`. Some settings are
+            alternatives, such as `frames.step` and `frames.rate`. If the entry sets one of them,
+            both are listed.
         """
         frames = set(self.frames.model_fields_set)
         for pair in ALTERNATIVES:
@@ -253,10 +260,11 @@ class SequenceEntry(SequenceSettings):
 
 
 class MethodEntry(Model):
-    """One entry under the config key `methods`: an algorithm, and the presets that it uses.
+    """One item of the config's list `methods`: an algorithm to run, and its settings.
 
-    A preset is a named group of settings, such as `raft` under `flows`. If keys have lists as
-    values, the entry stands for a grid, with one method for each combination of the values.
+    The settings are selected by name. For example, `flow: raft` selects the group of settings (the
+    preset) that the config defines under `flows.raft`. A list of values gives one method for each
+    value, and several lists give all combinations.
     """
 
     algorithm: Names
@@ -383,9 +391,10 @@ class Config(SequenceSettings):
 
     @classmethod
     def names_videos(cls, values: Mapping[str, Any]) -> bool:
-        """Tell whether a user's config names its own videos or data set.
+        """Tell whether a user's config specifies any input videos or a data set.
 
-        If it does not, the workflow applies the user's keys on top of the demo's config.
+        If it specifies none, the workflow runs on the bundled demo, with the user's settings
+        applied.
 
         Args:
             values: The keys as the user wrote them, before validation.
@@ -421,11 +430,21 @@ class Config(SequenceSettings):
 
     @property
     def folder(self) -> str:
-        """The folder for this config's results, `<results>/<dataset>`, such as `results/demo`."""
+        """The output folder of the workflow, such as `results/demo`.
+
+        It is made of the values of the config keys `results` and `dataset`.
+        """
         return os.path.normpath(f"{self.results}/{self.dataset}")
 
     def _find_unused_in_benchmark(self) -> dict[str, str]:
-        """Map each config key that has no effect on Human3.6M or 3DPW to a message saying why."""
+        """Find the config keys that are ignored if the config uses the data set Human3.6M or 3DPW.
+
+        For example, `focal_length` is ignored, because these data sets come with their own
+        calibration.
+
+        Returns:
+            For each such key, the error message to show if the user has set it.
+        """
         unused = {}
         if self.human36m or self.threedpw:
             names = ["intrinsics", "focal_length"]
@@ -442,22 +461,27 @@ class Config(SequenceSettings):
         return unused
 
     def _find_replaced_by_sequences(self) -> dict[str, str]:
-        """Map each top-level key that all sequences override to a message that it has no effect."""
+        """Find the global config keys that have no effect, because every video overrides them.
+
+        Returns:
+            For each such key, the error message to show if the user has set it.
+        """
         own = [entry.list_replaced_keys() for entry in self.sequences.values()]
         names = set.intersection(*own) if own else ()
         return dict.fromkeys(names, "no effect, as every sequence sets its own value")
 
     def list_estimators(self) -> list[str]:
-        """List the names of all pose estimators, defined at the top level or in any sequence."""
+        """List the names of all pose estimators in the config, whether global or for one video."""
         owners = (self, *self.sequences.values())
         return list(dict.fromkeys(name for owner in owners for name in owner.estimators))
 
     def settings_for(self, entry: Mapping[str, Any]) -> SequenceSettings:
-        """Compute the effective settings of a sequence, by applying its own keys to the config's.
+        """Return the settings for one video: the global settings with the video's overrides.
 
         Args:
-            entry: The keys that the sequence sets itself. Keys that are no settings, such as
-                `video`, are ignored.
+            entry: The video's entry in the config section `sequences`. Only its processing
+                settings, such as `crop`, are used. Other keys, such as the path `video`, are
+                ignored.
 
         Returns:
             The validated settings.
@@ -467,13 +491,17 @@ class Config(SequenceSettings):
 
     @cached_property
     def _shared_settings(self) -> SequenceSettings:
-        """The settings of sequences without overrides, cached because there may be thousands."""
+        """The settings for every video that overrides none of the config's global settings.
+
+        They are validated once and cached, because a config may list thousands of videos.
+        """
         return self._combine({})
 
     def _combine(self, own: Mapping[str, Any]) -> SequenceSettings:
-        """Merge a sequence's own settings into the config's settings, and validate the result.
+        """Apply one video's overrides, `own`, to the global settings, and validate the result.
 
-        An estimator that the sequence redefines is replaced as a whole, not merged key by key.
+        Nested settings are merged key by key. The exception is a pose estimator: if `own` defines
+        one, it completely replaces the global estimator of the same name.
         """
         shared = self.model_dump(include=set(SequenceSettings.model_fields))
         estimators = {"estimators": shared["estimators"] | own.get("estimators", {})}
@@ -490,13 +518,15 @@ class Config(SequenceSettings):
 
 
 def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Add the defaults and built-in presets to a user's config, and list its videos as sequences.
+    """Complete a user's config with the default settings, and give each video its own entry.
 
-    A folder under `videos`, or a table under `sequences`, is expanded into a dictionary under
-    `sequences`. The result is not yet validated.
+    The user may specify the videos as a folder (key `videos`) or as the path of a table (key
+    `sequences`). Either is expanded into a dictionary with one entry per video, which is stored
+    under `sequences`. The returned config is not yet validated.
 
     Raises:
-        InputError: The config names videos in more than one way, or the videos cannot be listed.
+        InputError: The config has conflicting inputs, such as both `videos` and `human36m`, or the
+            folder or table cannot be read.
     """
     # `human36m: {}` is valid: all its keys have defaults.
     sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
@@ -523,17 +553,17 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def locate_demo_files(values: Any, home: Path) -> Any:
-    """Make the paths of the demo's files absolute, if Snakemake runs outside flowpose's folder.
+    """Rewrite a config's paths to the bundled demo files, so that they work from any directory.
 
-    Paths that begin with `resources/demo/` are changed only if the working directory has no such
-    folder.
+    Each path that begins with `resources/demo/` gets the prefix `home`. If the working directory
+    has its own folder `resources/demo`, no path is changed.
 
     Args:
         values: A config before validation, or any value nested in it.
         home: The root folder of flowpose's repository.
 
     Returns:
-        A copy of `values`, with `home` put before those paths.
+        A copy of `values`, with the rewritten paths.
     """
     if isinstance(values, Mapping):
         return {name: locate_demo_files(value, home) for name, value in values.items()}

@@ -70,7 +70,9 @@ def flow_job_mb(
 
 
 def fusion_mb(shape: tuple[int, int], threads: int) -> int:
-    """Estimate the extra memory for the guided method's fusion, which merges candidate flows.
+    """Estimate the memory that a job needs to merge several optical flow estimates into one.
+
+    A small network does this merging (fusion) pixel by pixel, on image crops around the person.
 
     Args:
         shape: The height and the width of the crops around the person, in px.
@@ -110,9 +112,10 @@ def finetuning_job_mb(
 
 
 def has_compiled_raft(results: str) -> bool:
-    """Tell whether the cache in the folder `results` already holds RAFT compiled to int8.
+    """Tell whether an int8-quantised copy of the flow network RAFT is cached below `results`.
 
-    Small files in the cache are ignored: they only record why int8 could not be used.
+    Only cache files above 100 kB count. Smaller ones hold no network, but only the reason why the
+    quantisation was rejected.
     """
     return any(path.stat().st_size > 100_000 for path in Path(results).glob(".cache/int8/*.zip"))
 
@@ -142,10 +145,16 @@ def read_shape(images: str) -> tuple[int, int]:
 
 
 def locate_size(images: str) -> str:
-    """Return the path of the hidden text file that records the frame size of a frames.h5 file."""
+    """Return the path of the text file that stores the width and height of a video's frames.
+
+    `images` is the HDF5 file with the frames. For example, `a/frames.h5` gives `a/.frames.size`.
+    """
     return str(Path(images).with_name(f".{Path(images).stem}.size"))
 
 
 def _is_fast(flow: FlowSettings, finetuning: FinetuningSettings | None) -> bool:
-    """Tell whether RAFT is finetuned in the fast mode, that is, in a window around the person."""
+    """Tell whether the settings select the fast mode of finetuning the flow network RAFT.
+
+    This mode trains on an image region around the person instead of on whole frames.
+    """
     return flow.kind.is_optimised and finetuning is not None and finetuning.mode == "fast"

@@ -15,10 +15,11 @@ from planning.gpus import has_gpu
 
 
 class Shards:
-    """The division of a data set's videos into shards, each of which is one Snakemake job.
+    """Plans the Snakemake jobs that extract poses and optical flow from a large set of videos.
 
-    The videos come from the config section `extract`. They are listed only when a rule needs them,
-    so an instance can also be created for a config without that section.
+    The videos are divided into groups, called shards, and each shard is processed by one job. The
+    settings are in the section `extract` of the config. That section is read only on first use, so
+    the constructor also accepts a config without it.
 
     Args:
         config: The validated config.
@@ -34,18 +35,25 @@ class Shards:
 
     @cached_property
     def keys(self) -> ShardSettings:
-        """The validated settings of the config section `extract`; an InputError if it is absent."""
+        """The settings for processing a data set of videos, from the config's section `extract`.
+
+        Raises:
+            InputError: The section is missing or invalid.
+        """
         check(self._section, "config", "the section extract is missing", "see docs/data-set.md")
         return ShardSettings.parse(self._section, "extract.")
 
     @cached_property
     def data(self) -> ClipCollection:
-        """The collection of the data set's video clips, with their class labels."""
+        """The video clips of the data set to process, with the action class of each clip."""
         return ClipCollection.from_section(self.keys)
 
     @cached_property
     def unfinished(self) -> list[int]:
-        """The indices of the shards with a video whose results are missing, outdated or damaged."""
+        """The indices of the shards (groups of videos, one per job) that still have to be run.
+
+        A shard has to be run if the results of any of its videos are missing, outdated or damaged.
+        """
         with exit_on_input_error():
             data, n_shards = self.data, self.keys.shards
 
@@ -57,26 +65,32 @@ class Shards:
 
     @property
     def gpus(self) -> int:
-        """The number of GPUs that a shard's job requests: 1 for a large network on a GPU, or 0."""
+        """The number of GPUs to request for each job that processes a group of videos: 0 or 1.
+
+        It is 1 if a GPU is to be used and the settings select a network that can run on it, such as
+        RAFT.
+        """
         device = self._section.get("device", self._device)
         return int(self.keys.has_other_network and has_gpu(device, uses_conda=self._uses_conda))
 
     @property
     def environment(self) -> str:
-        """The name of the conda environment in envs/ in which the shards' jobs run.
+        """The name of the conda environment for the jobs that process a data set's videos.
 
-        The environment `detectors` includes PyTorch, so it also serves flow networks and pose
-        models.
+        It is "ptlflow" if the flow network comes from the library PTLFlow. It is "detectors" if any
+        other network needs PyTorch, and "base" in all remaining cases.
         """
         if "ptlflow:" in str(self.keys.flow):
             return "ptlflow"
         return "detectors" if self.keys.has_other_network else "base"
 
     def prepare(self) -> None:
-        """Check the settings and download the flow network's weights before any shard starts.
+        """Check the settings and download the flow network's weights before any parallel job runs.
 
-        A mistake is then reported once, instead of failing every shard. Nothing is done with conda,
-        or if the config has no section `extract`.
+        An invalid setting is then reported once, and not by every job. The method does nothing if
+        the config has no section `extract`, which defines these jobs. It also does nothing if the
+        jobs run in conda environments, because Snakemake's own environment then lacks the necessary
+        packages.
 
         Raises:
             FlowposeError: A setting is invalid, a file is missing, the download fails, or the

@@ -1,7 +1,8 @@
-"""Score a sequence's ground-truth flow as if it were an estimate.
+"""Snakemake script: compute the flow metrics for the ground-truth optical flow of one video.
 
-The result shows the best value that each flow metric can realistically reach. For example, even the
-true flow has an error at the joints.
+The result is a reference for the estimated flows, because some metrics are not 0 even for a perfect
+flow. For example, a joint lies inside the body, so it does not move exactly like the surface that
+the flow describes.
 """
 
 from dataclasses import replace

@@ -61,7 +61,7 @@ def parse_skeleton(skeleton: SkeletonLike, name: str) -> Skeleton:
 
 
 def parse_source(video: File | ArrayLike, fps: float | None, rotate: int = 0) -> Snapshot:
-    """Open the argument `video` of an API function, which is a path or an array of frames.
+    """Turn the user's `video` argument, a path or an array of frames, into a readable video.
 
     Args:
         video: The path of a video file or of a folder of images, or RGB or grey frames. Frames are
@@ -70,7 +70,8 @@ def parse_source(video: File | ArrayLike, fps: float | None, rotate: int = 0) ->
         rotate: The clockwise rotation to apply to the video, in degrees.
 
     Returns:
-        The video with a hash of its content, so that a later change of the file is noticed.
+        A reference to the video, with a hash of its content. The hash makes it possible to detect
+        that the file has changed before it is read again.
 
     Raises:
         InputError: The frames have a wrong shape or range of values, or their rate is missing.

@@ -101,14 +101,16 @@ class _Animation:
     rotations: Mapping[str, Rotation]
 
     def compute_errors(self, joints: Points3D) -> Float[np.ndarray, "T 14"]:
-        """Measure how far the rigid skeleton's joints are from the pose that it was fitted to.
+        """Measure how far the BVH skeleton's joints are from the 3D joints that it was fitted to.
+
+        The two differ mainly because the BVH skeleton has constant bone lengths.
 
         Args:
-            joints: The fitted pose in m, shape (T, J, 3). Its first 14 joints are those of
-                METRO_14.
+            joints: The target positions of the fit in m, shape (T, J, 3). Only the first 14 joints
+                (the body without the feet) are compared.
 
         Returns:
-            The distance of each of these joints from its forward kinematics in m, shape (T, 14).
+            The distance for each frame and joint in m, shape (T, 14).
         """
         positions = {"Hips": self.root_trajectory}
         for node in self.nodes[1:]:

@@ -62,7 +62,18 @@ def _encode_denseflow(values: Float[np.ndarray, "H W"], bound: float) -> bytes:
 def _encode(
     flow: Flow, t: int, header: FramesHeader, file_format: str, bound: float
 ) -> dict[str, bytes]:
-    """Encode the flow of frame pair t in the given format, and return the bytes by file name."""
+    """Encode the optical flow from frame t to frame t + 1 as the contents of one or two files.
+
+    Args:
+        flow: The flow in pixels, shape (H, W, 2).
+        t: The index of the first frame among the exported frames.
+        header: Provides the frames' numbers in the video, for the file names.
+        file_format: "flo" or "kitti" for one file, or "denseflow" for two JPEGs (x and y).
+        bound: For denseflow only: the flow is clipped to ±`bound` pixels.
+
+    Returns:
+        The bytes of each file, by its name.
+    """
     if file_format == "denseflow":
         return {
             f"flow_{axis}_{t:05}.jpg": _encode_denseflow(flow[..., n], bound)

@@ -26,18 +26,21 @@ from flowpose.people.person import Person
 def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHeader) -> None:
     """Write the COCO keypoints of all people in one video to an npz file, in MMAction2's layout.
 
-    The array `keypoint` has the shape (M, T, 17, 2), for M person slots, in pixels of the original
-    video. Most models read only the first one or two slots. So each person takes the first slot
-    that is free while they are in the video, and people who never overlap in time share a slot. A
-    video without people has one slot of zeros. An unknown keypoint has the `keypoint_score` 0.
+    The file has these arrays, for T frames and M slots. A slot holds one person at a time:
 
-    The file also has `track_id` (the person's number in each slot and frame), `sure` (false if the
-    slot is empty or its track may not be a person) and `img_shape`.
+    * `keypoint`, shape (M, T, 17, 2): the positions in pixels of the original video.
+    * `keypoint_score`, shape (M, T, 17): the confidences; 0 for an unknown keypoint.
+    * `track_id`, shape (M, T): the number of the person in the slot; 0 if the slot is empty.
+    * `sure`, shape (M, T): false if the slot is empty, or if the detection may be a false positive.
+    * `img_shape`: the height and width of the video.
+
+    Most action classifiers read only the first one or two slots. So each person gets the first slot
+    that is free for as long as they are in the video. A video without people has one slot of zeros.
 
     Args:
         path: The npz file to create or replace.
         people: The people by their numbers, the most prominent first.
-        header: The T frames of the video for which keypoints are written.
+        header: The numbers of the T frames, and the size of the video.
     """
     n_frames, placed = len(header.index), []
     numbers = [np.zeros(n_frames, np.int32)]
@@ -63,11 +66,13 @@ def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHead
 
 
 def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray, "_ 17 3"]]:
-    """Interpolate a person's COCO keypoints at those video frames that their pose covers.
+    """Interpolate a person's 17 COCO keypoints linearly in time, at the given frame numbers.
+
+    Frames before the person appears or after they disappear are left out.
 
     Returns:
-        The slice of `frames` that the pose covers, and x, y and the confidence of each keypoint in
-        these frames. All three values are NaN for an unknown keypoint.
+        The slice of `frames` that was used, and an array with x, y (px) and the confidence of each
+        keypoint in those frames. All three values are NaN for an unknown keypoint.
     """
     used = person.header.frame_range
     # If only every n-th frame was processed, the last one also covers the n - 1 frames after it.
@@ -126,7 +131,11 @@ class _PortablePickler(pickle.Pickler):
     """
 
     def reducer_override(self, value: Any) -> Any:
-        """Pickle arrays through the public `np.ndarray`, and all other objects as usual."""
+        """Pickle a NumPy array so that both NumPy 1 and NumPy 2 can load it.
+
+        The pickle refers to the class `np.ndarray`, and not to one of NumPy's private modules.
+        Other objects are pickled as usual.
+        """
         if isinstance(value, np.ndarray):
             state = value.__reduce__()[2]
             return np.ndarray, (0,), state

@@ -178,7 +178,11 @@ def _add_context(
 
 
 def _summarise(image: RgbImage) -> _Frame:
-    """Reduce an image to the thumbnail, colour grid and detail variance for cut detection."""
+    """Compute the features of one video frame that are used to detect cuts.
+
+    They are a thumbnail, the mean colours on a 16 x 12 grid, and a measure of sharpness (the
+    variance of the high-pass filtered thumbnail).
+    """
     thumbnail = cv2.resize(image, _THUMBNAIL_PX, interpolation=cv2.INTER_AREA)
     variance = float(np.mean(_extract_details(thumbnail) ** 2))
     return _Frame(thumbnail, _average_colours(thumbnail), variance)
@@ -263,9 +267,9 @@ def _subtract_colours(first: _Frame, second: _Frame) -> Float[np.ndarray, "2 12 
     """Compute the colour change from one frame to the next, with and without motion compensation.
 
     Returns:
-        Two differences of the blurred thumbnails on the 16 x 12 grid, second frame minus first. For
-        element 0, the second frame is warped onto the first by optical flow. For element 1, it is
-        not warped.
+        Two RGB difference images (`second` minus `first`), blurred and scaled down to 16 x 12
+        pixels. For element 0, `second` is warped onto `first` by optical flow before the
+        subtraction. Element 1 is the plain difference.
     """
     a, b = (cv2.GaussianBlur(frame.thumbnail, (0, 0), _BLUR_SIGMA_PX) for frame in (first, second))
     aligned = warp(b, search_flow(a, b))
@@ -278,11 +282,11 @@ def _difference(first: _Frame, second: _Frame) -> float:
 
 
 def _correlate_start(frames: Sequence[_Frame]) -> float:
-    """Measure how well neighbouring frames correlate at the start of a list of frames.
+    """Return the correlation of the first two consecutive frames in a list that are not duplicates.
 
-    This is the baseline against which a possible cut is judged. Some videos repeat frames, so the
-    result is the correlation of the first pair that differs. It is 1 if none of the first six pairs
-    differs.
+    The cut detection uses this as the normal similarity of neighbouring frames, against which it
+    compares the similarity across a suspected cut. Duplicates are skipped because some videos
+    repeat frames. The result is 1 if the first seven frames all look the same.
     """
     correlations = (_correlate(*pair) for pair in pairwise(frames[: _MAX_REPEATS + 1]))
     return next((value for value in correlations if value < 1), 1.0)
@@ -291,9 +295,9 @@ def _correlate_start(frames: Sequence[_Frame]) -> float:
 def _correlate(first: _Frame, second: _Frame) -> float:
     """Measure how similar the content of two frames is, regardless of motion and contrast.
 
-    The thumbnails are given equal contrast, aligned by optical flow and high-pass filtered. The
-    result is their normalised correlation: near 1 for the same scene, and low for unrelated ones.
-    Frames with almost equal colours give exactly 1.
+    Small copies of the two frames are scaled to equal contrast, aligned by optical flow and
+    high-pass filtered. The result is their normalised correlation: near 1 for the same scene, and
+    low for unrelated ones. Frames with almost equal colours give exactly 1.
     """
     if _difference(first, second) < _MIN_DIFFERENCE:
         return 1.0
@@ -306,10 +310,11 @@ def _correlate(first: _Frame, second: _Frame) -> float:
 
 
 def _set_contrast(frame: _Frame, contrast: float) -> RgbImage:
-    """Rescale a frame's thumbnail to a mean of 128 and a standard deviation of `contrast`.
+    """Return a frame's thumbnail with a normalised brightness and contrast.
 
-    The standard deviation is that of the coarse colour grid. The gain is limited, so that noise in
-    a nearly blank frame is not blown up.
+    The mean becomes 128. The contrast, measured as the standard deviation of a 16 x 12 pixel copy
+    of the image, becomes `contrast`. It is raised at most tenfold, so as not to amplify the noise
+    of a nearly blank frame.
     """
     gain = min(contrast / max(frame.colours.std(), 1), _MAX_GAIN)
     return (128 + gain * (frame.thumbnail - frame.colours.mean())).clip(0, 255).astype(np.uint8)

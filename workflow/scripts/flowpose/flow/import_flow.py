@@ -53,11 +53,13 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
 
 
 def check_flow_size(flow: Flow, header: FramesHeader, where: str) -> None:
-    """Check that a given flow has the size of the original video or of the processed frames.
+    """Check that a user's optical flow has one of the two accepted resolutions.
+
+    It must have the size of either the original video or the cropped and scaled frames.
 
     Args:
         flow: A flow field, shape (h, w, 2).
-        header: Has the size of the video, and that of the frames after cropping and scaling.
+        header: The metadata of the frames, which provides both sizes.
         where: The file or the argument that the flow came from, for the message.
 
     Raises:

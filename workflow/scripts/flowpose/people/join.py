@@ -1,7 +1,7 @@
-"""Combine one person's 2D keypoints and 3D poses into the initial estimate that a method refines.
+"""Combine one person's 2D keypoints and 3D poses into the input of the pose refinement.
 
-This step, also called the join, comes between the sources of estimates and the refinement. Later
-steps do not know which tools the keypoints and the poses came from.
+The keypoints and the poses may come from different tools. This step, called the join, merges them
+into one `InitialEstimate`, so that later steps do not depend on those tools.
 """
 
 import logging
@@ -42,11 +42,11 @@ def assemble_estimates(
     calibrated_size: Size | None = None,
     progress: Progress = iter,
 ) -> InitialEstimate:
-    """Build one person's initial estimate from the 2D keypoints and 3D poses of all people.
+    """Select one person from the detections in a video, and prepare their pose for refinement.
 
-    The function selects the person among the keypoints, finds the 3D poses that overlap them,
-    places the pose in front of the camera, and checks that the result is plausible. It then adds
-    the feet, the optical flow at the keypoints, and information about the person's track.
+    The person's 2D keypoints are matched with the corresponding 3D poses. These poses are converted
+    to camera coordinates and checked for plausibility. Then heels and toes are added, and the
+    optical flow at the keypoints is measured.
 
     Args:
         keypoints: The 2D keypoints of all people. Their numbering defines who is person 1, 2 and so
@@ -57,8 +57,8 @@ def assemble_estimates(
             the camera. `fps` is needed to read a folder of images. `height` and `rotate` only
             affect warnings.
         header: The numbers, the timestamps and the crop of the frames selected for processing.
-        video: The video, in which the optical flow at the keypoints is measured. Without it, the
-            result has such a flow only if flowpose's tracker has already measured it.
+        video: The video, in which the optical flow at the keypoints is measured. It is not read if
+            `keypoints` already includes that flow.
         calibrated_size: The width and height in px for which `intrinsics` were calibrated, if
             known. If the video has another size, the intrinsics are ignored with a warning.
         progress: Shows the progress of measuring the optical flow.
@@ -84,7 +84,11 @@ def assemble_estimates(
 
     @cache
     def measure_flow() -> SparseFlow | None:
-        """Get the optical flow at the keypoints from the tracker, or measure it in the video."""
+        """Return the optical flow at the person's keypoints, and the motion of the background.
+
+        If both were already measured while the person was tracked, they are reused. If not, they
+        are measured in the video. The result is None if there is no video either.
+        """
         flow = person.select_flow(selected.detected_joints(), header)
         if flow or video is None:
             return flow
@@ -107,7 +111,11 @@ def assemble_estimates(
 
 
 def _count_people_in_shot(everybody: People, person: People) -> int:
-    """Count a person and the other people in the same shot, leaving out the other spectators."""
+    """Count the people in the shot (the part of the video between two cuts) that shows `person`.
+
+    `person` is always counted. Other people are not counted if they are spectators, that is, small
+    in the image and hardly moving.
+    """
     number, shot = int(person.numbers[0]), person.header.video.find_shot(person.span.start)
     is_elsewhere = (everybody.frames < shot.start) | (everybody.frames >= shot.stop)
     # A model that runs in the tracker's boxes has rows only for the chosen people. So start from
@@ -117,10 +125,10 @@ def _count_people_in_shot(everybody: People, person: People) -> int:
 
 
 def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) -> None:
-    """Warn if the tracker has low confidence in a person's poses, and name the likely cause.
+    """Log a warning if a person's estimated poses are likely to be unreliable.
 
-    The cause is either that the shoulders are outside the image in most frames, or that the track
-    may be an animal or an object.
+    There are two possible warnings. One says that the shoulders seem to be outside the image in
+    most frames. The other says that the tracked person may be a false detection, such as an animal.
     """
     joints, size = header.crop.to_video(pose.joints_2d), header.video.size
     is_cut_off = find_cut_off_trunks(joints, track.scores, size) & pose.estimated
@@ -138,17 +146,23 @@ def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) ->
 def _describe_track(
     everybody: People, person: People, poses: People | None, header: FramesHeader
 ) -> TrackInfo:
-    """Collect a person's number, ID, per-frame scores and face keypoints for reports and exports.
+    """Collect the metadata about one tracked person that reports and exports need.
+
+    This includes the person's number, the detection score in each frame, and the face keypoints.
 
     Args:
         everybody: The keypoints of all people, used to count the others.
         person: The keypoints of this person.
         poses: The 3D poses of this person. Their scores are used if the keypoints have none.
-        header: The frames for which scores and face keypoints are returned.
+        header: Specifies the frames for which scores and face keypoints are returned.
     """
 
     def spread(people: People, values: np.ndarray) -> np.ndarray:
-        """Rearrange values from one per row to one per selected frame, with 0 in the gaps."""
+        """Expand a person's per-detection values to an array with one entry per processed frame.
+
+        `values` has one entry for each frame in `people.frames`. Frames without a detection get 0,
+        and so do NaN values.
+        """
         result = np.zeros((len(header.index), *values.shape[1:]), np.float32)
         result[np.isin(header.index, people.frames)] = values[np.isin(people.frames, header.index)]
         return np.nan_to_num(result)
@@ -171,10 +185,11 @@ def _describe_track(
 def _add_intrinsics(
     header: FramesHeader, settings: VideoSettings, calibrated_size: Size | None
 ) -> FramesHeader:
-    """Return a copy of the frames' header with the focal length or intrinsics that the user set.
+    """Return a copy of the video's metadata, `header`, with the user's camera calibration added.
 
-    Intrinsics that were calibrated for another image size than the video's (`calibrated_size`, px)
-    are ignored with a warning.
+    The focal length or the full intrinsics come from `settings`. `calibrated_size` is the image
+    size in px for which the intrinsics were calibrated, if known. If it differs from the video's
+    size, the intrinsics are ignored with a warning.
     """
     video = header.video
     if any(video.bars):

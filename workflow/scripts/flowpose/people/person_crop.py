@@ -115,14 +115,14 @@ def find_person_box(person: People, used: range, whole: FramesHeader) -> Box:
 def _find_keyframe_boxes(
     person: People, used: range, whole: FramesHeader, keyframe_times: Values
 ) -> Float[np.ndarray, "n 4"]:
-    """Find, for each keyframe of a moving crop, a box that contains the person around that time.
+    """Find a bounding box around a person at each of the `keyframe_times` (s).
 
-    Each box covers the time from the previous keyframe to the next. Where the person was not found,
-    the box is interpolated.
+    A crop that follows the person is later interpolated between these boxes. Each box contains the
+    person's keypoints from 0.5 s before its time to 0.5 s after it. If the person was not detected
+    in that interval, the box is interpolated from its neighbours.
 
     Returns:
-        Left, top, right and bottom in px of the original video, with one row for each of the
-        `keyframe_times` (s).
+        Left, top, right and bottom of each box in px of the original video, shape (n, 4).
     """
     person_times = whole.time.take(person.frames, mode="clip")
     used_times = whole.time[used]
@@ -141,19 +141,23 @@ def _find_keyframe_boxes(
 
 
 def _find_near(sorted_times: Values, time: float) -> slice:
-    """Return the slice of `sorted_times` (s) within two keyframe intervals (1 s) of `time`."""
+    """Return the slice of `sorted_times` that lies within 1 s of `time`. Times are in seconds."""
     reach = 2 * _KEYFRAME_INTERVAL_S
     first = np.searchsorted(sorted_times, time - reach, "left")
     return slice(first, np.searchsorted(sorted_times, time + reach, "right"))
 
 
 def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.ndarray, "n 2"]:
-    """Enlarge the boxes of a moving crop to one aspect ratio and a slowly changing size.
+    """Choose the box sizes of a crop that follows a person, so that its zoom changes smoothly.
+
+    All boxes get the same aspect ratio, and none is smaller than required.
 
     Args:
-        required: The width and height that each keyframe needs at least, in px, shape (n, 2).
-        max_side: The longer side of the output frames in px. The boxes are enlarged to this size,
-            but not beyond the largest required box, so that no box has to be scaled up.
+        required: The smallest width and height that contain the person at n successive times, in
+            px, shape (n, 2).
+        max_side: The longer side of the output frames in px. Smaller boxes are enlarged to this
+            size, to avoid upsampling. But no box becomes wider or higher than the maxima of
+            `required`.
 
     Returns:
         The new widths and heights in px, shape (n, 2).
@@ -171,8 +175,9 @@ def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np
 def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance: float) -> Pixels:
     """Find the bounding box of a person's keypoints over several frames, ignoring outliers.
 
-    On each side, keypoints are tested from the outside inward, until one fits the trajectory of its
-    joint. If none does, the outermost keypoint counts.
+    A keypoint is an outlier if it is far from the trajectory of its joint in the neighbouring
+    frames. Each side of the box is placed at the outermost inlier. If there are no inliers, all
+    keypoints are used.
 
     Args:
         points: The keypoints in px, shape (n, J, 2); NaN where undetected.
@@ -188,7 +193,7 @@ def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance:
     rows = rows[selected]
 
     def is_inlier(n: int) -> bool:
-        """Tell whether the n-th candidate keypoint fits its joint's positions in nearby frames."""
+        """Tell whether keypoint `n` agrees with the same joint's positions in nearby frames."""
         row, joint = rows[n], joints[n]
         nearby = np.r_[_find_near(time, time[row])]
         others = nearby[detected[nearby, joint] & (nearby != row)]

@@ -1,19 +1,17 @@
-"""The online multi-person tracker, which combines a detector with MediaPipe's landmark network.
+"""An online multi-person tracker, which combines a person detector with MediaPipe's pose network.
 
-A track is a bounding box that persists from frame to frame (association.py). A confident pose or a
-detection corrects it, so the slow detector is needed only a few times per second. In each frame,
-`Tracker.update`
+Each person has a track: a bounding box that is carried from frame to frame (association.py). The
+slow detector therefore runs only a few times per second. In each frame, `Tracker.update`
 
-1. predicts the boxes and their poses with the optical flow,
-2. corrects the boxes with the detections of a user's detector, if there is one,
-3. runs the landmark network where each pose is expected, but only rarely for spectators (small
-   people who hardly move),
-4. retries from the track's box if the pose does not fit the box or belongs to another person,
-5. and starts tracks for people who are newly detected, or who fill a moving region.
+1. moves each track's box and pose with the optical flow,
+2. corrects the boxes with the user's own person detector, if there is one,
+3. runs the pose network where each pose is expected (only rarely for small people who hardly move),
+4. runs the network again on the track's box if the pose fits badly or belongs to someone else,
+5. and starts tracks for new people, found by the detector or in a moving image region.
 
-A pose's score (scores.py) starts a track and keeps it alive. Tracks with high scores, called sure,
-get their poses first, and only sure poses are masked for the detector. So a false positive cannot
-hide a real person.
+Each pose has a confidence score (scores.py). Tracks with high scores are called "sure", and are
+processed first. Before the detector searches for new people, only the sure ones are masked out of
+the image. So a false positive cannot hide a real person.
 """
 
 from collections.abc import Iterator
@@ -70,9 +68,10 @@ _MAX_TRACKS = 16
 class Tracker:
     """Detects and tracks all people in a sequence of frames, and estimates their poses online.
 
-    Each track is predicted with optical flow and corrected by MediaPipe's landmark network. A
-    person detector runs a few times per second to start new tracks. Call `update` with the frames
-    of one shot in order. A few frames may be skipped while `needs_next_frame` is false.
+    Each track is predicted with optical flow and corrected by MediaPipe's pose landmark network. A
+    person detector runs a few times per second to start new tracks. Call `update` with each frame
+    in order. The frames must not span a cut in the video. A few frames may be skipped while
+    `needs_next_frame` is false.
 
     Args:
         networks: MediaPipe's person detector and landmark network.
@@ -154,14 +153,18 @@ class Tracker:
         return not all(track.is_hidden or (track.is_seen and track.is_slow) for track in subjects)
 
     def observe(self, image: RgbImage, expected: Observation) -> Observation | None:
-        """Estimate one person's pose in a frame that was skipped, without changing any track.
+        """Estimate one person's pose in a frame that the tracker has skipped.
+
+        This fills in the frame afterwards, and does not change the tracker's state.
 
         Args:
             image: The skipped RGB frame, shape (H, W, 3).
-            expected: The pose interpolated for this frame, which says where to search.
+            expected: The person's approximate pose, interpolated from the neighbouring frames. It
+                defines the image region to search.
 
         Returns:
-            The estimated pose, or None if no confident pose fits the expected bounding box.
+            The estimated pose, or None if its confidence is low or it does not fit the bounding box
+            of `expected`.
         """
         pose = observe_person(self._networks, image, expected.roi, [], prediction=expected)
         if pose and pose.is_confident and measure_fit(pose, expected.box) > MIN_FIT:
@@ -171,9 +174,10 @@ class Tracker:
     # --- Moving the boxes ---
 
     def _move_tracks(self, pyramid: Pyramid, elapsed_s: float) -> None:
-        """Predict all tracks in the current frame by optical flow, and update the main person.
+        """Move every track from the previous frame to the current one by optical flow.
 
-        The main person is the most prominent of the high-confidence tracks.
+        The method also updates `self._main`, the most prominent person among the high-confidence
+        tracks. Other people count as small or large relative to that person.
         """
         size = self._search.image.shape[1], self._search.image.shape[0]
         for track in self._tracks.values():
@@ -185,8 +189,10 @@ class Tracker:
     def _measure_flow(self, track: PersonTrack, pyramid: Pyramid) -> Float[np.ndarray, "14 2"]:
         """Measure the optical flow at a track's joints from the previous frame to the current one.
 
-        Returns displacements in px. A joint is NaN if it fails the forward-backward check or may be
-        hidden behind the main person. All joints are NaN for a lost track.
+        Returns:
+            The displacements in px, shape (14, 2). A joint is NaN if it fails the forward-backward
+            check, or if it may be occluded by the most prominent person. All joints are NaN if the
+            person was not found in the previous frame.
         """
         joints, size = track.pose.main_joints, float(box_size(track.box))
         if not track.is_seen:
@@ -199,9 +205,13 @@ class Tracker:
         return mask_points(moved - joints, norm(returned - joints) < MAX_FB_ERROR * size)
 
     def _correct_by_detector(self, elapsed_frames: int) -> list[BoundingBox]:
-        """Correct the tracks with a user's detector, which runs twice per second.
+        """Run the user's own person detector, and correct the tracks' boxes with its detections.
 
-        Returns the detected boxes that match no track, or an empty list if no detector ran.
+        The detector runs only twice per second. In the other frames, or if the user has given no
+        detector, nothing is done.
+
+        Returns:
+            The detected boxes that match no track, and so may be new people.
         """
         if self._detector is None or not self._is_due(_DETECTION_INTERVAL_S, elapsed_frames):
             return []
@@ -214,27 +224,34 @@ class Tracker:
         return [box for n, box in enumerate(boxes) if n not in matches]
 
     def _is_due(self, interval_s: float, elapsed_frames: int) -> bool:
-        """Check whether a task that repeats every `interval_s` seconds should run in this frame.
+        """Tell whether a task that repeats every `interval_s` seconds should run in this frame.
 
-        A task that fell on one of the frames skipped since the last update is due now.
+        `elapsed_frames` is the number of frames since the last processed frame. If the task was
+        scheduled for a frame that has been skipped since then, it runs now.
         """
         return self._frame % max(1, round(interval_s * self._rate)) < elapsed_frames
 
     def _is_small(self, size: float | Float[np.ndarray, ""]) -> bool:
-        """Check whether a box size (px) is below 80 % of the main person's size."""
+        """Tell whether a bounding box size (px) is below 80 % of that of the most prominent person.
+
+        The result is False if no person has been chosen as the most prominent one.
+        """
         return self._main is not None and bool(size < SMALL * self._main.size)
 
     def _is_spectator(self, track: PersonTrack) -> bool:
-        """Check whether a tracked person is smaller than the main person, and hardly moves."""
+        """Tell whether a tracked person is a spectator: someone who is small and hardly moves.
+
+        Small means below 80 % of the size of the most prominent person in the image.
+        """
         return self._is_small(track.size) and track.motion < MIN_MOTION
 
     # --- The poses in the boxes ---
 
     def _estimate_poses(self, tracks: dict[int, PersonTrack]) -> None:
-        """Find the pose of each given track in the current frame.
+        """Estimate the pose of each of the given tracked people in the current frame.
 
-        People who have hardly moved reuse their previous pose, and the network runs for the others.
-        The poses are stored in `self._search.people`.
+        To save time, a person who has hardly moved keeps their previous pose. The pose network runs
+        for everybody else. The poses are stored by track ID in `self._search.people`.
         """
         resting = {i: track for i, track in tracks.items() if self._may_reuse_pose(track)}
         active = {i: track for i, track in tracks.items() if i not in resting}
@@ -248,10 +265,11 @@ class Tracker:
                 track.reuse_pose()
 
     def _may_reuse_pose(self, track: PersonTrack) -> bool:
-        """Check whether the network can be skipped for a track in this frame, to save time.
+        """Tell whether the pose network can be skipped for a tracked person in this frame.
 
-        It can if the person has hardly moved since their last estimated pose, or is a lost
-        spectator (a small person who hardly moves).
+        This saves time in two cases. The first is a person who has hardly moved since their pose
+        was last estimated. The second is a small, nearly static person whom the tracker has lost.
+        The network is never skipped for the most prominent person.
         """
         if not self._is_spectator(track):
             is_still = track.is_seen and track.is_slow and track.motion < MIN_MOTION
@@ -266,8 +284,9 @@ class Tracker:
     def _associate_poses(self, tracks: dict[int, PersonTrack]) -> None:
         """Estimate a pose at each track's predicted position, and match poses to tracks greedily.
 
-        A track without a well-fitting pose gets a second attempt from its bounding box. Each track
-        is then updated with its best pose, or is marked as not seen.
+        If a track gets no pose that fits well, the pose network runs again on the track's bounding
+        box. Each track is then updated with its best pose. A track without any pose is marked as
+        not seen in this frame.
         """
         # Where people overlap, the network may find the wrong one. So any track may get any pose.
         pairs = product(tracks, filter(None, map(self._observe_expected, tracks.values())))
@@ -283,7 +302,11 @@ class Tracker:
             track.is_seen = i in self._search.people
 
     def _observe_expected(self, track: PersonTrack) -> Observation | None:
-        """Estimate a pose in a track's predicted region of interest; None if no person is there."""
+        """Run the pose network on the image region in which a tracked person is expected.
+
+        Returns:
+            The person's pose in the current frame, or None if the network finds nobody there.
+        """
         flip_test = track.is_seen and not self._is_small(track.size)
         observe = partial(observe_person, self._networks, self._search.image, track.pose.roi)
         pose = observe([], flip_test=flip_test, prediction=track.pose)
@@ -296,10 +319,11 @@ class Tracker:
         return max(pose, masked or pose, key=track.rate_pose)
 
     def _retry_from_box(self, track: PersonTrack, pose: Observation | None) -> Observation | None:
-        """Choose a track's best pose, estimating more poses in its box if `pose` fits badly.
+        """Return the best pose for a tracked person, running the pose network again if necessary.
 
-        `pose` is the pose matched to the track so far, if any. The result is None if no candidate
-        can belong to the track.
+        `pose` is the pose that has been matched to the track so far, or None. If it fits the
+        track's bounding box well, it is returned. If not, the network is run on that box, and the
+        pose that matches the track best is returned. The result is None if no pose matches.
         """
         pose = None if pose and self._search.is_known(pose, track) else pose
         if pose and measure_fit(pose, track.box) >= GOOD_FIT:
@@ -309,10 +333,10 @@ class Tracker:
         return max(candidates, key=track.rate_pose, default=None)
 
     def _observe_box(self, box: BoundingBox, *, may_rotate: bool) -> Iterator[Observation]:
-        """Yield candidate poses for the person in a bounding box.
+        """Run the pose network on a bounding box in the current frame, and yield the poses found.
 
-        Only the upright orientation is tried, unless `may_rotate` is set. Each further orientation
-        costs a run of the network.
+        If `may_rotate` is false, the person is assumed to be upright. If it is true, the network
+        also runs on rotated crops, for example to find a person who is lying down.
         """
         rois = list_rois(box, may_lack_legs=self._detector is not None)
         return self._search.observe_box(box, rois if may_rotate else rois[:1])
@@ -320,10 +344,11 @@ class Tracker:
     # --- New tracks ---
 
     def _is_worth_tracking(self, box: BoundingBox) -> bool:
-        """Decide whether to start a track for a detection, so that crowds do not slow the tracker.
+        """Decide whether to start a track for a detected person, or to ignore them to save time.
 
-        A detection is skipped only if it is smaller than the main person, and there are already
-        many tracks or enough spectators.
+        A person is always tracked if they have at least 80 % of the size of the most prominent
+        person. Smaller people are ignored once there are 16 high-confidence tracks. They may also
+        be ignored once three small people who hardly move, such as an audience, are being tracked.
         """
         tracks = [track for track in self._tracks.values() if track.is_sure]
         main = self._main
@@ -333,10 +358,10 @@ class Tracker:
         return not (self._is_small(box_size(box)) and (has_audience or len(tracks) >= _MAX_TRACKS))
 
     def _start_from_box(self, box: BoundingBox) -> None:
-        """Start a track for an unmatched box of a user's detector, if a pose is found in the box.
+        """Start a track for a newly detected box, if the pose network finds somebody in it.
 
-        For a person who is smaller than the main person, the pose must overlap the box more
-        closely.
+        The box comes from the user's own person detector. The pose must fit the box. This test is
+        stricter if the box is clearly smaller than the most prominent person.
         """
         is_large = not self._is_small(box_size(box))
         poses = self._observe_box(box, may_rotate=is_large)
@@ -349,7 +374,11 @@ class Tracker:
             track.is_detected = is_large
 
     def _search_with_mediapipe(self) -> None:
-        """Run MediaPipe's detector if it is due, to recover lost tracks and to start new ones."""
+        """Search the current frame for new or lost people with MediaPipe's person detector.
+
+        To save time, the detector does not run in every frame. Each detection is verified by the
+        pose network, and then continues an existing track or starts a new one.
+        """
         is_urgent = any(t.lost_s and not self._is_small(t.size) for t in self._tracks.values())
         known = list(self._search.select_sure().people.values())
         for roi in self._tiles.detect(self._search.image, self._frame, known, is_urgent=is_urgent):
@@ -359,7 +388,10 @@ class Tracker:
                 self._add_pose(pose)
 
     def _search_moving_region(self) -> None:
-        """Look for a person whom the detector has missed, in the largest moving image region."""
+        """Search the largest moving region of the image for a person whom the detector has missed.
+
+        If a person is found there, their pose is added to an existing track or starts a new one.
+        """
         # If the moving subject has a track, another large region is more likely a horse or a car.
         # A motion of exactly 0 means that it has not been measured yet.
         moves = [t.motion > MIN_MOTION for t in self._tracks.values() if t.motion and t.is_sure]
@@ -374,8 +406,14 @@ class Tracker:
     def _add_pose(self, pose: Observation) -> None:
         """Assign a newly detected pose to an existing track, or start a new track with it.
 
-        If the pose shows a person who already has a pose in this frame, it replaces that pose only
-        if its score is clearly higher. Otherwise, it continues a nearby lost track if there is one.
+        The first of these cases that applies is used:
+
+        1. The person already has a pose in this frame. The new pose replaces the old one if its
+           score is clearly higher, and is discarded if not.
+        2. The pose lies on another person's body. It is discarded, unless it has a high confidence
+           and the other person's track does not.
+        3. The pose is near a track that has lost its person. It continues that track.
+        4. The pose starts a new track.
         """
         for i, known in self._search.people.items():
             is_covered = is_on_body(pose.main_joints, known.main_joints)

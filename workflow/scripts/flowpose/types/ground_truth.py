@@ -66,7 +66,10 @@ class GroundTruth:
     time: Times
 
     def in_first_camera(self, rotation: Float[np.ndarray, "T 3 3"] | None) -> Joints3D:
-        """Rotate the true 3D joints into the first frame's camera axes, like a refined pose.
+        """Rotate the true 3D joints from each frame's camera axes to those of the first frame.
+
+        This removes the rotation of the camera. Refined poses are expressed in the same axes, so
+        the two can then be compared.
 
         Args:
             rotation: The rotations from each frame's camera axes to those of the first frame, shape

@@ -1,6 +1,7 @@
 """The data classes for what is known about one person before their pose is refined.
 
-An `InitialEstimate` is the input of both the paper's method and the guided method.
+An `InitialEstimate` holds the person's unrefined 3D pose and 2D keypoints, and is the input of
+every refinement method. Its `TrackInfo` says which person of the video it belongs to.
 """
 
 from dataclasses import dataclass, field
@@ -44,7 +45,7 @@ class TrackInfo:
 
 @dataclass(frozen=True)
 class InitialEstimate:
-    """The unrefined 3D pose, 2D keypoints and sparse flow of one person: the input of a method.
+    """The input of the pose refinement: one person's raw 3D pose, 2D keypoints and their flow.
 
     Attributes:
         header: The frame numbers, timestamps and crop of the T frames selected for processing.

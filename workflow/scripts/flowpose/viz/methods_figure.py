@@ -135,11 +135,12 @@ def draw_methods(
     """Draw the figure that compares methods: example poses and flows, and charts of the errors.
 
     Args:
-        example: The pair of frames for the upper half, from the first sequence.
+        example: The poses and flows in one example frame, shown in the upper half of the figure.
         study: The methods of the experiment. Each gets a bar in the charts of the lower half.
         means: The mean of each metric for each method and sequence, from `read_means`.
-        losses: The training losses of each finetuning cycle in the first sequence, each of shape
-            (epochs, steps). If the list is empty, the figure has no loss panel.
+        losses: The loss curves of finetuning the flow network on the example's video: one array of
+            shape (epochs, steps) for each round of training. If the list is empty, the figure has
+            no loss panel.
         *paths: The files to write. Their suffixes choose the formats, such as PNG and PDF.
     """
     title = f"{study.dataset}: {means.index[0][1]} at {example.time:.2f} s"
@@ -165,10 +166,11 @@ def draw_methods(
 
 
 def _classify(study: StudyDescription, name: str) -> str:
-    """Classify a table row as ground truth, initial estimate, method or control, for its bar style.
+    """Return the category of the method `name`, which selects the style of its bar in a chart.
 
-    A row is a control if its baseline is another method, and not an initial estimate. The result is
-    a key of `_BARS`.
+    The categories are "ground truth", "initial estimate" (unrefined), "method" and "control or
+    ablation". The last one applies if the experiment compares the method with something other than
+    an unrefined estimate.
     """
     row = study.methods[name]
     if row.algorithm in (INITIAL, TRUTH):
@@ -178,10 +180,11 @@ def _classify(study: StudyDescription, name: str) -> str:
 
 
 def _draw_example(area: SubFigure, example: Example) -> None:
-    """Draw four panels per method: the 2D pose, the 3D pose from the side, the flow, and a map.
+    """Draw each method's results for one example frame, in four panels per method.
 
-    The map shows the flow's error if there is a ground-truth flow, and otherwise its change from
-    the initial flow.
+    The panels show the 2D pose, the 3D pose from the side, the optical flow, and a heat map of the
+    flow's error. If there is no ground-truth flow, the heat map shows the difference from the
+    unrefined flow instead.
     """
     truth, estimates = example.truth, list(example.methods.values())
     crop = find_person_crop(example.image, [item.joints_2d for item in (truth, *estimates)])
@@ -215,9 +218,11 @@ def _draw_means(
 
     Args:
         axes: The panel to draw into.
-        candidates: Metric names in order of preference. The first that has values is drawn.
+        candidates: Metric names in order of preference. The first one that is a column of `means`
+            is drawn.
         means: The mean of each metric for each method and sequence.
-        kinds: The bar style of each method, as a key of `_BARS`, by the method's name.
+        kinds: The category of each method, such as "initial estimate", by the method's name. It
+            selects the colour and hatching of the bar.
     """
     metric = METRICS_BY_NAME[next((name for name in candidates if name in means), candidates[0])]
     axes.set(title=metric.title, xlabel=metric.unit, yticks=[], ylim=(len(kinds) - 0.5, -0.5))

@@ -46,9 +46,10 @@ def draw_people(path: File, people: People, video: VideoInput, fps: float | None
 
 
 def _select_thumbnails(people: People) -> list[int]:
-    """Select up to 24 frame numbers, so that each person appears in at least one if possible.
+    """Choose up to 24 video frames for an overview image that should show every tracked person.
 
-    A person who is in none of the frames selected so far adds the middle frame of their track.
+    The people are visited in order. If a person appears in none of the frames chosen so far, the
+    middle frame of their track is added. The result is a list of frame numbers.
     """
     selected: list[int] = []
     for number in np.unique(people.numbers).tolist():

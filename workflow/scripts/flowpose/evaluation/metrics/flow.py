@@ -58,11 +58,10 @@ class FlowCase:
     Attributes:
         flows: The T-1 estimated flows, each of shape (H, W, 2).
         true_joints: The ground-truth 2D joints of any skeleton, shape (T, J, 2).
-        pose_joints: The projected joints of the pose that the same method estimated, shape (T, 14,
-            2).
+        pose_joints: The image positions of the 3D joints that were estimated together with `flows`,
+            shape (T, 14, 2).
         frames: The T RGB frames, each of shape (H, W, 3).
-        persons: The person's mask in the first frame of each pair, shape (H, W). All methods are
-            scored with the same masks.
+        persons: The person's mask in the first frame of each pair, shape (H, W).
         crop: The mapping between the original video and the frames.
         true_flows: The T-1 dense ground-truth flows with their occlusion masks, or None.
     """
@@ -77,9 +76,10 @@ class FlowCase:
 
     @cached_property
     def joint_errors(self) -> list[np.ndarray]:
-        """The flow's end-point errors at the estimated joints, and at the ground-truth joints.
+        """The distances between the optical flow at each joint and that joint's displacement.
 
-        The list has two arrays, of shape (T-1, 14) and (T-1, J), in pixels of the original video.
+        The list has two arrays, in pixels of the original video. The first is for the estimated
+        joints, shape (T-1, 14). The second is for the ground-truth joints, shape (T-1, J).
         """
         # One call for both sets of joints, so that each flow is read only once.
         joints = np.hstack([self.pose_joints, self.true_joints])
@@ -236,8 +236,9 @@ def _relative_epe(case: FlowCase) -> np.ndarray:
 def _photometric_error(case: FlowCase) -> np.ndarray:
     """Mean colour difference on the person between a frame and the flow-warped next frame.
 
-    No ground truth is needed. The guided method uses this error to choose between candidate flows,
-    so a lower value does not prove that its flow is more accurate.
+    No ground truth is needed. flowpose's flow refinement (the guided method) itself favours flows
+    with a low photometric error, so for that method a lower value does not prove a more accurate
+    flow.
     """
     pairs = range(len(case.flows))
     return np.array([case.compute_photometric_error(t) for t in pairs])
@@ -245,10 +246,10 @@ def _photometric_error(case: FlowCase) -> np.ndarray:
 
 @FLOW_METRICS.define("epe_reference", "EPE, authors' protocol", "px", digits=3, span=2)
 def _paper_epe(case: FlowCase) -> np.ndarray:
-    """End-point error of the flow at the ground-truth joints, as the paper's code computes it.
+    """End-point error of the flow at the true joints, as in the code of Arko et al. (BMVC 2022).
 
-    The flow is read at the nearest pixel, joints on the same pixel count once, and the sum of the
-    errors is always divided by 32.
+    The flow is read at the pixel nearest to each joint. Joints on the same pixel count once. The
+    sum of the errors in a frame is divided by 32, regardless of the number of joints.
     """
     return paper_end_point_errors(case.flows, case.true_joints, case.crop.scale).values
 
@@ -289,11 +290,12 @@ def score_flow(
     Args:
         flows: The T-1 flows to evaluate, each of shape (H, W, 2), in pixels of the cropped and
             scaled frames.
-        pose: The pose that the same method estimated, for the flow-pose consistency.
+        pose: The pose that the same method estimated. Some metrics compare the motion of its joints
+            with the flow.
         truth: The ground-truth joints in the T frames. Any or all of them may be missing.
         frames: The T RGB frames, for the photometric error.
-        person: The initial estimate that provides the crop. The person's mask is drawn around its
-            keypoints, unless `true_flows` has such masks.
+        person: The person's unrefined pose and keypoints, and how the frames were cropped. If
+            `true_flows` has no masks of the person, the masks are drawn around these keypoints.
         true_flows: The T-1 dense ground-truth flows. Without them, the dense metrics are NaN.
 
     Returns:
@@ -341,12 +343,16 @@ def end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> M
 
 
 def paper_end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:
-    """Compute the flow's end-point error at the joints exactly as the paper's original code does.
+    """Compute the flow's end-point error at the joints as the code of Arko et al. (BMVC 2022) does.
 
-    That protocol differs from the standard one (docs/paper.md, 9). The flow is read at the nearest
-    pixel. Of several joints on one pixel, only the last counts. The sum over the joints is divided
-    by 32, however many joints count. Negative coordinates wrap around to the opposite border. Other
-    joints outside the image are ignored here; the original code would fail on them.
+    That code differs from the standard definition in these ways (docs/paper.md, section 9):
+
+    * The flow is read at the nearest pixel, without interpolation.
+    * If several joints fall on one pixel, only the last one counts.
+    * The sum of the errors in a frame is divided by 32, regardless of the number of joints.
+    * Negative coordinates wrap around to the opposite border of the image.
+
+    Joints that are still outside the image are ignored here. The original code would fail on them.
 
     Args:
         flows: The T-1 flows in pixels, each of shape (H, W, 2).

@@ -93,8 +93,9 @@ class MetricValues:
 
     Attributes:
         values: An array of shape (n,), or (n, J) with a column for each joint or bone; NaN where
-            there is no value. Row t is computed from the `Metric.span` frames that begin at frame
-            t. A metric of the whole sequence has a single row.
+            there is no value. Row t belongs to frame t. If a value needs several frames, as an
+            acceleration does, t is the first of them. A metric with one value per video has a
+            single row.
     """
 
     values: Float[np.ndarray, "n *J"]
@@ -105,11 +106,17 @@ class MetricValues:
         return np.isfinite(self.values)
 
     def mean(self) -> float:
-        """Return the mean over all frames and joints, ignoring NaN; NaN if no value is finite."""
+        """Return the metric's mean over all frames and joints, using only the finite values.
+
+        The result is NaN if there is no finite value.
+        """
         return float(self.values[self.valid].mean()) if self.valid.any() else float("nan")
 
     def frame_means(self) -> Values:
-        """Average over the joints in each frame. The result has shape (n,), and may have NaN."""
+        """Return the metric's mean over the joints for each frame, shape (n,).
+
+        Only finite values are used. A frame without any gets NaN.
+        """
         return np.array([MetricValues(np.ravel(row)).mean() for row in self.values])
 
 
@@ -134,13 +141,13 @@ class Scores:
     Attributes:
         metrics: The values of each computed metric, by its name. The flow metrics are absent if the
             method has no flow.
-        flags: Boolean masks of shape (T,) that mark the "scored", "interpolated", "repaired" and
-            "masked" frames, as defined by `FRAME_FLAGS` in `metrics.pose`.
+        flags: Boolean masks over the frames, each of shape (T,), by name. For example,
+            "interpolated" marks the frames whose pose was interpolated. `FRAME_FLAGS` in
+            `metrics.pose` defines all masks.
         rate_hz: The frame rate of the frames selected for processing, Hz.
-        has_person: False if the initial estimate found no person in any frame.
+        has_person: False if no person was detected in any frame.
         width_px: The width of the flow fields in pixels, or NaN without a flow.
-        method: The method's identifier. Together with `sequence`, it assigns a file of scores to a
-            row of the result tables.
+        method: The identifier of the evaluated method.
         sequence: The name of the video sequence.
         precision: The number format in which the flow network ran, such as "int8". Empty if no
             network computed the flow.

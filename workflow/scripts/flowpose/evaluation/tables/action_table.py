@@ -31,18 +31,18 @@ _OVER_FRAMES, _OVER_ACTIONS = "mean over frames", "mean over actions"
 def write_action_table(
     study: StudyDescription, means: pd.DataFrame, csv: File, markdown: File, latex: File
 ) -> None:
-    """Write each method's errors per Human3.6M action, as CSV, Markdown and LaTeX.
+    """Write tables of each method's errors per Human3.6M action, as CSV, Markdown and LaTeX.
 
-    The value of an action is the mean over all its frames. Two overall columns follow: "mean over
-    frames", which METRO and the paper's code report, and "mean over actions", in which each action
-    has the same weight.
+    Each action has a column with the mean over its frames. Two more columns summarise all actions.
+    In "mean over frames", every frame has the same weight. In "mean over actions", every action has
+    the same weight.
 
     Args:
         study: The methods and sequences of the experiment, with the action of each sequence.
         means: The mean of each metric for each method and sequence, from `read_means`.
         csv: The CSV file to write. It has all metrics, the bounds `low` and `high` of the 95 %
             confidence interval of "mean over actions", and the numbers of actions and sequences.
-        markdown: The Markdown file to write, with one table for each main metric.
+        markdown: The Markdown file to write, with one table for each metric selected for display.
         latex: The LaTeX file to write, with the same tables as the Markdown file.
     """
     groups = dict(list(means.groupby(lambda index: get_activity(study.recordings[index[1]][1]))))
@@ -59,9 +59,16 @@ def write_action_table(
 def _tabulate(
     study: StudyDescription, means: pd.DataFrame, actions: Mapping[str, pd.DataFrame], metric: str
 ) -> pd.DataFrame:
-    """Compute one metric's mean per action and overall, with a row for each method that has it.
+    """Build a table of one metric's means, with a row per method and a column per action.
 
-    `means` has the per-sequence means of all methods, and `actions` has its rows split by action.
+    Further columns hold the means over all actions, a confidence interval and the numbers of
+    videos. Methods without values for the metric are left out.
+
+    Args:
+        study: The description of the experiment and its methods.
+        means: The mean of each metric, with one row for each method and video.
+        actions: The rows of `means`, grouped by the action in the video, such as "Walking".
+        metric: The name of the metric.
     """
     overall, rows = summarise(means, metric), []
     for name in overall[metric].dropna().index:
@@ -85,10 +92,17 @@ def _format(
     actions: Mapping[str, pd.DataFrame],
     metric: Metric,
 ) -> TextTable:
-    """Format one metric's per-action means as a table with a caption, for Markdown and LaTeX.
+    """Format one metric's means per action as a text table with a caption, for Markdown and LaTeX.
 
-    `table` is the result of `_tabulate`. Only the mean over actions is shown with its 95 %
-    confidence interval, in a column "±".
+    A last column "±" gives the 95 % confidence interval of the mean over the actions, if there is
+    one.
+
+    Args:
+        study: The description of the experiment, for the caption.
+        table: The numbers to show, with a row per method and a column per action.
+        means: The mean of each metric, with one row for each method and video.
+        actions: The rows of `means`, grouped by the action in the video, such as "Walking".
+        metric: The metric that the table shows.
     """
     numbers: list[Column] = []
     for column, sequences in {**actions, _OVER_FRAMES: means, _OVER_ACTIONS: means}.items():

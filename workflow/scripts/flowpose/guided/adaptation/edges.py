@@ -1,9 +1,9 @@
-"""Sharpen the motion boundaries of an optical flow, as the last step of the flow adaptation.
+"""Sharpen the motion boundaries of an optical flow field.
 
-The earlier steps work at a reduced resolution, which blurs the boundaries. Here, at the full
-resolution, each pixel near a boundary chooses among the flows of nine pixels around it. A tiny
-perceptron makes that choice for each pixel separately, so the rest of the image costs no time. The
-constant factors in this module only scale its input features to a range of about 0 to 3.
+flowpose refines the flow around a person at a reduced resolution, which blurs the boundaries. This
+module then restores them at the full resolution. Each pixel near a boundary gets a weighted mean of
+nine flow vectors: its own and those of eight nearby pixels. A small neural network predicts the
+weights. The numeric factors in the code only scale that network's inputs to about 0 to 3.
 """
 
 from collections.abc import Iterator
@@ -53,10 +53,11 @@ def sharpen_edges(images: tuple[Frame, Frame], flow: Flow, choose: Chooser) -> F
 def describe_edges(
     images: tuple[Frame, Frame], flow: Flow
 ) -> Iterator[tuple[Int[np.ndarray, "h w"], Candidates, Features]]:
-    """Compute the inputs of the edge-sharpening network for the pixels near motion boundaries.
+    """Compute the inputs of the network that sharpens the motion boundaries of an optical flow.
 
-    The candidates for a pixel are its own flow and the flows of eight pixels around it. The pixels
-    are packed into blocks of 32 x 64, in which their position has no meaning.
+    For each pixel near a boundary, the network weights nine candidate flow vectors: the pixel's
+    own, and those of eight nearby pixels. The pixels are processed in batches of 2048. Each batch
+    is reshaped to a block of 32 x 64, which is not a region of the image.
 
     Args:
         images: The two RGB images, each of shape (H, W, 3).

@@ -1,16 +1,16 @@
 """Estimating a world frame from a 3D pose: the direction of gravity, the ground and the heading.
 
-This is the last step of the guided method's pose refinement. It needs no images, only the person's
-postures in the axes of a static camera.
+This step runs after the pose has been refined. It needs no images, only the person's postures in
+the axes of a static camera.
 
 The up direction is the maximum of a posterior over all directions. The posterior's factors say that
 the person is in balance, that the ground is level, and that cameras are usually held upright. Each
 factor is broad or has heavy tails, so that the others can overrule it, for example on stairs or
 under a steep camera.
 
-Only a standing or hanging body shows the vertical clearly. A body in any other posture may rest on
-a seat or a bench that the pose does not show. So such frames count little, and if the person never
-stands, the camera is usually taken to be level.
+Only a standing or hanging body shows the vertical clearly. In any other posture, the person may be
+supported by an unknown object such as a seat. Frames with such postures therefore get a low weight.
+If the person never stands, the estimate usually falls back to a level camera.
 """
 
 from collections.abc import Callable
@@ -264,10 +264,11 @@ class _Body:
         self.stands = self._find_standing(joints)
 
     def _find_standing(self, joints: Points3D) -> FrameMask:
-        """Find the frames in which the person stands or hangs, before the true vertical is known.
+        """Mark the frames in which the person seems to stand upright or to hang from their hands.
 
-        In these frames, at least one leg is in line with the trunk, and the trunk is roughly
-        upright in the image, allowing for a camera that looks up or down.
+        The direction of gravity is not known yet, so two simple conditions are used. At least one
+        leg must be in line with the trunk, unless the legs are not visible. And the trunk must be
+        roughly upright in the camera's axes.
         """
         trunk = normalize(self.trunk)
         bones = normalize(-np.diff(joints[:, LIMBS[0]], axis=1))
@@ -350,15 +351,18 @@ class _Body:
         return np.nan_to_num(_student(trunk + self.leg_weight * shank, dimensions=2))
 
     def score_hanging(self, ups: Directions) -> FrameScores:
-        """Score candidate up directions by whether the centre of mass would hang below the hands.
+        """Score candidate up directions by how well they fit a person who hangs from their hands.
+
+        The score is highest if the centre of mass is vertically below the hands.
 
         Args:
             ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
                 3).
 
         Returns:
-            An unnormalised likelihood for each frame and candidate, shape (T, K). The likelihood is
-            0 unless both hands are raised beyond the neck.
+            An unnormalised likelihood for each frame and candidate, shape (T, K). It is 0 in frames
+            in which the person does not hold both hands above the neck, as measured along the
+            trunk.
         """
         errors = _squared_angles(self.to_hands, ups) / _HANGING_SIGMA_RAD**2
         return _HANGING_WEIGHT * self.hands_are_up * np.nan_to_num(_student(errors, dimensions=2))
@@ -385,10 +389,12 @@ class _Body:
 
 
 def _find_up(body: _Body) -> Direction:
-    """Find the most probable up direction for a person's postures, as a unit vector in camera axes.
+    """Estimate the up direction (opposite to gravity) from a person's 3D poses.
 
-    A first estimate relies mainly on the frames in which the person stands. A second one gives all
-    frames their full weight, and is used only if it is within a few degrees of the first.
+    Two estimates are made. The first relies mainly on the frames in which the person stands, and is
+    more robust. The second weights all frames equally. The second is returned if the two agree to
+    within a few degrees, and the first if they do not. The result is a unit vector in the camera's
+    axes.
     """
     cautious = _maximise_over_directions(lambda ups: _log_posterior(ups, body, body.stands))
     if body.stands.all() or not body.stands.any():
@@ -399,26 +405,27 @@ def _find_up(body: _Body) -> Direction:
 
 
 def _weigh_standing(stands: FrameMask) -> float:
-    """Compute how far the frames with a standing person can be relied on to show the vertical.
+    """Compute how much weight the frames with a standing person get in estimating the vertical.
 
-    The weight rises linearly from 0 if the person never stands to 1 if they stand in at least 40 %
-    of the frames.
+    `stands` marks these frames. The weight grows linearly with their share of all frames, from 0 at
+    a share of 0 % to the maximum of 1 at 40 %.
     """
     return min(float(stands.mean()) / _ENOUGH_STANDING_FRACTION, 1)
 
 
 def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> CandidateScores:
-    """Compute the log posterior that each candidate direction is up, apart from a constant.
+    """Compute the unnormalised log posterior probability that each candidate direction is up.
 
-    The posterior combines the person's balance, the level of their left and right side, a constant
-    height of the ground, and a prior on how cameras are held.
+    A direction is probable if, with it as the vertical, the person is in balance, their left and
+    right sides are equally high, and the height of the ground is constant. A prior favours the
+    usual orientations of a camera.
 
     Args:
         ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K, 3).
         body: The person's postures in T frames.
-        is_clear: The mask of the frames in which the person must be in balance by themselves, shape
-            (T,). The other frames count little, because an unseen object such as a seat may support
-            the person.
+        is_clear: Marks the frames in which only the ground or the hands are assumed to support the
+            person, shape (T,). The other frames get a low weight, because the person may be on a
+            seat.
     """
     heights = body.heights(ups)
     is_upright = body.score_upright(ups)
@@ -512,8 +519,9 @@ def _horizontal_axes(ups: Directions) -> tuple[Directions, Directions]:
 def _find_right(joints: Points3D, up: Direction) -> Direction:
     """Find the horizontal unit vector toward which the person's right side points most of the time.
 
-    The direction is the principal axis of the line between the hips, projected onto the plane
-    perpendicular to `up`. It defines the heading of the world frame.
+    The vector from the left to the right hip is projected onto the plane perpendicular to `up` in
+    each frame. The result is the principal axis of these vectors, and becomes the z axis of the
+    world coordinates.
     """
     horizontal_axes = np.concatenate(_horizontal_axes(up[None]))
     hip_axes = left_to_right(joints, HIPS) @ horizontal_axes.T

@@ -88,9 +88,9 @@ def fetch(
 ) -> list[Path]:
     """Download files from a URL, a Python package or Google Drive, or copy a local folder.
 
-    Files that have already been downloaded are reused. Give exactly one of `url`, `requirement`,
-    `gdrive` and `folder`. The exception is with `file`, where `requirement` can serve as a fallback
-    for `url`.
+    Files that have already been downloaded are reused. Give one source: `url`, `requirement`,
+    `gdrive` or `folder`. If `file` is set, you may give both `url` and `requirement`, which are
+    then tried in this order.
 
     Args:
         target: The folder that receives the files.

@@ -102,7 +102,9 @@ def digest_network(
 
 
 def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[str]:
-    """List the user's files that a setting depends on: given paths, and the code of a custom model.
+    """List the files in `paths`, and the Python source files of a user's own model.
+
+    These are the files whose changes make a result outdated.
 
     Args:
         key: The config key that names the files, for error messages.

@@ -1,9 +1,9 @@
-"""A hash of the inputs of a finetuning, which keeps the same training from being done twice.
+"""Hash the inputs of a flow network's finetuning, so that an identical training is not repeated.
 
-The hash, called the fingerprint, names the checkpoint file. For example, adding an energy term with
-the weight 0 gives the same pose as before. Snakemake then runs the next finetuning again, because
-the pose's file is newer. But the fingerprint is unchanged, so that job finds the checkpoint of the
-earlier training, and only copies its weights.
+Snakemake may rerun a training job although the content of its inputs is unchanged, for example
+because an input file was rewritten. So the training's checkpoint file is named after a hash of the
+inputs, called the fingerprint. If the job finds a checkpoint with that name, it reuses those
+weights.
 """
 
 import hashlib
@@ -28,18 +28,19 @@ def compute_fingerprint(
     flow_settings: FlowSettings,
     settings: FinetuningSettings,
 ) -> str:
-    """Hash the arrays, weights and settings that determine the result of a finetuning.
+    """Hash the arrays, weights and settings that determine the result of finetuning a flow network.
 
-    The workflow names the training's checkpoint after this hash, so that it can reuse an earlier
-    training with identical inputs. Changing a single bit of an array changes the hash. File
-    locations, dates and the hardware do not.
+    The checkpoint file is named after this hash, so that an earlier training with identical inputs
+    can be reused. The network is trained on target flows, which are made by rendering the motion of
+    the person's limbs over existing flows. File locations, dates and the hardware do not affect the
+    hash.
 
     Args:
         frames: The T RGB frames of the sequence.
-        header: How the frames were scaled from the video, which sets the width of the limbs in the
-            training targets.
-        pose: The pose whose motion is drawn into the training targets.
-        flows: The T-1 flow fields over which that motion is drawn, in pixels.
+        header: The metadata of the frames. Only their scale is used, which sets the width of the
+            rendered limbs.
+        pose: The person's pose, from which the limbs are rendered.
+        flows: The T-1 flow fields over which the limbs are rendered, in pixels.
         network: The network, with its weights from before the first training step.
         flow_settings: The network's name, number of iterations and precision.
         settings: The settings of the finetuning.

@@ -155,10 +155,10 @@ def read_mmpose(file: File, timeline: Timeline) -> People:
 
 
 def read_movement(file: File, timeline: Timeline) -> People:
-    """Read 2D keypoints of DeepLabCut, SLEAP or Lightning Pose from a netCDF file of movement.
+    """Read 2D keypoints of DeepLabCut, SLEAP or Lightning Pose from a `movement` netCDF file.
 
-    The Python package movement (https://movement.neuroinformatics.dev) converts the output of these
-    tools into one kind of data set.
+    The Python package `movement` (https://movement.neuroinformatics.dev) converts the output of
+    these tools into a common xarray data set.
 
     Args:
         file: The netCDF4 file that the data set's `to_netcdf` writes. The names of its individuals
@@ -258,11 +258,17 @@ def _make_people(
     ids: list[Any],
     **keys: Any,
 ) -> People:
-    """Build a `People` table from an array of x, y (px) and confidence of each keypoint.
+    """Build a `People` object, flowpose's table of detections, from an array of 2D keypoints.
 
-    Keypoints beyond the length of the skeleton, such as those of the hands and the face, are
-    dropped. `frames` and `ids` have one entry for each detection, and `keys` are passed on to
-    `make_people`.
+    Args:
+        source: The file or folder that the keypoints were read from, for messages.
+        timeline: The video to which the keypoints belong.
+        frames: The frame number of each of the n detections.
+        skeleton: The joints to keep, which are the first ones in `keypoints`. Any further
+            keypoints, such as those of the hands and the face, are dropped.
+        keypoints: x and y in px and the confidence of each keypoint, shape (n, K, 3).
+        ids: The track ID of each detection, as found in the file.
+        **keys: Further arguments for `make_people`.
     """
     used = keypoints[:, : len(skeleton)]
     keys |= {"joints_2d": used[..., :2], "confidence": used[..., 2]}
@@ -324,9 +330,9 @@ def _read_transposed(dataset: h5py.Dataset, *axes: str) -> Float[np.ndarray, "..
 
 
 def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Path]:
-    """List the files of a folder that match the first glob pattern, or else the second, by name.
+    """List the files in a folder that match the glob pattern `patterns[0]`, sorted by name.
 
-    Hidden files are skipped.
+    If there are none, `patterns[1]` is used instead. Hidden files are skipped.
 
     Raises:
         InputError: The folder does not exist, or no file matches. In the second case, the message

@@ -1,6 +1,7 @@
-"""Readers of the two estimators that the paper uses: METRO (3D poses) and DCPose (2D keypoints).
+"""Readers for the output of METRO (a 3D pose estimator) and DCPose (a 2D keypoint detector).
 
-Both formats count frames from 0. The authors' files cover the video's frames 1, 6, 11 and so on.
+Arko et al. (BMVC 2022), whose method flowpose reimplements, use these two estimators. Both file
+formats count frames from 0. The files of Arko et al. cover every fifth frame: 1, 6, 11 and so on.
 """
 
 import json
@@ -55,10 +56,10 @@ class _MetroRecord(NamedTuple):
 
 
 def read_dcpose(file: File, timeline: Timeline) -> People:
-    """Read 2D keypoints from the JSON file of DCPose, the paper's keypoint detector.
+    """Read 2D keypoints from the JSON file of the keypoint detector DCPose.
 
-    DCPose is by Liu et al. (CVPR 2021). Sections 3 and B5 of docs/paper.md describe how the paper
-    uses it.
+    DCPose is by Liu et al. (CVPR 2021). Sections 3 and B5 of docs/paper.md describe how Arko et al.
+    (BMVC 2022) use it.
 
     Args:
         file: A JSON file like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`.
@@ -70,8 +71,8 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
         The keypoints of all people in px of the original video, numbered from 1.
 
     Raises:
-        InputError: The file is malformed, does not fit the video, or has no people or values that
-            are not finite.
+        InputError: The file is malformed, does not fit the video, contains no people, or contains
+            NaN or infinite values.
     """
     with wrap_parse_errors(file, "a DCPose result file"):
         entries = json.loads(Path(file).read_bytes())["Info"]
@@ -94,13 +95,14 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
 
 
 def read_metro(file: File, timeline: Timeline) -> People:
-    """Read METRO's 3D poses from the npz file in which the paper's authors saved them.
+    """Read METRO's 3D poses from an npz file in the format of Arko et al. (BMVC 2022).
 
-    METRO is by Lin et al. (CVPR 2021), and writes no such file itself. Section 2 of docs/paper.md
-    describes how the paper uses it.
+    METRO (Lin et al., CVPR 2021) is a 3D pose estimator. Arko et al. saved its output in this
+    format; see section 2 of docs/paper.md.
 
     Args:
-        file: An npz file whose pickled entry `results` has a record for each frame and person.
+        file: An npz file whose pickled entry `results` has a dictionary of METRO's outputs for each
+            frame and person.
         timeline: The video to which the file belongs, and the mapping of the file's frames to it.
 
     Returns:
@@ -146,10 +148,12 @@ def read_metro(file: File, timeline: Timeline) -> People:
 
 
 def _parse_first_person(people: object, where: str) -> _MetroRecord:
-    """Validate METRO's records for one frame, and return the pose and camera of the first person.
+    """Parse the pose estimator METRO's output for one frame, and return that of the first person.
+
+    `people` has one dictionary per person, with the 3D joints, the camera and the image crop.
 
     Raises:
-        InputError: There is no record, or a field is missing or invalid. The message begins with
+        InputError: There is no person, or a field is missing or invalid. The message begins with
             `where`.
     """
     record = people[0] if isinstance(people, list | Mapping) and len(people) > 0 else None
@@ -171,9 +175,10 @@ def _parse_first_person(people: object, where: str) -> _MetroRecord:
 
 
 def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) -> np.ndarray:
-    """Get one field of a METRO record as a finite float64 array of the expected shape.
+    """Read `record[key]` as a float64 array, and check that it is finite and has the given shape.
 
-    The field may be an array, a list or a tensor. A leading batch axis of length 1 is removed.
+    `record` is a dictionary from an output file of the pose estimator METRO. The value may be an
+    array, a list or a tensor. A leading batch axis of length 1 is removed.
 
     Raises:
         InputError: The field is missing, is not numeric and finite, or has another shape. The
@@ -195,10 +200,10 @@ def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) ->
 
 
 def _is_oversized(value: object) -> bool:
-    """Tell whether nested lists have more elements than any field of a METRO record should.
+    """Tell whether a nested list has more than 42 elements, the size of a pose with 14 3D joints.
 
-    The size is estimated from the first item at each level, without converting the lists to an
-    array.
+    This guards against a malformed pickle whose lists would fill the memory when converted to an
+    array. The size is estimated from the first item at each level of nesting.
     """
     # A small pickle can describe lists that fill the memory when they become an array.
     size = 1

@@ -1,4 +1,8 @@
-"""The result of converting RAFT to int8 for OpenVINO, and the zip file in which it is cached."""
+"""Data classes and file I/O for the flow network RAFT after its quantisation to int8.
+
+The quantised network runs in OpenVINO. It is cached in a zip file, so that the quantisation need
+not be repeated.
+"""
 
 import json
 from dataclasses import dataclass, field
@@ -24,13 +28,17 @@ class OpenVinoModel(NamedTuple):
 
 @dataclass(frozen=True)
 class Int8Raft:
-    """RAFT converted to 8-bit integers for OpenVINO, or the reason why that version is unusable.
+    """The flow network RAFT quantised to int8 for OpenVINO, or the reason why that failed.
+
+    The quantised network is tested before it is used. If it is rejected, this object holds no
+    network.
 
     Attributes:
-        parts: The six sub-networks, by their field names in `RaftParts`. The dictionary is empty if
-            int8 should not be used.
-        problem: The reason why the test has rejected int8, for a warning. Otherwise it is empty.
-        encoders: The hash of the weights of RAFT's encoders before the conversion.
+        parts: RAFT's six quantised sub-networks, by name. Empty if int8 should not be used.
+        problem: Why the quantised network was rejected, as text for a warning. Empty if there is
+            nothing to report.
+        encoders: The hash of the weights of RAFT's encoders before the quantisation. It identifies
+            their cached outputs.
     """
 
     parts: dict[str, OpenVinoModel] = field(default_factory=dict)
@@ -39,11 +47,12 @@ class Int8Raft:
 
 
 def write_int8_raft(path: File, raft: Int8Raft) -> None:
-    """Write RAFT's int8 conversion to a zip file, atomically.
+    """Save the int8-quantised flow network RAFT in a zip file, atomically.
 
     Args:
         path: The file to create or replace.
-        raft: The converted sub-networks, or the reason why there are none.
+        raft: The quantised network. If the quantisation was rejected, it holds only the reason,
+            which is saved instead.
 
     Raises:
         FlowposeError: The disk is full.
@@ -57,13 +66,13 @@ def write_int8_raft(path: File, raft: Int8Raft) -> None:
 
 
 def read_int8_raft(path: File) -> Int8Raft:
-    """Read RAFT's int8 conversion from a zip file.
+    """Load the int8-quantised flow network RAFT from a zip file.
 
     Args:
         path: A file that `write_int8_raft` has written.
 
     Returns:
-        The converted sub-networks, or the reason why there are none.
+        The quantised network. If the quantisation was rejected, the result holds only the reason.
 
     Raises:
         InputError: The file is missing or damaged.
