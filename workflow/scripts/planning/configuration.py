@@ -468,7 +468,7 @@ class Config(SequenceSettings):
         """
         own = [entry.list_replaced_keys() for entry in self.sequences.values()]
         names = set.intersection(*own) if own else ()
-        return dict.fromkeys(names, "no effect, as every sequence sets its own value")
+        return dict.fromkeys(names, "no effect, as every sequence sets its own value (remove it)")
 
     def list_estimators(self) -> list[str]:
         """List the names of all pose estimators in the config, whether global or for one video."""

@@ -96,7 +96,7 @@ def parse_frames(frames: ArrayLike, fps: float | None, rotate: int = 0) -> Image
     Raises:
         InputError: The frames have another shape or range of values, or the rate is missing.
     """
-    remedy = "pass a list, or the path of the video"
+    remedy = "pass a list of the images, or the path of the video"
     check(not isinstance(frames, Iterator), "frames", "an iterator can be read only once", remedy)
     if isinstance(frames, list | tuple):
         shapes = sorted({tuple(np.shape(image)) for image in frames})

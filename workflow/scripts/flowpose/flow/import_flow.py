@@ -45,7 +45,8 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
         check(path, folder, problem, "add one for each pair of consecutive frames")
         assert path is not None
         flow = read_flow(path)
-        check(np.isfinite(flow).all(), path, "some pixels are invalid", "give a dense flow")
+        problem = "some pixels are invalid: their flow is marked as unknown, or is not finite"
+        check(np.isfinite(flow).all(), path, problem, "give a dense flow, with every pixel valid")
         check_flow_size(flow, header, str(path))
         return flow
 

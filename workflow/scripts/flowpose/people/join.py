@@ -73,7 +73,8 @@ def assemble_estimates(
     """
     header = _add_intrinsics(header, settings, calibrated_size)
     if keypoints.searched and not keypoints.count:
-        _log.warning("nobody was found, so this sequence has no pose and keeps its initial flow")
+        problem = "nobody was found, so this sequence has no pose and keeps its initial flow"
+        _log.warning("%s (check that a person is clearly visible in the selected frames)", problem)
         return InitialEstimate(header, *make_empty_estimates(len(header.index)))
     person = keypoints.select_person(settings.person)
     number = int(person.numbers[0])
@@ -193,11 +194,13 @@ def _add_intrinsics(
     """
     video = header.video
     if any(video.bars):
-        _log.info("black bars: %d px left and right, and %d px above and below", *video.bars)
+        _log.info(
+            "video has black bars: %d px left and right, and %d px above and below", *video.bars
+        )
     if settings.focal_length is not None:
         video = replace(video, focal_length=settings.focal_length)
     if calibrated_size not in (None, video.size):
-        sizes = f"{calibrated_size} px, but this video has {video.size} px"
+        sizes = f"{calibrated_size} px, but this video has {video.size} px (calibrate at this size)"
         _log.warning("the camera's intrinsics are ignored, as they were calibrated for %s", sizes)
     elif settings.intrinsics is not None:
         video = set_intrinsics(video, settings.intrinsics)

@@ -108,7 +108,7 @@ def find_person_box(person: People, used: range, whole: FramesHeader) -> Box:
     start = np.maximum(np.floor((top_left - margin) / to_square), 0)
     stop = np.minimum(np.ceil((bottom_right + margin) / to_square) + 1, whole.video.size)
     problem = f"all joints lie outside the image, whose size is {whole.video.size} px"
-    check((start < stop).all(), person.source, problem, "are they of another video?")
+    check((start < stop).all(), person.source, problem, "are the keypoints of another video?")
     return tuple(np.r_[start, stop - start].astype(int).tolist())
 
 

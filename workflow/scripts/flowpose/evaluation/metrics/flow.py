@@ -310,9 +310,10 @@ def score_flow(
     for name, stream in (("flow", flows), ("true flow", true_flows)):
         if stream is not None:
             n_flows = format_count(len(stream), "flow field")
-            check(len(stream) == n_frames - 1, name, f"{n_flows}, {expected}")
+            remedy = "give one flow for each pair of consecutive frames"
+            check(len(stream) == n_frames - 1, name, f"{n_flows}, {expected}", remedy)
     problem = f"{format_count(len(pose_joints), 'frame')}, {expected}"
-    check(len(pose_joints) == n_frames, "pose", problem)
+    check(len(pose_joints) == n_frames, "pose", problem, "both must cover the same frames")
     crop = person.header.crop
     persons = draw_person_masks(person.pose, person.keypoints, crop.size[::-1])
     if true_flows and true_flows[0].person is not None:

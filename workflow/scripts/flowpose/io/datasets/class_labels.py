@@ -118,14 +118,14 @@ def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
         where = f"{path}, row {number}"
         check(None not in row, where, "too many cells", "put quotes around a text with a comma")
         name, kind, split = (row.get(key, "").strip() for key in ("name", "class", "split"))
-        check(name, where, "the name is empty")
+        check(name, where, "the name is empty", "enter the clip's name, or delete the row")
         if fold_name(name) not in clips:
             name = trim_name(drop_suffix(PurePosixPath(name.replace("\\", "/"))).as_posix())
         name = clips.get(fold_name(name), name)
         if _NUMBER.fullmatch(kind):
             kind = "" if float(kind) == NO_LABEL else str(int(float(kind)))
         problem = f"{name} has two different classes, {class_of.get(name)!r} and {kind!r}"
-        check(class_of.setdefault(name, kind) == kind, where, problem)
+        check(class_of.setdefault(name, kind) == kind, where, problem, "keep only one of them")
         problem, remedy = f"a split cannot be called {split!r}", "give each split a row of its own"
         check(split != "all", where, problem, "that name is reserved for the list of all clips")
         check(re.fullmatch(r"[\w.-]*", split), where, problem, remedy)
@@ -141,7 +141,8 @@ def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
     classes = sorted(set(class_of.values()) - {""})
     if any(map(_NUMBER.fullmatch, classes)):
         texts = [kind for kind in classes if not _NUMBER.fullmatch(kind)]
-        check(not texts, path, f"the classes mix numbers with names: {name_some(texts)}")
+        problem = f"the classes mix numbers with names: {name_some(texts)}"
+        check(not texts, path, problem, "use only numbers or only names in the column class")
         classes = list(map(str, range(max(map(int, classes)) + 1)))
     members = {split: [name for name in names if name in own] for split, own in splits.items()}
     return _collect(names, classes, class_of, members)

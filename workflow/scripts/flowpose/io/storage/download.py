@@ -72,7 +72,8 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     write_manifest(manifest, fetch(manifest.parent, **download))
     digest = atomic.sha256(manifest)
     if earlier and digest != earlier["manifest"]:
-        _log.warning("%s: the files have changed since the first download", manifest.parent)
+        problem = "the files have changed since the first download. The changed files are used"
+        _log.warning("%s: %s, so results may differ from earlier ones", manifest.parent, problem)
     atomic.write_text(source, json.dumps({"download": download, "manifest": digest}))
 
 

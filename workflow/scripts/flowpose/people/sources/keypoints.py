@@ -80,7 +80,7 @@ def read_coco(file: File, timeline: Timeline) -> People:
     with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
         content = json.loads(Path(file).read_bytes())
         people = content["annotations"] if isinstance(content, dict) else content
-        check(people, file, "the file contains no people")
+        check(people, file, "the file contains no people", "check the detector's output")
         ids = [person["image_id"] for person in people]
         track_ids = [_get_coco_track_id(person) for person in people]
         keypoints = np.array([person["keypoints"] for person in people], np.float64)
@@ -90,7 +90,8 @@ def read_coco(file: File, timeline: Timeline) -> People:
             keypoints = keypoints.reshape(len(people), len(skeleton), 3)
             names = {image["id"]: image["file_name"] for image in content["images"]}
             sizes = {(image.get("width"), image.get("height")) for image in content["images"]}
-            check(len(sizes) == 1, f"{file}: images", "the images differ in size")
+            problem = "the images differ in size, so they cannot be the frames of one video"
+            check(len(sizes) == 1, f"{file}: images", problem, "give one file for each video")
             size = next(filter(all, sizes), None)
         else:
             where, remedy = f"{file}: keypoints", "use a model with the joints of COCO or Halpe"
@@ -292,7 +293,8 @@ def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
         InputError: Not exactly one category has keypoints. The message begins with `where`.
     """
     name_lists = [category["keypoints"] for category in categories if "keypoints" in category]
-    check(len(name_lists) == 1, where, f"expected 1 keypoint category, found {len(name_lists)}")
+    problem = f"expected 1 keypoint category, found {len(name_lists)}"
+    check(len(name_lists) == 1, where, problem, "list keypoint names only in the person category")
     return find_skeleton(name_lists[0], where)
 
 

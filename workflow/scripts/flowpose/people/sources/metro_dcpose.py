@@ -80,7 +80,7 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
         ids = [entry.get("track_id") for entry in entries]
         keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
         keypoints = keypoints.reshape(len(names), len(DCPOSE_17), 3)
-    check(names, file, "the file contains no people")
+    check(names, file, "the file contains no people", "check DCPose's output")
     check(np.isfinite(keypoints).all(), file, "some keypoints are not finite (NaN or infinite)")
     images, rows = np.unique(names, return_inverse=True)
     frames = timeline.locate_names(file, images.tolist(), first=0)[rows]
@@ -129,7 +129,7 @@ def read_metro(file: File, timeline: Timeline) -> People:
     for t, record in zip(frames, records, strict=True):
         where = f"{source}[{t}]: proc_param: img_size"
         problem = f"expected one positive crop size, found {crop_size} and {record.crop_size} px"
-        check(record.crop_size == crop_size > 0, where, problem)
+        check(record.crop_size == crop_size > 0, where, problem, "use one size in all frames")
 
     crop = SquareCrop(
         np.array([record.crop_scale for record in records]),
