@@ -1,7 +1,8 @@
-"""Overwrite the initial optical flow on the limbs with the 2D motion of the refined pose.
+"""Snakemake script: overwrite the optical flow on a person's limbs with the motion of their pose.
 
-This is the control algorithm `drawn`. It never looks at the images, and shows how low the flow's
-error at the joints can get from the pose alone.
+This is a baseline for comparisons, called `drawn` in the config. It reads an estimated flow and a
+refined pose, but no images. It thus shows how far the flow's error at the joints can be reduced
+with the pose alone.
 """
 
 from flowpose.evaluation.baselines.draw_pose_flow import draw_pose_flow

@@ -1,7 +1,7 @@
-"""The sequences that a config evaluates, and the checks of their input files.
+"""The `Dataset` class, which lists the video sequences of a config and checks their input files.
 
-A sequence is one person in one video. The rules ask the `Dataset` for the files and the settings of
-each sequence.
+A sequence is one person in one video. The Snakemake rules get the files and the settings of each
+sequence from this class.
 """
 
 import os
@@ -38,7 +38,8 @@ class Dataset:
 
     Args:
         config: The validated config.
-        study: The config's methods. Only the estimators and flows that a method uses need files.
+        study: The methods that the config compares. Input files are required only for the pose and
+            flow estimators that these methods use.
         is_module: Whether another workflow includes this one as a Snakemake module. The rules of
             that workflow may then create the files that the config names.
 
@@ -81,11 +82,14 @@ class Dataset:
         return self._all[name]
 
     def is_made(self, path: str) -> bool:
-        """Tell whether a path in the config may be a rule's output, and so need not exist yet."""
+        """Tell whether the Snakemake workflow may create the file at `path` itself.
+
+        If so, the config may name this file as an input although it does not exist yet.
+        """
         return self._is_made_by_flowpose(path) or self.may_have_own_rule(path)
 
     def may_have_own_rule(self, path: str) -> bool:
-        """Tell whether a path in the config may be the output of a rule that the user has added.
+        """Tell whether the file at `path` may be created by a user's own Snakemake rule.
 
         This is assumed for every path in the results folder that flowpose's own rules do not write.
         """
@@ -121,10 +125,11 @@ class Dataset:
         return f"{key}: {path}: no such file or folder ({suggest_path(path)})"
 
     def describe_labels(self) -> list[str]:
-        """Report how many sequences have ground truth, if one path pattern names it for all.
+        """Return status lines that say how many of the video sequences have a ground-truth file.
 
-        With a pattern such as `labels/{sequence}.npz`, a sequence without a file is simply
-        unlabelled, so the user should be told.
+        The config may give one path pattern for all ground truth, such as `labels/{sequence}.npz`.
+        A sequence without such a file is then treated as unlabelled, and these lines tell the user
+        so.
 
         Returns:
             One line for each of the keys `truth` and `true_flow` that is set at the top level of
@@ -142,7 +147,7 @@ class Dataset:
         return lines
 
     def list_missing(self) -> list[str]:
-        """List the input files that the methods need, and that the user has not provided."""
+        """List the config's input files that do not exist, and that flowpose cannot create."""
         return list(filter(self._is_missing, self._list_all_files()))
 
     def list_downloads(self) -> list[str]:
@@ -153,10 +158,10 @@ class Dataset:
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
     def list_packages(self) -> list[str]:
-        """List the names of the config's downloads from which the methods' estimators read.
+        """List the downloadable packages of pose estimates that the configured methods need.
 
-        For Human3.6M, these are `metro` and `dcpose`. The names are known even while there are no
-        sequences yet, because the videos are missing.
+        The names are keys of the config's section `downloads`, such as `metro` and `dcpose` for
+        Human3.6M. The list does not depend on whether the videos are present.
         """
         used = {"estimators": set(self.estimators)}
         paths = [text for _, text in _iter_texts(self.config.model_dump(include=used))]
@@ -167,12 +172,13 @@ class Dataset:
         ]
 
     def describe_tables(self) -> dict[str, Any]:
-        """Collect everything that the result tables show apart from the scores.
+        """Collect the metadata for the tables of results, such as row names and captions.
 
         Returns:
-            The name of the data set, its methods and sequences, the reasons why other sequences are
-            missing or left out, each sequence's subject and action, a note for the captions, and
-            the metrics to show. `flowpose.evaluation.tables.study` reads this dictionary.
+            A dictionary for `flowpose.evaluation.tables.study`. It has the data set's name, the
+            compared methods, the evaluated video sequences with their subjects and actions, the
+            reasons why other sequences were skipped, a note for the captions, and the metrics to
+            show.
         """
         rows = list(map(self.study.describe, self.study.methods))
         if any(sequence.true_flow for sequence in self.sequences.values()):
@@ -202,17 +208,17 @@ class Dataset:
         return [f"{item.folder}/{name}" for item in self.sequences.values() for name in names]
 
     def choose_mask_estimator(self, name: str) -> str:
-        """Choose the pose estimator from whose keypoints a sequence's person mask is drawn.
+        """Choose the pose estimator whose keypoints define the person mask for the flow metrics.
 
-        The flow metrics use the mask to tell the person from the background. All methods share one
-        mask, and the choice does not depend on their order.
+        The mask separates the person from the background. All compared methods are scored with the
+        same mask, even if they start from different pose estimators.
 
         Args:
-            name: The name of the sequence.
+            name: The name of the video sequence.
 
         Returns:
-            The name of the estimator that the frames follow, if a method uses that estimator.
-            Otherwise, the alphabetically first estimator of the methods.
+            The name of the estimator by which the frames are cropped or trimmed (setting `follow`),
+            if any method uses it. Otherwise, the alphabetically first of the estimators in use.
         """
         followed = self[name].followed
         return followed if followed in self.estimators else min(self.estimators)
@@ -248,9 +254,10 @@ class Dataset:
         check(not unknown, "human36m.actions", problem, "remove the action, or its take number")
 
     def _describe_protocol(self) -> str:
-        """Write a note on how this run on Human3.6M deviates from the paper's protocol.
+        """Return a table caption that lists this run's deviations from the Human3.6M protocol.
 
-        The note is empty if there is no deviation.
+        The protocol is that of the paper that flowpose reimplements (docs/paper.md). Cropping or
+        scaling the frames is an example of a deviation. If there is none, the result is "".
         """
         config, frames = self.config, self.config.frames
         modes = [flow.inference for flow in self.flows.values()]
@@ -265,9 +272,10 @@ class Dataset:
         return f"This run differs from the paper's protocol: it uses {found}." if found else ""
 
     def _list_entries(self) -> dict[str, dict[str, Any]]:
-        """Collect the keys of each sequence by name, from the config or from a benchmark's files.
+        """Collect the config entry (video path, labels and so on) of each video sequence, by name.
 
-        For Human3.6M, this also sets `left_out`.
+        For Human3.6M and 3DPW, the entries are generated from the data set's files. For Human3.6M,
+        the sequences that its evaluation protocol excludes are also stored in `self.left_out`.
         """
         if human36m := self.config.human36m:
             labels = f"{self.folder}/labels"
@@ -286,7 +294,11 @@ class Dataset:
         return entries
 
     def _find_excluded(self) -> dict[str, str]:
-        """Map each sequence that is skipped through `exclude` or `allow_missing` to the reason."""
+        """Find the video sequences to skip, and return the reason for each by its name.
+
+        A sequence is skipped if the config lists it under `exclude`. With `allow_missing: true`, it
+        is also skipped if one of its input files is missing.
+        """
         for name in self.config.exclude:
             remedy = f"the sequences include {', '.join(list(self._all)[:_MAX_NAMES])}"
             check(name in self._all, "exclude", f"there is no sequence {name!r}", remedy)
@@ -298,12 +310,12 @@ class Dataset:
         return reasons
 
     def _check_estimators(self) -> None:
-        """Check the pose estimators and the person detector of every sequence.
+        """Check that the configured pose estimators and person detector can be used for each video.
 
         Raises:
-            InputError: The file of a user's model or detector is missing or invalid, a placeholder
-                has no value, the key `person` has no effect, or different videos would read the
-                same estimates.
+            InputError: The file of a user's model or detector is missing or invalid; a placeholder
+                in a path cannot be filled in; the config selects a `person` although the estimates
+                contain only one; or two videos would read the same file of estimates.
         """
         for sequence in self.sequences.values():
             used = sequence.used_estimators
@@ -325,9 +337,11 @@ class Dataset:
                     self._check_shared_file(owner, sequence, estimator, kind)
 
     def _check_single_poses(self) -> None:
-        """Reject a pose model that would return the same pose for two people in one video.
+        """Raise an InputError if a user's model would give two people in a video the same pose.
 
-        This happens if the model neither gets bounding boxes nor outputs keypoints.
+        This happens if the config selects two people of one video, but the model cannot be told
+        which one is meant: it gets no bounding boxes, and it outputs no 2D keypoints to choose a
+        person by.
         """
         owners: dict[tuple, VideoSequence] = {}
         for item, name in product(self.sequences.values(), self.estimators):
@@ -342,10 +356,11 @@ class Dataset:
     def _check_shared_file(
         self, one: VideoSequence, other: VideoSequence, estimator: str, kind: str
     ) -> None:
-        """Raise an InputError unless two sequences may read their estimates from the same file.
+        """Raise an InputError if two sequences read the same file of estimates by mistake.
 
-        Sharing is allowed if both sequences are from the same video, or if each names the file
-        explicitly. `kind` is "pose" or "keypoints".
+        A sequence is one person in one video. Sharing a file is allowed if both sequences are from
+        the same video (except in 3DPW), or if both configure the estimator in their own entry of
+        the config. `kind` is "pose" or "keypoints".
         """
         # Two sequences may be copies of one video, if each names the file itself.
         is_own = all(estimator in item.entry.get("estimators", {}) for item in (one, other))
@@ -356,7 +371,11 @@ class Dataset:
         check(is_own or has_choice, f"estimators.{estimator}.{kind}", problem, remedy)
 
     def _check_flows(self) -> None:
-        """Reject weights among this run's results, and a flow folder that sequences share."""
+        """Raise an InputError if the config has an unusable path for an optical flow estimator.
+
+        Two mistakes are detected. A network's weights must not be in a folder that this run writes
+        results to. And two video sequences must not read precomputed flow from the same folder.
+        """
         for name, flow in self.flows.items():
             if weights := flow.weights_file:
                 inside = os.path.relpath(Path(weights).resolve(), Path(self.folder).resolve())
@@ -377,7 +396,7 @@ class Dataset:
         return list(dict.fromkeys([*weights, *files]))
 
     def _list_files(self, sequence: VideoSequence) -> list[str]:
-        """List the input files and folders of a sequence: video, estimates, labels and flows."""
+        """List the input files and folders of one video sequence: video, poses, labels and flow."""
         estimates = map(sequence.locate_estimates, self.estimators)
         sources = [*estimates, sequence.followed_sources, sequence.truth, sequence.true_flow]
         folders = [sequence.locate_flows(n, flow) for n, flow in self.flows.items() if flow.folder]

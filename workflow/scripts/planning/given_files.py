@@ -1,7 +1,8 @@
-"""Content hashes of the files that a config names, such as videos, estimates and user code.
+"""Compute content hashes of the input files that a config names, such as videos and user code.
 
-With these hashes, a job reruns if the content of an input changes, but not if the file is merely
-moved or touched. The module also has the context that turns planning errors into short messages.
+With these hashes, Snakemake reruns a job if the content of an input changes, but not if the file is
+merely moved or touched. The module also has `exit_on_input_error`, which replaces the traceback for
+bad input by a short message.
 """
 
 import hashlib

@@ -1,7 +1,7 @@
-"""The entry point that computes all errors of one method in one video.
+"""Compute all pose and optical flow metrics for the result of one method on one video.
 
-Both the workflow's rule `score` and the Python API call it. The metrics themselves are defined in
-`metrics.pose` and `metrics.flow`, and are listed in docs/results.md.
+Both the Snakemake rule `score` and the Python API call this module's function `score`. The metrics
+are defined in `metrics.pose` and `metrics.flow`, and are listed in docs/results.md.
 """
 
 from dataclasses import replace

@@ -37,7 +37,8 @@ class Estimator(ABC):
         device: The name of the GPU, or "cpu".
         is_exact: Whether RAFT runs all its iterations, even after the flow has stopped changing.
         activate: Returns a context manager that applies the PyTorch settings which the network
-            needs. If the estimator was opened with `is_lazy`, each flow must be computed inside it.
+            needs. After `open_estimator(..., is_lazy=True)`, compute each flow inside `with
+            estimator.activate()`.
     """
 
     threads: int = 1
@@ -47,9 +48,10 @@ class Estimator(ABC):
     activate: Callable[[], AbstractContextManager[Any]] = nullcontext
 
     def encode(self, image: Frame) -> Encoded:
-        """Prepare an image for flow estimation, so that its two pairs can share this work.
+        """Precompute what the flow estimator needs from one image, such as RAFT's feature maps.
 
-        RAFT computes its feature maps here. The default returns the image unchanged.
+        A video frame belongs to two frame pairs, so this saves doing the work twice. This base
+        implementation returns the image unchanged.
 
         Args:
             image: An RGB image, shape (H, W, 3).
@@ -91,11 +93,11 @@ class Estimator(ABC):
     def continue_flow(
         self, image: Encoded, next_image: Encoded, earlier_flow: Flow, near_person: Mask
     ) -> Flow:
-        """Estimate the flow again after the network has been finetuned in the paper's fast mode.
+        """Update an earlier flow estimate, after the network has been finetuned in the mode "fast".
 
-        The fast mode trains RAFT on a few iterations that start from the earlier flow, so RAFT
-        overrides this method to run in the same way. The default ignores the earlier flow and the
-        mask, and estimates the whole flow anew.
+        In that mode, RAFT is trained on a few iterations that start from the earlier flow. The
+        subclass for RAFT overrides this method to run the same iterations. This base implementation
+        ignores `earlier_flow` and `near_person`, and estimates the flow from scratch.
 
         Args:
             image: The first image, as `encode` has prepared it.

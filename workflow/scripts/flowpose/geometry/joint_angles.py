@@ -124,13 +124,12 @@ def name_angles(
 
 
 def unwrap_degrees(angle: Angle) -> Angle:
-    """Remove the jumps that a time series of angles has where it crosses 180 degrees.
+    """Remove the jumps of 360 degrees from a time series of angles that wraps at ±180 degrees.
 
-    For example, the trunk in a handstand should sway from 175 to 185 degrees, and not to -175.
-    Unlike with `np.unwrap`, all values stay within one range of 360 degrees, which is chosen to
-    give the fewest jumps. So an upright trunk reads about 0 again after a somersault, or after a
-    hidden limb has seemed to swing round. Such a full turn still has one jump, while the segment is
-    upside down.
+    For example, the trunk's lean in a handstand should go from 175 to 185 degrees, not to -175.
+    Unlike `np.unwrap`, this function keeps all values within one interval of 360 degrees, which it
+    chooses to give the fewest jumps. A full rotation, such as a somersault, therefore keeps one
+    jump, and the upright trunk is at about 0 degrees again afterwards, not at 360.
 
     Args:
         angle: The angle in each frame in degrees, shape (T,). NaN stays NaN.

@@ -1,6 +1,7 @@
-"""Estimation of the optical flow with a finetuned network, in the paper's method.
+"""Estimate the optical flow of a video again, after the flow network was finetuned on that video.
 
-In each cycle, this step follows `finetune` and gives the flow against which the pose is refined.
+The method in docs/paper.md repeats three steps: finetune the network (`finetune`), estimate the
+flow (this module), and refine the pose against that flow.
 """
 
 from collections.abc import Iterator
@@ -29,9 +30,9 @@ def estimate_finetuned_flow(
 ) -> Iterator[FlowResult]:
     """Estimate the optical flow between consecutive frames with a finetuned network.
 
-    If both the finetuning and the inference are in the fast mode, RAFT does not start from zero. It
-    continues the earlier flow for a few iterations, as it did during that finetuning, and changes
-    it only near the person. In all other cases, the network estimates the whole flow anew.
+    The finetuning and the inference each have an "exact" mode and a cheaper "fast" mode. If both
+    are "fast", RAFT starts from `earlier_flows`, runs a few iterations, and updates the flow only
+    near the person. In all other cases, the network estimates the whole flow from scratch.
 
     Args:
         frames: The T RGB frames of the sequence, each of shape (H, W, 3).
@@ -40,8 +41,8 @@ def estimate_finetuned_flow(
         network: The network with the finetuned weights.
         flow: The settings of the flow estimator. Only `inference`, fast or exact, is read.
         finetuning: The settings with which the network was finetuned.
-        keep_digits: Whether an exact inference retains its full precision everywhere. Set this if
-            every pixel is compared with a ground truth. By default, the flow far from the person is
+        keep_digits: If true, the "exact" inference does not round the flow. Set this for a
+            comparison with a dense ground truth. By default, the flow far from the person is
             rounded to 1/32 pixel, to save disk space.
         threads: The number of CPU threads for a fast inference.
 

@@ -1,7 +1,8 @@
-"""The pose refinement of the paper's method, which ends a cycle.
+"""Pose refinement as in the paper that flowpose reimplements (see docs/paper.md).
 
-The module chooses between the refinement of 3D joints and that of 2D keypoints, both of which are
-in `optimisation` (docs/paper.md, sections 5 and 12).
+That method alternates between finetuning an optical flow network and refining the pose to agree
+with the flow. This module is the entry point of the second step. It refines either 3D joints or 2D
+keypoints, with the code in `optimisation` (docs/paper.md, sections 5 and 12).
 """
 
 from dataclasses import replace
@@ -18,11 +19,11 @@ from flowpose.types.pose import Pose
 def refine_pose_paper(
     initial: InitialEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> Pose:
-    """Refine a pose against the optical flow by minimising the paper's energy with Adam.
+    """Refine a pose sequence so that its motion agrees with the optical flow (see docs/paper.md).
 
-    The energy makes the projected joints follow the flow, while the pose stays smooth and near the
-    initial estimate and the detected keypoints. If the estimate was made from 2D keypoints alone,
-    those keypoints are refined instead of the 3D joints.
+    Adam minimises an energy (cost function) that makes the projected joints follow the flow. Other
+    terms keep the pose smooth, and close to both the initial estimate and the detected keypoints.
+    If the input has only 2D keypoints, these are refined instead of 3D joints.
 
     Args:
         initial: The initial pose and the detected 2D keypoints of one person in T frames.

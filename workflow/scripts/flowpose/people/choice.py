@@ -25,16 +25,17 @@ _log = logging.getLogger(__name__)
 def choose_people(
     people: People, header: FramesHeader, limit: int | None, person: int | None
 ) -> list[int]:
-    """Choose the people whose poses are estimated, up to a maximum number of people per frame.
+    """Choose which of the tracked people get a refined pose, to limit the computing time.
 
-    People are considered in the order of their numbers, with spectators (small people who hardly
-    move) last. A person is accepted with their whole track if the limit is not yet reached in most
-    of their frames, or in at least two seconds of them. So the limit may be exceeded in some
-    frames. A warning says if people are left out.
+    People are considered in the order of their ID numbers, but spectators (small people who hardly
+    move) come last. A frame is full once `limit` chosen people appear in it. The next person is
+    chosen if most of their frames, or at least two seconds of them, are not yet full. A chosen
+    person keeps their whole track, so some frames may exceed the limit. A warning is logged if
+    people are left out.
 
     Args:
         people: The tracks of all people in the video.
-        header: The frames selected for processing. Other frames are ignored.
+        header: The numbers of the video frames that are processed. Other frames are ignored.
         limit: The maximum number of people per frame. None means five, and leaves out all
             spectators.
         person: The number of the only person to choose, or None to apply the limit.
@@ -77,14 +78,16 @@ def choose_people(
 
 
 def choose_main_people(people: People, numbers: list[int]) -> list[int]:
-    """Choose the most prominent person of each shot among some candidates.
+    """Choose the most prominent of the given people in each shot (the video between two cuts).
+
+    People are numbered by decreasing prominence, so this is the person with the lowest ID number.
 
     Args:
         people: The keypoints of all people in the video.
-        numbers: The numbers of the candidates. Candidates without keypoints are skipped.
+        numbers: The ID numbers of the people to choose from. People without keypoints are skipped.
 
     Returns:
-        For each shot that has a candidate, the lowest number among its candidates.
+        One ID number for each shot in which any of these people appears.
     """
     numbers_by_shot: dict[range, int] = {}
     for number in np.intersect1d(numbers, people.numbers).tolist():

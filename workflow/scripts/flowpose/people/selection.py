@@ -1,8 +1,9 @@
-"""Convert one person's rows of a `People` table into arrays over the selected frames.
+"""Convert one person's detections into arrays with one entry for each processed frame.
 
-A source has rows only where it found the person, in its own skeleton and in px of the original
-video. The functions here return one entry for each frame selected for processing, in flowpose's
-skeleton and in px of the cropped and scaled frames.
+The input is a `People` table. It covers only the frames in which the person was found, and has the
+pose estimator's own joints, in px of the original video. The outputs cover every frame that is
+selected for processing, and have flowpose's standard joints, in px of the cropped and scaled
+frames.
 """
 
 import logging
@@ -45,11 +46,11 @@ _log = logging.getLogger(__name__)
 
 
 def check_any_frame(people: People, header: FramesHeader) -> None:
-    """Check that a source has estimates in at least one of the frames selected for processing.
+    """Check that there is a pose estimate in at least one of the video frames that are processed.
 
     Args:
         people: The estimates, with one row for each person in each frame.
-        header: The numbers of the selected frames.
+        header: The numbers of the video frames that are processed.
 
     Raises:
         InputError: All estimates are in other frames, or there are none.
@@ -59,15 +60,15 @@ def check_any_frame(people: People, header: FramesHeader) -> None:
 
 
 def select_keypoints(person: People, header: FramesHeader) -> Keypoints:
-    """Extract one person's 2D keypoints of the body and the feet in the selected frames.
+    """Extract one person's 2D keypoints of the body and the feet for each processed frame.
 
-    If the detector puts joints that are outside the image at its edge (`clamped_to_image`),
-    keypoints near the edge get the confidence 0. Their original confidence stays available as
-    `raw_confidence`.
+    Some detectors report a joint that is outside the image at the image's edge. For these
+    (`person.clamped_to_image`), keypoints near the edge get the confidence 0. The detector's
+    original values are kept in the result's `raw_confidence`.
 
     Args:
-        person: The rows of one person, with at most one row for each frame.
-        header: The T frames selected for processing, with their crop.
+        person: A table of one person's detections, with at most one for each frame.
+        header: The numbers and the crop of the T video frames that are processed.
 
     Returns:
         The 14 METRO_14 keypoints, and the feet if any were detected, in px of the cropped and
@@ -85,12 +86,12 @@ def select_keypoints(person: People, header: FramesHeader) -> Keypoints:
 def select_points(
     person: People, header: FramesHeader, skeleton: Skeleton, scores: Float[np.ndarray, "n K"]
 ) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
-    """Convert one person's 2D joints and their scores to another skeleton, in the selected frames.
+    """Extract one person's 2D joints and confidences for each processed frame, in a given skeleton.
 
     Args:
-        person: The rows of one person, with K joints.
-        header: The T frames selected for processing, with their crop.
-        skeleton: The J joints to return.
+        person: The person's n detections, one per frame, each with K joints.
+        header: The numbers and the crop of the T video frames that are processed.
+        skeleton: The skeleton to convert to, with J joints.
         scores: The confidence of each of the person's joints, shape (n, K).
 
     Returns:
@@ -108,14 +109,14 @@ def select_points(
 
 
 def select_pose_rows(poses: People, header: FramesHeader) -> People:
-    """Keep the rows of a person's 3D poses that are in the selected frames and are not empty.
+    """Keep only those of a person's 3D poses that are in a processed frame and are not empty.
 
-    A row is retained if it has at least one of the 14 METRO_14 joints in 3D. If the source also
-    gives 2D joints, the row must have one of them in 2D as well.
+    A pose is empty if it has none of the 14 main joints (the skeleton METRO_14) in 3D. If the
+    estimator also gives 2D joints, a pose with none of the 14 joints in 2D counts as empty, too.
 
     Args:
-        poses: The rows of one person.
-        header: The numbers of the frames selected for processing.
+        poses: A table of one person's poses, with one row per frame.
+        header: The numbers of the video frames that are processed.
 
     Returns:
         A copy with the remaining rows.
@@ -128,14 +129,14 @@ def select_pose_rows(poses: People, header: FramesHeader) -> People:
 
 
 def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, FrameMask]:
-    """Convert a person's 3D poses to METRO_14, and interpolate them over all selected frames.
+    """Convert a person's 3D poses to the 14-joint skeleton METRO_14, and interpolate gaps.
 
-    If the estimator has no head joint, one is added above the neck, with a warning. A frame whose
-    joints all lie on one point counts as having no pose.
+    If the poses have no head joint, one is added above the neck, with a warning. A pose whose
+    joints all lie on one point is treated as missing.
 
     Args:
-        poses: The rows of one person, all within the selected frames (see `select_pose_rows`).
-        header: The T frames selected for processing.
+        poses: A table of one person's poses, only in processed frames (see `select_pose_rows`).
+        header: The numbers and times of the T video frames that are processed.
 
     Returns:
         The joints in m, shape (T, 14, 3), and the mask of the frames in which at least one joint
@@ -162,14 +163,15 @@ def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, Fram
 def resample_projection(
     poses: People, header: FramesHeader, joints_3d: Joints3D
 ) -> tuple[Joints2D | None, WeakCamera | None]:
-    """Get a 3D pose estimator's own 2D joints in all selected frames, if it provides any.
+    """Get the image positions of a 3D pose's joints, as given by the tool that estimated the pose.
 
-    The 2D joints are either stored with the poses, or computed by projecting `joints_3d` with the
-    estimator's weak-perspective camera, as for METRO. Frames without a pose are interpolated.
+    If the tool provides a weak-perspective camera, as METRO does, `joints_3d` is projected with it.
+    Otherwise, the 2D joints that the tool has stored are used. Frames without a pose are
+    interpolated.
 
     Args:
-        poses: The rows of one person, all within the selected frames (see `select_pose_rows`).
-        header: The T frames selected for processing, with their crop.
+        poses: A table of one person's poses, only in processed frames (see `select_pose_rows`).
+        header: The numbers, times and crop of the T video frames that are processed.
         joints_3d: The interpolated METRO_14 joints of these poses, m, shape (T, 14, 3).
 
     Returns:

@@ -1,8 +1,8 @@
 """Settings that say where the initial 3D pose and the 2D keypoints come from.
 
-An estimator is a preset, that is, a named group of settings, under the config key `estimators`. The
-pose and the keypoints each come from another tool's file, from a user's model that flowpose runs,
-or by default from flowpose's own tracker, which uses MediaPipe.
+Each of the two can be read from another tool's file, or computed by a user's model. By default,
+both come from flowpose's built-in tracker, which uses MediaPipe. The config lists named groups of
+these settings under the key `estimators`.
 """
 
 from collections.abc import Callable
@@ -102,10 +102,10 @@ class PoseModelSettings(Model):
 
     @property
     def call(self) -> tuple[object, ...]:
-        """The settings that determine the model's output: function, weights, boxes and frames.
+        """A tuple of the settings that determine the output of the user's pose model.
 
-        If a pose and keypoints are configured with equal values here, the model runs only once for
-        both.
+        They are `model`, `weights`, `boxes` and `only_used_frames`. If the 3D pose and the 2D
+        keypoints are configured with equal tuples, the model runs only once and provides both.
         """
         return self.model, self.weights, self.boxes, self.only_used_frames
 
@@ -140,7 +140,11 @@ class SourceOf:
         return {"anyOf": [form.model_json_schema() for form in forms]}
 
     def _validate(self, source: dict[str, Any]) -> dict[str, Any]:
-        """Check a source against the keys of its format or of a model, and fill in the defaults."""
+        """Validate the config's description of one input, and return it with defaults filled in.
+
+        `source` describes either a file, as in `{format: npz, file: walk.npz}`, or a user's pose
+        model, with the key `model`. The allowed keys of a file depend on its format.
+        """
         if "model" in source and self.kind in ESTIMATE_KINDS:
             # Unlike `model_dump`, this passes on a callable as it is.
             return dict(PoseModelSettings.model_validate(source))
@@ -197,10 +201,11 @@ class EstimateSettings(Model):
     @model_validator(mode="before")
     @classmethod
     def _spell_out(cls, values: Any) -> Any:
-        """Expand the short form, which names one file or model, into `pose` and `keypoints`.
+        """Expand settings that name one file or model into the entries `pose` and `keypoints`.
 
-        A file without a `format` is taken to be MediaPipe's. With `format: metro`, the key
-        `keypoints` is the path of DCPose's file.
+        For example, `{format: npz, file: walk.npz}` is used for both entries. The default `format`
+        is "mediapipe". `format: metro` is special: the pose is read from METRO's file, and the
+        keypoints from the file of the 2D detector DCPose, whose path is given as `keypoints`.
         """
         if not isinstance(values, dict) or not {"file", "model"} & values.keys():
             return values
@@ -218,7 +223,11 @@ class EstimateSettings(Model):
 
     @model_validator(mode="after")
     def _check_boxes(self) -> Self:
-        """Reject a pose model that gets the tracker's boxes if the given keypoints do not."""
+        """Check that the 3D pose and the 2D keypoints are estimated from the same bounding boxes.
+
+        With `boxes: true`, a user's pose model gets the boxes of flowpose's person tracker. The
+        setting `keypoints` must then either have `boxes: true` as well, or be omitted.
+        """
         # The boxes use the tracker's person numbers, but other keypoints would renumber the people.
         pose_has_boxes = self.pose and self.pose.get("boxes")
         if pose_has_boxes and self.keypoints and not self.keypoints.get("boxes"):
@@ -239,9 +248,9 @@ class EstimateSettings(Model):
 
     @property
     def may_have_several_people(self) -> bool:
-        """Whether the 2D keypoints can contain more than one person, so that one must be chosen.
+        """Whether the configured 2D keypoints may contain several people to choose from.
 
-        This is false only for file formats that hold a single person.
+        This is false only if the keypoints are read from a file format that holds a single person.
         """
         name = (self.keypoints or {}).get("format")
         return not (name and FORMATS["keypoints"][name].is_single)
@@ -258,19 +267,20 @@ class EstimateSettings(Model):
 
     @property
     def has_single_pose(self) -> bool:
-        """Whether the 3D pose comes from a user's model that cannot tell people apart.
+        """Whether the user's 3D pose model cannot be told which person in the video to estimate.
 
-        This is the case if the model neither gets a person's bounding box nor outputs the
-        keypoints, too. Such a model returns the same pose whichever person is asked for.
+        A model can be tied to a person in two ways: it gets the person's bounding box, or it also
+        outputs the 2D keypoints by which the person is chosen. This property is true if neither is
+        the case. It is false if the pose does not come from a user's model.
         """
         pose, keypoints = map(self.models.get, ESTIMATE_KINDS)
         return bool(pose and not pose.boxes and not (keypoints and keypoints.call == pose.call))
 
     @property
     def are_tracked(self) -> bool:
-        """Whether all estimates come from flowpose's own tracker, rather than from another tool.
+        """Whether both the 3D pose and the 2D keypoints come from flowpose's built-in tracker.
 
-        A file that the tracker wrote in an earlier run also counts.
+        This is also true if they are read from a file that this tracker wrote in an earlier run.
         """
         sources = filter(None, (self.pose, self.keypoints))
         return all(source.get("format") in ("people", "people_3dpw", "none") for source in sources)

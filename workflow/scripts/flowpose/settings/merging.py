@@ -31,15 +31,15 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
 
 
 def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Add the default `frames.step` of 5 to settings that have neither a step nor a frame rate.
+    """Set `frames.step` to 5 in the settings, unless `frames.step` or `frames.rate` is given.
 
-    The paper evaluates every fifth frame.
+    By default, every fifth frame is thus processed, as in the paper that flowpose reimplements.
 
     Args:
         values: Nested settings as the user wrote them, before validation.
 
     Returns:
-        A copy of the settings, with the step if one was needed.
+        A copy of the settings, with `frames.step` added if necessary.
     """
     is_chosen = any(get_value(values, f"frames.{name}") is not None for name in ("step", "rate"))
     # If `frames` is not a dictionary, leave it as it is, so that the validation rejects it.

@@ -44,7 +44,12 @@ class _Tile(NamedTuple):
 
 
 class _Search(NamedTuple):
-    """The last detector run on a tile: the frame index, and the grey image without the people."""
+    """A record of when the person detector last ran on an image tile, and of what the image showed.
+
+    Attributes:
+        frame: The index of the frame.
+        background: The downscaled greyscale frame, with NaN on and around the tracked people.
+    """
 
     frame: int
     background: Float[np.ndarray, "h w"]
@@ -70,21 +75,25 @@ class TiledDetector:
         self._last_search: dict[_Tile, _Search] = {}
 
     def reset(self) -> None:
-        """Forget the earlier searches, so that the detector's next run covers all tiles."""
+        """Forget which image tiles were searched, so that the next detection searches them all."""
         self._last_search = {}
 
     def detect(
         self, image: RgbImage, frame: int, tracked: list[Observation], *, is_urgent: bool
     ) -> list[Roi]:
-        """Detect untracked people in a frame, unless the last detection was less than 0.33 s ago.
+        """Detect the people in a frame who are not tracked yet.
+
+        To save time, the detector runs at most once every 0.33 s, and calls in between return an
+        empty list. It runs on overlapping tiles of the image.
 
         Args:
             image: The RGB frame, shape (H, W, 3).
             frame: The index of the frame, counted at the tracker's frame rate.
             tracked: The poses of the people who are already tracked in this frame. These people are
                 painted over, so that they are not detected again.
-            is_urgent: Whether to search all tiles, instead of at most two that have changed. All
-                tiles are also searched if `tracked` is empty.
+            is_urgent: Whether to search all tiles. Otherwise, at most the two tiles that have
+                changed most are searched. If `tracked` is empty, all tiles are searched in any
+                case.
 
         Returns:
             Regions of interest, the largest first. Each consists of the middle of the hips and a
@@ -126,10 +135,11 @@ class TiledDetector:
     def _measure_change(
         self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int
     ) -> float:
-        """Count the background pixels of a tile that have changed since the tile's last search.
+        """Count the pixels of an image tile that have changed since the detector last ran on it.
 
-        The result is infinite if that search was at least 4 s ago, so that static tiles are
-        searched again from time to time.
+        Pixels on or near tracked people are ignored. If the detector last ran on the tile at least
+        4 s ago, the result is infinite, so that even a static tile is searched again from time to
+        time.
         """
         if frame - self._last_search[tile].frame >= _STATIC_TILE_INTERVAL_S * self._rate:
             return np.inf
@@ -150,7 +160,10 @@ def _make_tiles(width: int, height: int) -> list[_Tile]:
     """List the detector's tiles: one for the whole image, and a grid of half-size tiles."""
 
     def space_evenly(length: int) -> list[int]:
-        """Choose where the tiles start along one axis, so that they overlap by at least half."""
+        """Return the start positions in px of evenly spaced tiles that cover one image axis.
+
+        `length` is the image's width or height. Neighbouring tiles overlap by at least half.
+        """
         last_start = max(0, length - DETECTOR_INPUT_PX)
         n_tiles = 1 + math.ceil(2 * last_start / DETECTOR_INPUT_PX)
         return np.linspace(0, last_start, n_tiles).astype(int).tolist()

@@ -1,9 +1,9 @@
-"""Run the networks only on keyframes, and propagate the joints between them by optical flow.
+"""Speed up person tracking by running the pose network mostly on keyframes only.
 
-There are about ten keyframes per second. Every frame is a keyframe while a person moves fast or has
-just been lost. Each person's joints are tracked with Lucas-Kanade from one keyframe to the next. If
-they arrive where the network finds them, the flow was right, and gives the joints in the frames
-between. If not, the network runs on these frames, too.
+There are about ten keyframes per second. While a person moves fast or has just been lost, every
+frame is a keyframe. Between two keyframes, the joints are propagated with Lucas-Kanade optical
+flow. If the propagated joints miss the network's joints in the second keyframe, the flow has
+failed, and the network also runs on the frames in between.
 """
 
 from dataclasses import replace
@@ -51,7 +51,7 @@ TrackedFrame = tuple[VideoFrame, dict[int, Observation]]
 
 
 class KeyframeTracker:
-    """Tracks people in every frame, while running the networks mostly on keyframes only.
+    """Speeds up the person tracker by running its neural networks mostly on keyframes only.
 
     Between two keyframes, the joints are propagated by optical flow. Call `add` with each frame in
     order, and `flush` after the last frame.
@@ -77,11 +77,14 @@ class KeyframeTracker:
         self._waiting: list[VideoFrame] = []
 
     def add(self, frame: VideoFrame) -> list[TrackedFrame]:
-        """Add the next frame, and process all buffered frames if it is a keyframe.
+        """Add the next video frame, and return the frames whose poses are now known.
+
+        Frames are buffered until a keyframe arrives, which is a frame on which the pose network
+        runs.
 
         Returns:
-            For a keyframe, all frames since the previous keyframe in order, each with its poses by
-            track ID. For any other frame, an empty list.
+            If `frame` is a keyframe, the buffered frames and then `frame` itself, each with its
+            poses by track ID. Otherwise, an empty list.
         """
         is_keyframe = self._n_frames % self._interval == 0 or self._tracker.needs_next_frame
         self._n_frames += 1
@@ -114,10 +117,11 @@ class KeyframeTracker:
     def _fill_between(
         self, frames: list[VideoFrame], first: Observation, last: Observation
     ) -> list[Observation]:
-        """Estimate one person's poses in the frames between two keyframes.
+        """Estimate one person's poses between two keyframes, on which the pose network has run.
 
-        The 2D joints are tracked by optical flow, and all other values are interpolated linearly.
-        If the flow does not arrive at the second keyframe's joints, the network runs instead.
+        The 2D joints are tracked by optical flow from the first keyframe, and the other values of
+        the pose are interpolated linearly. If the tracked joints end too far from those in the
+        second keyframe, the pose network is run on the frames in between, too.
 
         Args:
             frames: Consecutive frames, including both keyframes.
@@ -150,10 +154,10 @@ class KeyframeTracker:
         return observations
 
     def _track(self, frames: list[VideoFrame], person: Observation) -> Float[np.ndarray, "n 33 2"]:
-        """Track a person's 2D joints from the first frame through all `frames` with Lucas-Kanade.
+        """Track a person's 2D joints through consecutive frames with Lucas-Kanade optical flow.
 
-        Returns the positions in px of the searched crop. A joint is NaN from the frame in which it
-        is lost.
+        `person` is the pose in the first of the n `frames`. The result has the shape (n, 33, 2), in
+        px of the cropped image that the tracker works on. Once a joint is lost, it is NaN.
         """
         positions = [self._transform.to_video(person.joints_2d)]
         size = float(np.ptp(positions[0], axis=0).max())

@@ -49,11 +49,14 @@ def paint_over(image: RgbImage, mask: PersonMask) -> None:
 
 
 def is_unmasked(mask: PersonMask, points: Float[np.ndarray, "n 2"]) -> Bool[np.ndarray, "n"]:
-    """Check which points lie outside the masked people in the landmark network's input.
+    """Check which points are not covered by a mask of people.
+
+    The mask marks the people who were painted over in the input image of MediaPipe's pose network.
 
     Args:
-        mask: Nonzero on masked people, shape (256, 256).
-        points: Positions in px of the mask, shape (n, 2). Points outside are moved to its border.
+        mask: Nonzero on the people who were painted over, shape (256, 256).
+        points: Positions in px of the mask, shape (n, 2). For a point beyond the mask's edge, the
+            nearest pixel of the mask is used.
 
     Returns:
         True for each point at which the mask is 0, shape (n,).

@@ -1,8 +1,8 @@
-"""Drop false tracks, and rank and number the remaining people by their prominence.
+"""Drop false tracks, and give the remaining people ID numbers, with 1 for the most prominent.
 
-This is the tracker's last step. The same rules number the people of every source: flowpose's
-tracker, another tool's file, and a user's pose model. A track is called unsure if its score is low
-or it is very brief, so that it may show an animal or an object. Unsure people get the last numbers.
+This is the last step of person tracking. The same rules are applied to people from another tool's
+file or from a user's pose model. A track is called "unsure" if its confidence is low or it is very
+brief, because it may show an animal or an object. Unsure tracks get the highest numbers.
 """
 
 from typing import Any
@@ -26,18 +26,18 @@ _MIN_LIVING_MOTION = 0.005
 
 
 def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
-    """Turn the tracks of a shot into a ranked list of people.
+    """Turn the tracker's raw tracks into a list of people, with the most prominent person first.
 
-    False positives are dropped, tracks are cut at identity switches, and the tracklets of each
-    person are linked.
+    False positives are dropped, tracks are split at identity switches, and the pieces that show the
+    same person are linked.
 
     Args:
         tracks: All tracks of one shot (the video between two cuts).
-        searched_s: The duration of the searched part of the shot, s.
+        searched_s: The duration of the video segment in which people were tracked, s.
 
     Returns:
-        The people, with high-confidence tracks first, and then in the order of decreasing
-        prominence.
+        The people with high-confidence tracks, followed by the others. Each group is sorted by
+        decreasing prominence, a score of size, centrality and motion.
     """
     kept = _drop_false([Identity([track]) for track in tracks], searched_s)
     sure = [person.tracklets[0] for person in kept if not find_doubt(person, searched_s)]
@@ -49,17 +49,18 @@ def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
 
 
 def describe_people(people: list[Identity], searched_s: float) -> dict[str, Any]:
-    """Classify the people of a shot as spectators, motionless or low-confidence tracks.
+    """Classify tracked people, for example as spectators or as possible false positives.
 
     Args:
-        people: The people of one shot in ranked order. They are numbered from 1, and the first is
-            the main person.
-        searched_s: The duration of the searched part of the shot, s.
+        people: The people of one shot (the video between two cuts), the most prominent first. They
+            get the ID numbers 1, 2, ... in this order.
+        searched_s: The duration of the video segment in which people were tracked, s.
 
     Returns:
-        Keyword arguments for `People`. `spectators`, `motionless` and `ending_at_crossing` list
-        person numbers. `doubts` maps the number of each low-confidence track to the reason.
-        `prominence` has each person's prominence, summed over their frames.
+        Keyword arguments for `People`. `spectators`, `motionless` and `ending_at_crossing` (the
+        track ends where two people cross) list ID numbers. `doubts` maps the ID of each possible
+        false positive to the reason. `prominence` has each person's score of size, centrality and
+        motion.
     """
     numbered = list(enumerate(people, 1))
     return {
@@ -72,19 +73,20 @@ def describe_people(people: list[Identity], searched_s: float) -> dict[str, Any]
 
 
 def number_across_shots(shots: list[People]) -> dict[str, Any]:
-    """Give the people of all shots unique numbers for the whole video.
+    """Give the people of a video with cuts ID numbers that are unique across all its shots.
 
-    High-confidence tracks come first, and then the order is by decreasing prominence. People are
-    not re-identified across shots, so a person gets a new number in each shot.
+    The numbers start at 1. People with high-confidence tracks come first. Within each group, the
+    people are sorted by decreasing prominence, a score of size, centrality and motion. Nobody is
+    re-identified after a cut, so a person who appears in two shots gets two numbers.
 
     Args:
         shots: The people of each shot, numbered from 1 within the shot, with the fields from
             `describe_people`.
 
     Returns:
-        Keyword arguments for `People`: the new `numbers` for the concatenated rows of all shots,
-        and `doubts`, `prominence`, `spectators`, `motionless` and `ending_at_crossing` in terms of
-        the new numbers.
+        Keyword arguments for the `People` table of the whole video. `numbers` has the new ID for
+        each detection of the concatenated shots. `doubts`, `prominence`, `spectators`, `motionless`
+        and `ending_at_crossing` are converted to the new IDs.
     """
     ranked = sorted(
         (n in people.doubts, -prominence, shot, n)
@@ -94,7 +96,7 @@ def number_across_shots(shots: list[People]) -> dict[str, Any]:
     numbers = {(shot, n): number for number, (*_, shot, n) in enumerate(ranked, 1)}
 
     def renumber(name: str) -> tuple[int, ...]:
-        """Concatenate a field of all shots, converting its person numbers to the new ones."""
+        """Concatenate the person IDs in the attribute `name` of all shots, as video-wide IDs."""
         return tuple(numbers[s, n] for s, people in enumerate(shots) for n in getattr(people, name))
 
     doubts = [doubt for people in shots for doubt in people.doubts.values()]
@@ -107,10 +109,11 @@ def number_across_shots(shots: list[People]) -> dict[str, Any]:
 
 
 def _drop_false(people: list[Identity], searched_s: float) -> list[Identity]:
-    """Rank people, and drop the likely false positives: those with low scores or brief tracks.
+    """Drop the tracked people who are likely false positives, and sort the rest by importance.
 
-    A brief track is retained if a user's detector or another tool has confirmed it, or if it is the
-    highest-ranked track with a high score.
+    A track is dropped if its confidence is very low or if it is very brief. Two kinds of brief
+    track are kept: one that a user's detector or another tool has confirmed, and the most important
+    of the tracks with a high confidence score.
     """
     ranked = rank_people(people, searched_s)
     main = next((person for person in ranked if person.score >= SURE_SCORE), None)
@@ -128,11 +131,11 @@ def _may_be_person(person: Identity) -> bool:
 
 
 def rank_people(people: list[Identity], searched_s: float) -> list[Identity]:
-    """Sort people by their importance in the video, dropping tracks with very low scores.
+    """Sort tracked people by their importance, and drop those with very low confidence.
 
     Args:
-        people: The people of one shot.
-        searched_s: The duration of the searched part of the shot, s.
+        people: The people of one shot (the video between two cuts).
+        searched_s: The duration of the video segment in which people were tracked, s.
 
     Returns:
         The people with high-confidence tracks, and then those with low-confidence tracks. Each
@@ -146,15 +149,15 @@ def rank_people(people: list[Identity], searched_s: float) -> list[Identity]:
 
 
 def find_doubt(person: Identity, searched_s: float) -> str:
-    """Give the reason why a track may be a false positive, such as an animal or an object.
+    """Give the reason why a tracked person may be a false positive, such as an animal or an object.
 
     Args:
         person: The person's tracklets.
-        searched_s: The duration of the searched part of the shot, s.
+        searched_s: The duration of the video segment in which people were tracked, s.
 
     Returns:
-        A clause for a warning, such as "it is seen only briefly". The string is empty for a
-        high-confidence track.
+        A clause for a warning, such as "it is seen only briefly", or "" if there is no reason for
+        doubt.
     """
     min_score = TRACK_SCORE if person.is_detected else SURE_SCORE
     if person.score < min_score:
@@ -165,15 +168,16 @@ def find_doubt(person: Identity, searched_s: float) -> str:
 
 
 def is_brief(person: Identity, searched_s: float) -> bool:
-    """Check whether a person is visible for as short a time as a typical false positive.
+    """Check whether a tracked person is visible so briefly that the track may be a false positive.
 
     Args:
         person: The person's tracklets.
-        searched_s: The duration of the searched part of the shot, s.
+        searched_s: The duration of the video segment in which people were tracked, s.
 
     Returns:
-        True if the person is visible for less than 0.4 s, or for less than 1 s if the track's score
-        is not high. A person who is visible for half of `searched_s` is never brief.
+        True if the person is visible for less than a minimum time. That time is 0.4 s for a track
+        with a high confidence score, and 1 s for other tracks. In a very short segment, it is
+        reduced to half of `searched_s`.
     """
     seen_s = sum(track.seen_s for track in person.tracklets)
     min_s = _MIN_TRACK_S if person.score >= SURE_SCORE else _MIN_UNSURE_TRACK_S
@@ -181,15 +185,16 @@ def is_brief(person: Identity, searched_s: float) -> bool:
 
 
 def is_spectator(person: Identity, main: Identity) -> bool:
-    """Check whether a person is a spectator: smaller than the main person, and hardly moving.
+    """Check whether a tracked person is a bystander, who is small in the image and hardly moves.
 
     Args:
         person: The person to classify.
-        main: The most prominent person of the same shot.
+        main: The most prominent person in the same part of the video, as the reference for the
+            size.
 
     Returns:
-        True if the person's median size is below 80 % of the main person's, and the person moves in
-        less than a quarter of their frames and never for a whole second.
+        True if three conditions hold: the person's median size is below 80 % of that of `main`;
+        they move in less than a quarter of their frames; and they never move for a whole second.
     """
     time, moves = person.join("time"), person.join("moves")
     longest_s = max((np.ptp(time[run]) for run in find_runs(moves)), default=0)

@@ -37,8 +37,9 @@ class Shot(NamedTuple):
 class People:
     """A table of the 2D keypoints and 3D poses of all people in a video.
 
-    Each of the n rows describes one person in one frame, with J joints. Unknown values are NaN. The
-    fields from `flow` on are filled mainly by flowpose's own tracker.
+    Each of the n rows describes one person in one frame, with J joints. Unknown values are NaN.
+    `flow` and the attributes after it are filled mainly by flowpose's built-in person tracker. A
+    shot is the part of a video between two cuts.
 
     Attributes:
         source: The name of the video, file or model that the data came from, for messages.
@@ -73,8 +74,8 @@ class People:
         may_have_bad_frames: Whether some frames may hold an outlier or another person. Frames in
             which the person jumps impossibly far are then treated as missing. flowpose's tracker
             follows each person from frame to frame, so it sets this to False.
-        flow: The displacement of the 14 METRO_14 joints by optical flow, after 1, 2, ... of the
-            searched frames, in px of the original video, shape (n, steps, 14, 2).
+        flow: How far the optical flow moves each of the 14 main joints (METRO_14) over the next 1,
+            2, ... tracked frames, in px of the original video, shape (n, steps, 14, 2).
         fb_error: The forward-backward error of the flow to the next frame, in px of the original
             video, shape (n, 14).
         votes: The correction of each low-confidence keypoint, as predicted by tracking confident
@@ -89,11 +90,11 @@ class People:
             distinguished from another person.
         doubts: For each low-confidence ("unsure") track, by its number, the reason why it may not
             be a person. These tracks have the highest numbers.
-        spectators: The numbers of the people who hardly move and are small compared with the main
-            person of their shot.
+        spectators: The numbers of the people who hardly move, and are small compared with the most
+            prominent person of their shot.
         motionless: The numbers of the people who do not move at all.
-        prominence: How prominent each person is, summed over their frames. People are numbered in
-            the order of this value.
+        prominence: Each person's score of size, centrality and motion, summed over their frames.
+            People are numbered in decreasing order of this score.
     """
 
     source: str
@@ -127,12 +128,12 @@ class People:
 
     @property
     def count(self) -> int:
-        """The number of people, including spectators and people whose rows were left out."""
+        """The number of people found in the video, even if this table holds only some of them."""
         return max(int(self.numbers.max(initial=0)), len(self.prominence))
 
     @property
     def span(self) -> range:
-        """The range of frame numbers from the first row to the last row, both included."""
+        """The range of video frame numbers from the first detection to the last, both included."""
         return range(self.frames[0], self.frames[-1] + 1)
 
     @property
@@ -142,19 +143,19 @@ class People:
 
     @property
     def has_boxes(self) -> bool:
-        """Whether the source says where in the image the people are.
+        """Whether this table has bounding boxes, which say where in the image the people are.
 
-        This is False for 3D poses without any 2D joints. Such a source can hold only one person in
-        each shot. An empty table counts as having boxes.
+        This is False if the table has only 3D poses, without any 2D joints. It is True for an empty
+        table.
         """
         return not (len(self.boxes) and np.isnan(self.boxes).all())
 
     @property
     def needs_lifting(self) -> bool:
-        """Whether flowpose's lifting network must estimate the depth of the 3D joints again.
+        """Whether the depth of the 3D joints should be re-estimated by a 2D-to-3D lifting network.
 
-        This is the case for MediaPipe's raw 3D landmarks, which are recognised by their skeleton
-        and by the axes "crop".
+        This is true for MediaPipe's raw 3D landmarks. They are recognised by having MediaPipe's
+        skeleton and `axes == "crop"`.
         """
         return self.axes == "crop" and is_mediapipe(self.skeleton)
 
@@ -170,13 +171,13 @@ class People:
         return "" if self.tool_ids is None else str(max(self.tool_ids[self.numbers == number]))
 
     def select_person(self, person: PersonChoice) -> "People":
-        """Extract the rows of one person into a table of their own.
+        """Extract one person's detections from this table of all people, as a new table.
 
-        If the shots are known, the searched frames, the background flow and the black bars are also
-        narrowed to the shot in which the person appears.
+        If the video has cuts, the data about the whole video (`searched`, `background` and the size
+        of the black bars) are reduced to the shot in which the person appears.
 
         Args:
-            person: The person's number, from 1, or "largest" for number 1, the most prominent
+            person: The person's ID number, from 1. "largest" means number 1, the most prominent
                 person.
 
         Returns:
@@ -208,7 +209,9 @@ class People:
         return track
 
     def select_rows(self, rows: np.ndarray) -> "People":
-        """Copy some rows of the table. Fields that do not have one value per row stay as they are.
+        """Return a copy of this table with only the given rows. A row is one person in one frame.
+
+        Fields that describe the whole video, such as `header`, are unchanged.
 
         Args:
             rows: The indices of the rows, or a boolean mask of shape (n,).
@@ -218,10 +221,10 @@ class People:
         return replace(self, weak_camera=camera, **arrays)
 
     def select_flow(self, keypoints: Joints2D, header: FramesHeader) -> SparseFlow | None:
-        """Extract the optical flow that the tracker has measured for one person in some frames.
+        """Return the optical flow at one person's joints, as measured during person tracking.
 
-        Call this method on the result of `select_person`. Reusing the tracker's flow saves decoding
-        the video again.
+        Reusing this flow saves decoding the video again. Call the method on a table with one
+        person, as `select_person` returns it.
 
         Args:
             keypoints: The person's 2D joints in px of the cropped and scaled frames, shape (T, 14,
@@ -230,8 +233,8 @@ class People:
 
         Returns:
             The flow at the keypoints, in px of the cropped and scaled frames, and the flow of the
-            background. None if the source has no flow, or has measured it between other frames, for
-            example at another frame rate.
+            background. None if this table has no flow, or if its flow was measured between other
+            frames, for example at another frame rate.
         """
         if self.flow is None or self.background is None:
             return None

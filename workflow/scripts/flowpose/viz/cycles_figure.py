@@ -26,17 +26,17 @@ _METRICS = "epe_px", "epe_person_px", "pose_flow_px"
 
 
 def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, path: File) -> None:
-    """Draw a flow before and after finetuning, and plot the flow's error after each cycle.
+    """Draw an optical flow field before and after finetuning, and plot its error over the cycles.
 
-    A cycle is one round of the paper's method, which finetunes the flow network and refines the
-    pose. The five panels show a frame, its initial flow, its final flow, the magnitude of the
-    change, and the error curves.
+    One cycle consists of finetuning the flow network and then refining the pose. The five panels
+    show a video frame, its initial flow, its final flow, the magnitude of the change, and the mean
+    flow error after each cycle.
 
     Args:
-        example: One pair of frames with the results of exactly two methods: first the initial
-            estimate, and then the paper's method.
-        study: The methods of the experiment. Each method with a finetuned flow gives one point of a
-            curve.
+        example: One pair of frames with exactly two results: before the first cycle and after the
+            finetuning, in this order.
+        study: The methods that the experiment compares. Each method that finetunes the flow network
+            gives one point in the error plot.
         means: The mean of each metric for each method and sequence, from `read_means`.
         path: The image file to write.
     """
@@ -56,10 +56,11 @@ def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, 
 
 
 def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> None:
-    """Plot the mean flow error over the number of cycles of the paper's method.
+    """Plot the mean optical flow error against the number of cycles of finetuning.
 
-    Methods that differ only in their number of cycles form one curve, which begins with the initial
-    flow at cycle 0. The curve of a control without training is dashed.
+    One cycle finetunes the flow network and then refines the pose. Methods that differ only in
+    their number of cycles form one curve, which begins with the initial flow at cycle 0. A curve is
+    dashed if the network is not actually trained (`finetuning.max_steps: 0`).
     """
     metric = METRICS_BY_NAME[next(name for name in _METRICS if name in means)]
     errors = average_sequences(means, metric.name)
@@ -80,7 +81,7 @@ def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> No
 
 
 def _find_initial_estimate(study: StudyDescription, method: MethodRow) -> MethodRow:
-    """Find the table row of the unrefined estimate from which a method starts."""
+    """Find, among the compared methods, the unrefined estimate from which `method` starts."""
     return next(
         row
         for row in study.methods.values()

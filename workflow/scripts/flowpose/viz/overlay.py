@@ -79,11 +79,11 @@ def list_bones(person: Person) -> list[tuple[int, int, str]]:
 
 
 def choose_overlay_frames(header: FramesHeader) -> range:
-    """Choose which frames of the video the overlay and the web page play.
+    """Choose which frames of the original video appear in the output video with the skeletons.
 
-    The frames run from the first processed frame to the last, and may include frames that were
-    skipped in processing. Frames are dropped only as far as the playback keeps 24 frames per
-    second.
+    The range runs from the first processed frame to the last. Its step does not depend on which
+    frames were processed: it is the largest step that still gives a playback of at least 24 frames
+    per second, or 1 for a video with fewer.
 
     Args:
         header: The frame numbers of the processed frames, and the video's frame rate.
@@ -118,20 +118,21 @@ def write_overlay(
     evaluation: "Evaluation | None" = None,
     is_plain: bool = False,
 ) -> list[Box]:
-    """Write an MP4 of the video with each person's skeleton and the main person's joint angles.
+    """Write an MP4 copy of a video with the people's skeletons drawn on top.
 
-    Only visible joints are drawn. A video with a high frame rate is played in slow motion.
+    Only visible joints are drawn. In each frame, the person with the lowest ID number is also
+    labelled with their joint angles. A video with a high frame rate is written in slow motion.
 
     Args:
         path: The video file to create or replace.
         video: The reader of the original video.
-        people: The people to draw, by their numbers. Each may cover a different range of frames.
+        people: The people to draw, by their ID numbers. Each may cover a different range of frames.
         header: The frame numbers and timestamps of a range that covers all these people.
         title: The title for the file's metadata.
         flows: Colour-coded flow panels to show beside or below the video, if any.
         evaluation: If given, the ground-truth skeleton and the initial estimate are drawn, too.
-        is_plain: Whether to write a small video without skeletons and labels. The web page uses
-            this, because it draws them itself.
+        is_plain: Whether to write a low-resolution video without skeletons and labels. flowpose's
+            HTML viewer plays such a video, and draws the skeletons itself.
 
     Returns:
         The left, top, width and height in pixels of the video and of each flow panel in the output.
@@ -201,16 +202,19 @@ def draw_moments(video: VideoSource, people: Mapping[int, Person], header: Frame
 
 
 class Skeletons:
-    """One person's 2D joints, resampled to the frames and the image size of the overlay video.
+    """One person's 2D joints, prepared for drawing on top of a video.
+
+    The joints are interpolated to the frames of the output video, and scaled to its image size.
 
     Args:
         person: The person's estimated pose over time.
-        frames: The numbers of the video frames that the overlay plays.
+        frames: The frames that the output video shows, as frame numbers of the original video.
         size: The width and height in pixels at which the video is drawn.
         evaluation: The ground truth to draw beside the pose, or None.
 
     Attributes:
-        rows: The indices into `frames` of the n frames from the person's first to their last.
+        rows: The indices into `frames` of the n frames from the person's first appearance to their
+            last.
         time: The timestamps of these n frames, s.
         joints: The refined joints in pixels of the drawn image, shape (n, J, 2).
         visible: The mask of the joints to draw, shape (n, J).
@@ -245,11 +249,11 @@ class Skeletons:
 
 
 class _PeoplePainter:
-    """Draws the skeletons, numbers and joint angles of all people onto the overlay's frames.
+    """Draws the people's skeletons, ID numbers and joint angles onto the frames of an output video.
 
     Args:
-        people: The people to draw, by their numbers.
-        frames: The numbers of the video frames that the overlay plays.
+        people: The people to draw, by their ID numbers.
+        frames: The frames that the output video shows, as frame numbers of the original video.
         size: The width and height of the images in pixels.
         evaluation: The ground truth to draw, or None.
     """
@@ -273,13 +277,14 @@ class _PeoplePainter:
                 self._present[t].append(number)
 
     def draw(self, image: RgbImage, t: int) -> None:
-        """Draw all people who are present in one frame of the overlay.
+        """Draw the skeletons and labels of all people onto one frame of the output video.
 
-        The person with the lowest number is drawn on top, and is the only one with joint angles.
+        Joint angles are drawn for only one person: the one with the lowest ID number in this frame.
+        That person's skeleton is drawn on top of the others.
 
         Args:
             image: The RGB frame, which is modified in place.
-            t: The index of the frame among those that the overlay plays.
+            t: The index of the frame in the output video.
         """
         labels: list[Label] = []
         for number in self._present[t]:
@@ -326,11 +331,12 @@ class _AnglePainter:
         self._to_right = sign * across * _LABEL_DISTANCE * self._text_px
 
     def draw_arcs(self, image: RgbImage, row: int) -> list[Label]:
-        """Draw the arcs of the visible flexion angles in one frame, and return their text labels.
+        """Draw arcs for a person's hip, knee and elbow flexion in one frame, and return labels.
 
         Args:
             image: The RGB frame, which is modified in place.
-            row: The index of the frame among the person's own frames in the overlay.
+            row: The index of the frame in the output video, counted from the person's first
+                appearance.
 
         Returns:
             Labels such as "knee 45°", which the caller places and draws. An angle with a large
@@ -369,7 +375,10 @@ def _draw_arc(image: RgbImage, joints: Pixels, radius: float, colour: str) -> No
 def _resample_joints(
     joints: Points2D, header: FramesHeader, frames: range
 ) -> Float[np.ndarray, "n J 2"]:
-    """Return the 2D joints at given video frames, interpolating frames that were not processed."""
+    """Return the 2D joints at the video frame numbers `frames`, by interpolation where necessary.
+
+    `joints` has one pose for each frame that `header` lists, which may be only every n-th frame.
+    """
     if np.isin(frames, header.index).all():
         return joints[np.searchsorted(header.index, frames)]
     return resample_cubic(joints, header.time, np.interp(frames, header.index, header.time))

@@ -44,16 +44,19 @@ _BONE_NAMES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LEN
 def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None) -> list[Metric]:
     """Choose the metrics that the summary tables show as columns.
 
-    The user's choice applies if any of its metrics has values. Otherwise the default metrics
-    against ground truth are taken; failing that, the default metrics that need no ground truth; and
-    as a last resort, all metrics that have values.
+    The first of these lists that contains an available metric is used:
+
+    1. The metrics that the user has chosen.
+    2. The default metrics that compare with a ground truth.
+    3. The default metrics that need no ground truth.
+    4. All metrics.
 
     Args:
         available: The names of the metrics that have values. Other names in it are ignored.
         chosen: The names in the config key `metrics`, or None if the key is not set.
 
     Returns:
-        The chosen metrics that have values, in the order of the columns.
+        The available metrics of that list, in the order of the columns.
     """
     with_truth = list(_WITH_TRUTH)
     if "mpjpe_mm" in available:

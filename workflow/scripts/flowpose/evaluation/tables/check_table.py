@@ -1,7 +1,8 @@
-"""The report of the input check for Human3.6M, as CSV and Markdown.
+"""A report (CSV and Markdown) with which users verify their input files for Human3.6M.
 
-The report lists the errors of the initial pose estimates, and compares them with the result that
-METRO's authors published. If the two agree, the videos, labels and estimates are the right ones.
+The report lists the errors of the unrefined pose estimates. It compares them with the published
+errors of METRO, the pose estimator that made them. If the two agree, the user has the right videos,
+labels and estimates.
 """
 
 import logging
@@ -37,18 +38,19 @@ def write_check(
     missing: Mapping[str, str],
     difference: str | None,
 ) -> None:
-    """Write the errors of the initial pose estimates, and compare them with METRO's published ones.
+    """Write a report of the errors of the unrefined pose estimates, to verify a user's input files.
 
-    A warning is logged for each sequence that could not be scored. Another is logged if the data
-    are METRO's complete test set, but MPJPE or PA-MPJPE is more than 0.5 mm off the published
-    value.
+    If the estimates are from the pose estimator METRO, the report also shows METRO's published
+    errors on Human3.6M. With the complete test set, MPJPE and PA-MPJPE should match them within 0.5
+    mm, and a warning is logged if they do not. Each video sequence that could not be scored also
+    gets a warning.
 
     Args:
         paths: The CSV file and the Markdown file to write.
         scores: The pose metrics of each sequence that was scored, by its name.
         missing: The error message of each sequence that could not be scored, by its name.
-        difference: A clause that says how these sequences differ from METRO's test set, or "" if
-            they do not. None if the poses are not METRO's; the published result is then left out.
+        difference: A phrase that says how the sequences differ from METRO's test set, or "" if they
+            do not. Pass None if the poses are not from METRO, to omit the comparison.
 
     Raises:
         InputError: No sequence could be scored.
@@ -79,7 +81,11 @@ def write_check(
 
 
 def show_check(csv: File, markdown: File) -> None:
-    """Print the summary of the input check, and fail if any sequence has bad or missing files.
+    """Print the summary of the report that `write_check` has written about the user's input files.
+
+    That report lists the errors of the unrefined pose estimates in each video sequence. After
+    printing, the function fails if any sequence could not be scored because of missing or invalid
+    files.
 
     Args:
         csv: The CSV report of `write_check`, which lists the sequences that could not be scored.
@@ -97,16 +103,17 @@ def show_check(csv: File, markdown: File) -> None:
 
 
 def _pool(scores: Sequence[Scores]) -> dict[str, float]:
-    """Return the number of scored frames, and the mean errors over all frames of some sequences."""
+    """Return the number of scored frames and the mean pose errors, pooled over several videos."""
     means = {name: pooled_mean(item.metrics[name] for item in scores) for name in _METRICS}
     return {"n_scored": float(sum(item.flags["scored"].sum() for item in scores)), **means}
 
 
 def _judge(pooled: Mapping[str, float], difference: str) -> str:
-    """Write a sentence that says whether the mean errors agree with METRO's published result.
+    """Return a sentence on whether the measured pose errors match those published for METRO.
 
-    If `difference` says how the data differ from METRO's test set, no agreement is expected.
-    Otherwise a disagreement is also logged as a warning.
+    `pooled` has the mean errors over all frames. A mismatch of more than 0.5 mm is also logged as a
+    warning. A non-empty `difference` says how the data differ from METRO's test set; the errors are
+    then not compared, and the sentence gives this reason.
     """
     if difference:
         return f"The two rows may differ, because your data are not METRO's test set: {difference}."
@@ -127,7 +134,7 @@ def _judge(pooled: Mapping[str, float], difference: str) -> str:
 
 
 def _format(rows: pd.DataFrame) -> str:
-    """Format rows of the report as a Markdown table, leaving out entirely empty columns."""
+    """Format a table of pose errors as Markdown, leaving out entirely empty columns."""
     rows = rows.dropna(axis="columns", how="all")
     metrics = [name for name in _METRICS if name in rows]
     cells = rows.astype(object)

@@ -91,11 +91,12 @@ def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> J
 
 
 class _Limbs:
-    """The geometry of the legs and arms, split into the image plane and the line of sight.
+    """The 3D bones of the legs and arms, split into their parts along and across the line of sight.
 
-    Each limb is viewed along the ray from the camera to its knee or elbow. Values of limbs have the
-    shape (T, 2, 2): frame, leg or arm, and right or left. Values of bones have a further first
-    axis, for the upper and the lower bone.
+    This is used to find knees and elbows whose flexion one camera cannot determine. Each limb is
+    viewed along the ray from the camera to its knee or elbow. An array with one value per limb has
+    the shape (T, 2, 2): frame, leg or arm, and right or left. An array with one value per bone has
+    the shape (2, T, 2, 2), whose first axis is the upper or the lower bone.
 
     Args:
         joints: The 3D joints in camera coordinates, in metres, shape (T, J, 3).
@@ -134,12 +135,13 @@ class _Limbs:
         self.side_view = np.vecdot(outward, view_direction) ** 2
 
     def compute_tilt(self, error: float) -> _BoneValues:
-        """Compute how far each bone is tilted out of the image plane, from its foreshortening.
+        """Compute the angle between each limb bone and the image plane, from its foreshortening.
+
+        The angle is `arccos(projected length / full length + error)`.
 
         Args:
-            error: The assumed error of the bones' lengths in the image, as a fraction of their full
-                lengths. A positive error means that the bones look too short, and gives smaller
-                tilts.
+            error: A correction that is added to the ratio of the two lengths, such as 0.08. A
+                positive value gives smaller angles.
 
         Returns:
             The unsigned tilts in radians, shape (2, T, 2, 2): upper or lower bone, frame, leg or
@@ -163,12 +165,12 @@ class _Limbs:
         return np.degrees(np.arccos(cosine.clip(-1, 1)))
 
     def find_min_flexion(self, time: Times) -> _LimbValues:
-        """Compute a lower bound for the peak flexion of each knee and elbow around each frame.
+        """Compute how far each knee and elbow is certainly flexed at some time near each frame.
 
-        The bound of one frame is the flexion of the straightest limb that would look the same in
-        the image, allowing for errors of the bones' lengths. If the estimated flexion is too large
-        to be noise, that flexion is the bound instead. The result is the largest bound within 0.3 s
-        of the frame.
+        First, each frame gets a lower bound of the flexion: that of the straightest 3D limb that
+        would look the same in the image, within a tolerance for the bone lengths. If the estimated
+        flexion is large (above about 60 degrees), it is trusted and used as the bound. Then each
+        frame gets the maximum of these bounds within ±0.3 s.
 
         Args:
             time: The time of each frame in seconds, shape (T,).
@@ -193,12 +195,12 @@ class _Limbs:
 def _measure_full_length(
     projected: _BoneValues, in_3d: _BoneValues, seen: _LimbMask
 ) -> _BoneConstants:
-    """Estimate the length that each bone has in the image when it is not foreshortened.
+    """Estimate the full length of each arm and leg bone, that is, without foreshortening.
 
-    The estimate is the upper quartile of the bone's `projected` lengths, over the frames in which
-    its limb is visible. Because a bone may be foreshortened in all frames, the result is at least
-    95 % of its median length `in_3d`. All lengths are in metres, and a limb that is never visible
-    gets NaN.
+    `projected` and `in_3d` are the bones' lengths in each frame, parallel to the image plane and in
+    3D. The estimate is the upper quartile of `projected`, over the frames in which the limb is
+    visible. A bone may be foreshortened in all frames, so the estimate is raised to at least 95 %
+    of the median of `in_3d`. All lengths are in metres. A limb that is never visible gets NaN.
     """
     full_length = np.full_like(projected[:, :1], np.nan)
     for limb, side in np.argwhere(seen.any(0)):

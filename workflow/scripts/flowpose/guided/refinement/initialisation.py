@@ -1,7 +1,7 @@
-"""Computing the pose from which the refinement's solver starts, and which is also its prior.
+"""Compute the initial 3D pose for the refinement, which also serves as the refinement's prior.
 
-`initialise_pose` runs after the repair. It corrects the depth of the estimate with the lifting
-network, rotates the pose into the camera's axes, and scales it to the person's height.
+`initialise_pose` corrects the depth of an estimated pose with a 2D-to-3D lifting network, rotates
+the pose into the camera's axes, and scales it to the person's height.
 """
 
 import numpy as np
@@ -39,18 +39,21 @@ def initialise_pose(
     network: bool | File,
     error_mm: float,
 ) -> tuple[Joints3D, Vectors]:
-    """Compute the 3D pose from which the refinement starts, given the repaired estimate.
+    """Compute the 3D pose sequence from which the pose refinement starts.
 
-    A pose that is from MediaPipe or from keypoints alone gets its depth from the lifting network (a
-    network that predicts 3D joints from 2D keypoints), and gets constant bone lengths. The pose of
-    any other tool receives only a fraction of the network's correction, which grows with the tool's
-    error. A pose that was estimated in a crop around the person is rotated into the axes of the
-    real camera. Finally, the pose is scaled to the person's height, and its root translation is
-    fitted to the keypoints.
+    The steps are:
+
+    1. Correct the depth with the lifting network, which predicts 3D joints from 2D keypoints. A
+       pose from MediaPipe or from 2D keypoints alone gets the full correction, and constant bone
+       lengths. A pose from another tool gets only a fraction of it, which grows with `error_mm`.
+    2. If the pose was estimated in a crop around the person, rotate it into the real camera's axes.
+    3. Scale the pose to the person's height.
+    4. Fit the root translation to the 2D keypoints.
 
     Args:
-        estimate: The repaired pose in T frames, with its root at the midpoint of the hips.
-        observations: The repaired keypoints with their confidence, and the times of the frames.
+        estimate: The estimated pose in T frames, with its root at the midpoint of the hips. Errors
+            such as left-right swaps must already be repaired.
+        observations: The 2D keypoints with their confidence, and the times of the frames.
         camera: The intrinsics of each frame.
         height: The person's body height in metres. If None, the estimate keeps its size.
         network: Whether to use the lifting network, or the path of other weights for it. A pose
@@ -70,7 +73,7 @@ def initialise_pose(
     weights_file = WEIGHTS_FILE if isinstance(network, bool) else network
 
     def fit_root(joints: Joints3D, fallback: Vectors) -> Vectors:
-        """Fit the root translation to the keypoints; use `fallback` in frames where that fails."""
+        """Fit the pose's 3D translation to the 2D keypoints, or use `fallback` if that fails."""
         translation = solve_translation(joints, keypoints, confidence, camera)
         return np.where(np.isfinite(translation), translation, fallback)
 
@@ -97,11 +100,11 @@ def initialise_pose(
 def _compute_correction(
     joints: Joints3D, root: Vectors, camera: PinholeCamera, time: Times, weights_file: File
 ) -> Joints3D:
-    """Compute the displacement by which the lifting network would correct another tool's 3D joints.
+    """Compute a correction of another tool's 3D joints with flowpose's 2D-to-3D lifting network.
 
-    The network is given the pose's own projection instead of the detected keypoints, which may
-    define the joints differently. Its result is aligned to the original pose, so that only the
-    posture changes: the tool knows the body's orientation and size better.
+    The joints are projected into the image, and the network lifts them back to 3D. The lifted pose
+    is rotated and scaled to match the original pose, and the correction is the difference between
+    the two. So it changes the posture, but not the body's orientation or size.
 
     Args:
         joints: The tool's joints relative to the root, in metres, shape (T, 14, 3).
@@ -124,10 +127,10 @@ def _compute_correction(
 
 
 def _align_pose(joints: Joints3D, target: Joints3D) -> Joints3D:
-    """Rotate and scale a pose sequence so that its limbs match those of `target` (Procrustes).
+    """Rotate and scale a 3D pose sequence so that it best matches `target` (Procrustes alignment).
 
-    Each frame gets its own rotation, but the whole sequence has one scale. Neck and head are
-    ignored in the fit. The result is centred on the midpoint of the hips.
+    Each frame gets its own rotation, but all frames share one scale factor. The fit uses all joints
+    except neck and head. The result is centred on the midpoint of the hips.
     """
     limbs, target_limbs = (subtract_mean(pose[:, :NECK], 1) for pose in (joints, target))
     rotation = normalize(fit_similarity(limbs, target_limbs))

@@ -1,9 +1,9 @@
-"""Compensating for the camera's rotation while the energy of a pose is minimised.
+"""Compensate for a rotating camera while a 3D pose sequence is refined.
 
-The energy assumes a static camera: a pan would look like an acceleration of the person, and like
-sliding feet. So the pose, the keypoints and the flow are converted to a static virtual camera that
-has the mean orientation of the real one. A wide pan is cut into overlapping segments, each with its
-own virtual camera, because the energy treats depth differently from the other two axes.
+The refinement minimises an energy (cost function) that assumes a static camera. To it, a camera pan
+would look as if the person accelerated and their feet slid. So the pose, the keypoints and the flow
+are converted to a static virtual camera, which has the mean orientation of the real one. A wide pan
+is split into overlapping time segments, each with its own virtual camera.
 """
 
 from collections.abc import Iterator
@@ -40,11 +40,11 @@ def minimise_stabilised_energy(
     config: EnergySettings,
     progress: Progress,
 ) -> tuple[Joints3D, Vectors, EnergyHistory]:
-    """Refine a 3D pose sequence by minimising its energy, compensating for a rotating camera.
+    """Refine a 3D pose sequence by minimising a cost function, compensating for camera rotation.
 
-    The energy (`PoseEnergy`) assumes a static camera. If the camera rotates, the sequence is cut
-    into overlapping segments. Each segment is solved in a static virtual camera with the segment's
-    mean orientation, and the results are rotated back and cross-faded.
+    The cost function, or energy (`PoseEnergy`), assumes a static camera. If the camera rotates, the
+    sequence is split into overlapping time segments. Each segment is refined in a static virtual
+    camera with the segment's mean orientation. The results are then rotated back and cross-faded.
 
     Args:
         joints: The estimated joints relative to the root, in metres and in the axes of each frame's
@@ -56,11 +56,12 @@ def minimise_stabilised_energy(
         rotation: The rotations from the axes of each frame's camera to fixed axes, shape (T, 3, 3),
             or None for a static camera.
         config: The standard deviations that weight the terms of the energy.
-        progress: Wraps the loop over the windows of each segment to show progress, like `tqdm`.
+        progress: A function such as `tqdm` that wraps the solver's loop to show its progress.
 
     Returns:
-        The refined joints and the refined root translation, with the shapes, unit and axes of the
-        inputs, and the history of the energy in the first window of frames.
+        The refined joints and root translation, with the shapes, unit and axes of the inputs. The
+        third value is the course of the energy during the minimisation, for the first block of
+        frames that the solver has processed.
     """
     if rotation is None:
         return minimise_energy(joints, root, prior_weights, observations, camera, config, progress)
@@ -92,11 +93,11 @@ def minimise_stabilised_energy(
 
 
 def _cut_into_segments(rotation: Rotations) -> Iterator[slice]:
-    """Cut a sequence into overlapping ranges of frames in which the camera turns by only about 50°.
+    """Split a video into overlapping frame ranges, each with at most about 50° of camera rotation.
 
-    `rotation` holds the camera's orientation in each frame, shape (T, 3, 3). A segment ends when
-    the optical axis is more than 50 degrees from that of the segment's first frame, or after 6000
-    frames.
+    `rotation` holds the camera's orientation in each frame, shape (T, 3, 3). A range ends when the
+    optical axis is more than 50 degrees from its direction in the range's first frame. No range is
+    longer than 6000 frames.
     """
     axes, start = rotation[..., 2], 0
     while True:
@@ -110,10 +111,11 @@ def _cut_into_segments(rotation: Rotations) -> Iterator[slice]:
 
 
 def _warp(observations: Observations, camera: PinholeCamera, rotation: Rotations) -> Observations:
-    """Convert keypoints and their flow to the pixels that a rotated camera would have seen.
+    """Convert 2D keypoints and their optical flow to the image of a rotated virtual camera.
 
-    `rotation` leads from the axes of each frame's camera to those of the rotated camera, shape (T,
-    3, 3). Both cameras have the same position and intrinsics. Flow with the weight 0 is set to 0.
+    The virtual camera has the position and the intrinsics of the real one. `rotation` maps the real
+    camera's axes to the virtual camera's in each frame, shape (T, 3, 3). Flow vectors that are
+    marked as unusable (`flow_weights` is 0) are set to zero.
     """
     keypoints = camera.rotate_pixels(observations.keypoints, rotation)
     ends = observations.keypoints[:-1] + observations.joint_flow

@@ -141,12 +141,14 @@ def _list_files(folder: File, patterns: Sequence[str], description: str) -> list
 
 
 def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
-    """Assign each frame pair the flow or mask file that is named like the pair's first image.
+    """Match flow or mask files to frame pairs by name, for a video that is a folder of images.
+
+    A file belongs to the pair whose first image has the same name: `0007.flo` is the flow from
+    `0007.png` to the next image.
 
     Returns:
-        A file for each pair, or None where it has none. The list is empty if matching by name is
-        impossible: the video is not a folder of images, frames are skipped, or a file is named like
-        no image.
+        The file of each pair, or None for a pair without one. The list is empty if the video is not
+        a folder of images, if `frames.step` is not 1, or if the name of some file matches no image.
     """
     image_names = header.video.stems
     by_name = {path.stem: path for path in files}
@@ -156,15 +158,19 @@ def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | N
 
 
 def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
-    """Choose the flow file or occlusion mask that belongs to each pair of selected frames.
+    """Choose the flow file or occlusion mask for each pair of consecutive processed frames.
 
-    Three layouts are accepted: files that are named like the images of an image folder, exactly one
-    file per selected pair, or one file per pair of the whole video. The first and the last layout
-    require that no frames are skipped.
+    The folder must have one of these layouts:
+
+    1. The video is a folder of images, and each file is named like the first image of its pair.
+    2. There is exactly one file for each processed pair.
+    3. There is one file for each pair of the whole video.
+
+    Layouts 1 and 3 require `frames.step: 1`.
 
     Args:
         files: All files of the folder, sorted by the numbers in their names.
-        header: The numbers of the T selected frames, with the video's properties.
+        header: The numbers of the T video frames that are processed, and the video's properties.
 
     Returns:
         The file of each of the T-1 pairs. With matching by name, a pair without a file gets None.
@@ -191,10 +197,11 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
 
 
 def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
-    """Choose the person mask for each pair of selected frames: the mask of the pair's first frame.
+    """Choose the person mask for each pair of consecutive processed frames.
 
-    `masks` must be named like the video's images, or have one file per selected frame, or one per
-    frame of the whole video. With matching by name, a pair without a mask gets None.
+    A pair gets the mask of its first frame. `masks` must have one file per processed frame, or one
+    per frame of the whole video. If the video is a folder of images, the masks may instead be named
+    like these images, and a pair without a mask then gets None.
     """
     if matched := _match_by_name(masks, header):
         return matched
@@ -232,10 +239,10 @@ def convert_true_flow(
 
 
 def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, t: int) -> Mask:
-    """Load a mask image as a boolean array, cropped and scaled like the selected frame t.
+    """Load a mask image as a boolean array, cropped and scaled like the t-th processed frame.
 
-    If `path` is None, the mask is all False. That is allowed only if the frame pair has no flow
-    file either (`flow_path` is None), and raises an InputError otherwise.
+    `flow_path` is the flow file to which the mask belongs. If both paths are None, the mask is all
+    False. If there is a flow file but no mask, an InputError is raised.
     """
     if path is not None:
         return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, t, path) > 0

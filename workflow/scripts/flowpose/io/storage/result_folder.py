@@ -86,7 +86,10 @@ class ResultFolder:
             self.entries[file.stem] = entry if file.suffix == ".json" else entry._replace(record={})
 
     def has(self, name: str, record: Record) -> bool:
-        """Check whether a result is up to date: made from the same inputs, with unchanged files.
+        """Check whether a result in the output folder is up to date, so that it can be reused.
+
+        A result is a named group of output files. It is up to date if it was made with the same
+        settings and inputs, and none of its files has been changed or deleted since.
 
         Args:
             name: The name of the result, such as "flow.h5".
@@ -129,10 +132,10 @@ class ResultFolder:
         status.info("Written: %s", self.describe(name))
 
     def make_way(self, name: str) -> None:
-        """Delete the previous version of a result, just before its new files are moved into place.
+        """Delete the old files of the result `name`, just before new ones are moved into place.
 
-        Subclasses extend this method to also delete other results that the new files would
-        contradict.
+        A result is a named group of output files. Subclasses extend this method to also delete
+        other results that would be inconsistent with the new files.
         """
         if name in self.entries:
             self.delete(name)
@@ -160,10 +163,13 @@ class ResultFolder:
         incomplete.unlink(missing_ok=True)
 
     def check_closed(self, names: Iterable[str]) -> None:
-        """Check that no file of these results is open elsewhere, which blocks deletion on Windows.
+        """Check that no other program has opened the output files that are about to be deleted.
+
+        Windows cannot delete a file while it is open.
 
         Args:
-            names: The names of the results that are about to be deleted or replaced.
+            names: The names of the results (groups of output files) that will be deleted or
+                replaced.
 
         Raises:
             InputError: One of their files is open in another program, such as Excel.
@@ -192,24 +198,25 @@ class ResultFolder:
             check(folder.is_dir() or not os.path.lexists(folder), folder, problem, remedy)
 
     def measure_mb(self) -> float:
-        """Return the total size in MB of all result files that flowpose has written here."""
+        """Return the total size in MB of the files that flowpose wrote to this output folder."""
         sizes = (size for entry in self.entries.values() for size, *_ in entry.files.values())
         return round(sum(sizes) / 1e6, 2)
 
     def describe(self, name: str) -> str:
-        """List the files of a result briefly for a message, such as "out/a.bvh and 2 more".
+        """Summarise the files of the result `name` for a message, as in "out/a.bvh and 2 more".
 
-        A result without files gives "no <name>".
+        If the result has no files, the text is "no <name>".
         """
         if not (files := list(self.entries[name].files)):
             return f"no {name}"
         return f"{self.path / files[0]}" + (f" and {len(files) - 1} more" if files[1:] else "")
 
     def _publish(self, name: str, entry: Entry, draft: Path) -> None:
-        """Move the files of a new result from the temporary folder `draft` into the output folder.
+        """Move newly written output files from the temporary folder `draft` into the output folder.
 
-        The list of files is written first, and marked as incomplete until all have been moved. A
-        killed run therefore never leaves files that flowpose would later take for the user's.
+        `entry` lists these files. It is saved before the move, and is marked as complete
+        afterwards. So even if the process is killed during the move, a later run knows that the
+        files are flowpose's and may be replaced.
         """
         incomplete = self.hidden / f"{name}{_INCOMPLETE}"
         write_text(incomplete, json.dumps(entry._asdict()))

@@ -301,10 +301,10 @@ class Video:
         return timestamps if is_complete and len(set(timestamps)) == len(timestamps) else []
 
     def _decode_all(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
-        """Decode the whole video, and yield the number and the frame for each of `indices`.
+        """Decode the whole video, and yield (frame number, frame) for the frames in `indices`.
 
-        This first pass also collects all timestamps and some key frames, checks that the video is
-        complete, and caches the result for later readers.
+        This is used the first time that a file is read. It also checks that the video is not
+        truncated, and caches all timestamps and some key frames, so that later reads can seek.
         """
         key_frames, latest = {}, 0
         for index, frame in enumerate(self._frames):
@@ -332,14 +332,15 @@ class Video:
                 yield index, frame
 
     def _skip_to_key_frame(self, numbers: list[int]) -> None:
-        """Seek to a key frame known from an earlier pass, or restart the video if seeking fails.
+        """Seek to a key frame of the video. If seeking fails, decode from the start instead.
 
-        Many containers seek only approximately, so the key frame is recognised by its timestamp and
-        a checksum of its image.
+        Seeking is inexact in many video formats. So the key frame is recognised by its timestamp
+        and a checksum of its pixels, which were cached when the file was first decoded.
 
         Args:
-            numbers: The ascending frame numbers of cached key frames. The last one is the target,
-                and the one before it is a second place to seek to.
+            numbers: Frame numbers of cached key frames, ascending. The last one is the target. If a
+                seek misses it, the method seeks to the second last one, and decodes forward from
+                there.
         """
         wanted = self._index.key_frames[numbers[-1]]
         for start in reversed(numbers[-2:]):
@@ -359,11 +360,12 @@ class Video:
             yield from Video(self._path, container, self._threads, self._fps, self._rotate)._frames
 
     def _decode_selected(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
-        """Yield the wanted frames with their numbers, identifying them by their packet timestamps.
+        """Decode the frames listed in `indices`, and yield (frame number, frame) for each.
 
-        This also works after seeking, and stops after the last wanted frame. Frames that cannot be
-        decoded are dropped from the timestamps if they are the last one or two of the video; a gap
-        in the middle raises an InputError.
+        Each frame is identified by its timestamp, so this also works after seeking. Decoding stops
+        after the last wanted frame. If the last one or two frames of the video cannot be decoded,
+        the video is treated as that much shorter. An undecodable frame elsewhere raises an
+        InputError.
         """
         timestamps = self._packet_timestamps
         wanted = {timestamp: n for n, timestamp in enumerate(timestamps) if n in indices}

@@ -115,12 +115,13 @@ def train(
 
 
 def plan_steps(n_pairs: int, settings: FinetuningSettings, fast_learning_rate: float) -> StepPlan:
-    """Choose the frame pair and the learning rate for each optimiser step of a finetuning.
+    """Choose the frame pair and the learning rate for each step of finetuning a flow network.
 
-    The exact mode, which is the recipe of the paper's authors, takes the pairs in order at a
-    constant rate. The fast mode shuffles the pairs with a fixed seed, so that its few steps cover
-    all of a long video. Its rate rises linearly during the first tenth of the steps, and then falls
-    toward zero.
+    With `settings.mode` "exact", the pairs are taken in order, at a constant learning rate.
+
+    With "fast", the pairs are shuffled with a fixed seed, so that even a few steps sample the whole
+    video. The learning rate rises linearly during the first tenth of the steps, and then falls
+    linearly toward zero.
 
     Args:
         n_pairs: The number of pairs of consecutive frames in the sequence.

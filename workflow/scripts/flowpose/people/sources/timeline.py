@@ -26,33 +26,31 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class Timeline:
-    """The mapping from the frame numbers in a file of estimates to the frames of its video.
+    """The mapping from the frame numbers in a file of keypoints or poses to the frames of a video.
 
-    Every reader of keypoints or poses gets a timeline, which also checks that the file belongs to
-    the video.
+    Every reader of such a file gets a `Timeline`. The reader uses it to convert frame numbers, and
+    to check that the file belongs to the video.
 
     Attributes:
-        header: The video, and the frames selected for processing. People are numbered within each
-            shot of these frames.
-        frames: The file's config key `frames`, with the entries `first` and `step`. The file's
-            frame n is then the video's frame `first + n * step`. None means that both count the
-            same frames.
+        header: The video's properties, and the numbers of the frames that are processed.
+        frames: An offset `first` and a `step` from the config: frame n of the file is frame `first
+            + n * step` of the video. None means that frame n of the file is frame n of the video.
     """
 
     header: FramesHeader
     frames: Mapping[str, int] | None = None
 
     def check_fingerprint(self, source: File, fingerprint: str) -> None:
-        """Check, by comparing hashes, that one of flowpose's own files was made from this video.
+        """Check that a file which flowpose has written earlier was made from the current video.
 
-        The image size and the length are not enough, because they are equal for synchronised
+        The check compares the video's hash with the hash stored in the file. Comparing the image
+        size and the frame count would not be enough, because they are equal for synchronised
         cameras.
 
         Args:
             source: The name of the file, for messages.
-            fingerprint: The hash of the video that is stored in the file (`VideoInfo.fingerprint`),
-                or "". If only one of the file and the video has a hash, a warning says that they
-                cannot be compared.
+            fingerprint: The hash stored in the file (`VideoInfo.fingerprint`), or "" if it has
+                none. If one of the two hashes is missing, a warning is logged instead of an error.
 
         Raises:
             InputError: The file was made from another video.
@@ -72,12 +70,16 @@ class Timeline:
     def locate(
         self, source: File, numbers: Indices, length: int | None = None, *, is_array: bool = False
     ) -> Indices:
-        """Convert a file's frame numbers to the video's, and check that their lengths agree.
+        """Convert the frame numbers in a file of pose estimates to frame numbers of the video.
 
-        The lengths may differ by two frames, because decoders disagree about the end of a video. A
-        file may be shorter if the user has set its key `frames`. Otherwise, a shorter file is
-        accepted with a warning only if it does not state its length and covers more than half of
-        the video.
+        The function also checks that the file and the video have the same number of frames. A
+        difference of up to two frames is ignored. Beyond that, a longer file is always an error. A
+        shorter file is handled by the first rule that applies:
+
+        1. If `is_array` is true, it is an error.
+        2. If the user has given a frame offset or step (config key `frames`), it is accepted.
+        3. If `length` is None and the file covers more than half of the video, it gets a warning.
+        4. Otherwise, it is an error.
 
         Args:
             source: The name of the file, for messages.
@@ -113,19 +115,20 @@ class Timeline:
     def locate_names(
         self, source: File, names: Sequence[str], first: int | None, *, has_all: bool = False
     ) -> Indices:
-        """Convert the image or file names that a tool uses for frames to the video's frame numbers.
+        """Convert the per-frame file names of a pose estimation tool to frame numbers of the video.
 
-        If the video is a folder of images with these names, and the file's key `frames` is not set,
-        the names are matched directly. Otherwise, the number at the end of each name is its frame
-        number.
+        Normally, the frame number is read from the end of each name, as in `walk_000012`. If the
+        video is a folder of images with the same names, each name is looked up among these images
+        instead. That lookup is skipped if the user has given a frame offset or step (config key
+        `frames`).
 
         Args:
             source: The name of the file or the folder, for messages.
             names: One name for each frame, without a suffix, such as `walk_000012`.
             first: The number that the tool gives to the first frame of a video, 0 or 1. None if the
-                names are those of images, which may count from anywhere.
-            has_all: Whether the tool also names the frames without people, so that the highest
-                number shows how many frames it has processed.
+                tool reuses the names of its input images, whose numbering may start anywhere.
+            has_all: Whether `names` also includes the frames without people. The highest number
+                then shows how many frames the tool has processed.
 
         Returns:
             The frame number of each name, or -1 for an image that is no longer in the video's

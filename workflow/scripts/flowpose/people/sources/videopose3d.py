@@ -116,10 +116,11 @@ def _find_interpolated(points: Points2D) -> FrameMask:
 
 
 def _count_copies(points: Points2D) -> int:
-    """Count the frames at the start of a sequence that are copies of the first real detection.
+    """Count the leading frames that VideoPose3D has padded with copies of the first detection.
 
-    `points` are keypoints in px, shape (T, 17, 2). The result is 0 if they never move, or if their
-    motion starts smoothly, because the identical frames then show a person at rest.
+    `points` are keypoints in px, shape (T, 17, 2). Identical frames at the start can also show a
+    person who really stands still. So the result is 0 if the keypoints never move, or if they
+    accelerate smoothly from rest.
     """
     steps = np.diff(points, axis=0).reshape(-1, 2 * len(COCO_17))
     moving = np.flatnonzero(steps.any(1))
@@ -129,11 +130,11 @@ def _count_copies(points: Points2D) -> int:
 
 
 def _starts_from_rest(steps: Float[np.ndarray, "n coordinates"]) -> bool:
-    """Tell whether a motion accelerates smoothly from rest, given its first two displacements.
+    """Tell whether keypoints accelerate smoothly from rest, given their first two displacements.
 
-    Each row of `steps` has the displacements of all keypoints between two frames. The motion is
-    smooth if the second row points in the same direction as the first, and is more than twice as
-    long.
+    Each row of `steps` has the displacements of all keypoints from one frame to the next. The
+    result is true if the second row points in about the same direction as the first, and has more
+    than twice its norm.
     """
     if len(steps) < 2:
         return False
