@@ -326,8 +326,9 @@ class Dataset:
             if is_function(sequence.settings.detector):
                 check_function("detector", sequence.settings.detector)
             has_choice = any(estimator.may_have_several_people for estimator in used.values())
-            problem = f"no effect in {sequence.name}, whose estimates contain only one person"
-            check(has_choice or sequence.settings.person == "largest", "person", problem)
+            problem = f"it has no effect in {sequence.name}, whose estimates have only one person"
+            remedy = "remove this key from the config"
+            check(has_choice or sequence.settings.person == "largest", "person", problem, remedy)
         for estimator, kind in product(self.estimators, ("pose", "keypoints")):
             owners: dict[str, VideoSequence] = {}
             for sequence in self.sequences.values():

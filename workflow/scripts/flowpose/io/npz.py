@@ -51,7 +51,8 @@ def read_npz(path: File) -> Arrays:
     """
     with wrap_parse_errors(path, "a readable npz file of plain arrays"):
         data = np.load(path, allow_pickle=False)
-        check(isinstance(data, np.lib.npyio.NpzFile), path, "a single array, not an npz file")
+        problem = "it holds a single array, not an npz file"
+        check(isinstance(data, np.lib.npyio.NpzFile), path, problem, "write it with np.savez")
         with data:
             remedy = "to read the keypoints of your own video from it, set format: videopose3d"
             check("positions_2d" not in data, path, "this is a VideoPose3D file", remedy)

@@ -152,7 +152,8 @@ def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, Fram
         _log.warning("%s: the pose has no head joint, so one is added above the neck", poses.source)
         points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
     absent = list(compress(METRO_14.joints, ~np.any(is_finite(points), axis=0)))
-    check(not absent, poses.source, f"the pose needs all 14 main joints, but never has {absent}")
+    problem = f"the pose needs all 14 main joints, but never has {absent}"
+    check(not absent, poses.source, problem, "are they named differently, or NaN in all frames?")
     # Some tools put all joints on one point where they have found nobody.
     points[(points == points[:, :1]).all((1, 2))] = np.nan
     problem = "all joints lie on one point in every frame, so there are estimates in 0 frames"

@@ -257,7 +257,7 @@ def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: Fil
     an InputError, which names it by `where`.
     """
     size = image.shape[1::-1]
-    problem = "{} x {} px, but the video has {} x {}".format(*size, *header.video.size)
+    problem = "it has {} x {} px, but the video has {} x {}".format(*size, *header.video.size)
     remedy = "give files of the video's own size; crop and frames.width apply to them, too"
     check(size == tuple(header.video.size), where, problem, remedy)
     crop = header.crop.at(t)
@@ -300,5 +300,5 @@ def _read_image(path: Path, flags: int) -> np.ndarray:
     # On Windows, cv2.imread cannot open a path with letters outside ASCII.
     content = np.fromfile(path, np.uint8)
     image = cv2.imdecode(content, flags) if content.size else None
-    check(image is not None, path, "not a readable image")
+    check(image is not None, path, "not a readable image", "replace the damaged file")
     return np.asarray(image)

@@ -256,7 +256,8 @@ def _read_positions(file: _RawFile) -> Float32[np.ndarray, "F 32 3"]:
     camera = file.action.rpartition(".")[2] if "." in file.action else ""
     problem = f"the positions are in the coordinates of camera {camera}"
     check(not camera, where, problem, _WRONG_FEATURE_REMEDY)
-    check(table.size > 0 and np.isfinite(table).all(), where, "some values are not finite")
+    problem = "the joint positions are empty, or some values are not finite"
+    check(table.size > 0 and np.isfinite(table).all(), where, problem, _DAMAGED_REMEDY)
 
     joints = (table.reshape(-1, len(H36M_32), 3) / 1000).astype(np.float32)
     is_world = infer_coordinate_frame(joints, where) == "world"
@@ -272,11 +273,11 @@ def _read_table(path: Path, where: str) -> Float[np.ndarray, "*batch F columns"]
     """
     if path.suffix == ".mat":
         variables = loadmat(path)
-        check("data" in variables, where, "expected a variable data", "convert the .cdf again")
+        check("data" in variables, where, "it has no variable 'data'", "convert the .cdf again")
         return variables["data"][0, 0]
     if path.suffix == ".h5":
         with open_unlocked(path) as h5:
-            problem = f"expected a dataset 3D_positions, found {', '.join(h5)}"
+            problem = f"expected a dataset named 3D_positions, found {', '.join(h5)}"
             check("3D_positions" in h5, where, problem)
             return h5["3D_positions"][()].T
     cdf = cdflib.CDF(path, validate=True)
@@ -284,6 +285,6 @@ def _read_table(path: Path, where: str) -> Float[np.ndarray, "*batch F columns"]
     names = [name for name in (*info.zVariables, *info.rVariables) if name]
     if not names:
         raise ValueError("the CDF file has no variables")
-    problem = f"expected a variable Pose, found {', '.join(names)}"
+    problem = f"expected a variable named Pose, found {', '.join(names)}"
     check("Pose" in names, where, problem, _WRONG_FEATURE_REMEDY)
     return cdf["Pose"]

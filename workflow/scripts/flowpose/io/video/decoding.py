@@ -187,7 +187,7 @@ class Video:
             rgb = _to_upright_rgb(frame, unrotated_size, scaler, converter)
             yield index, rotate_image(rgb, self._rotate)
         if damaged:
-            _log.warning("%s: damaged frames, used as decoded: %s", self._path, damaged)
+            _log.warning("%s: these damaged frames are used as decoded: %s", self._path, damaged)
 
     def skip_to(self, index: int) -> None:
         """Seek close to a frame, so that `read_images` need not decode the video from its start.

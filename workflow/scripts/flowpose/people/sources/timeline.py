@@ -63,7 +63,8 @@ class Timeline:
         elif fingerprint or own:
             message = (
                 "%s: flowpose cannot verify that this file was made from this video, because the "
-                "file is of an older version or the frames were given as arrays"
+                "file is of an older version or the frames were given as arrays. The file is used "
+                "anyway, so make sure that it belongs to this video"
             )
             _log.warning(message, source)
 
@@ -141,7 +142,7 @@ class Timeline:
         if not self.frames and set(video.stems) & set(names):
             return _match_images(names, video.stems, source)
         is_shifted_twice = first == 1 and self.frames and self.frames["first"] < 0
-        problem = "flowpose already corrects for this format's counting from 1"
+        problem = "frames.first is negative, but flowpose already corrects for counting from 1"
         check(not is_shifted_twice, source, problem, "remove frames.first")
         numbers = _parse_numbers(names, source) - (first or 0)
         low, high = numbers.min(), numbers.max()
@@ -181,5 +182,6 @@ def _parse_numbers(names: Sequence[str], source: File) -> Indices:
     remedy = "if the video is a folder of images, the names may instead be those of the images"
     check(len(numbers) == len(names), source, problem, remedy)
     are_unique = len(set(numbers)) == len(names)
-    check(are_unique, source, "several files have one frame number", "are videos mixed up?")
+    problem = "several file names end in the same frame number"
+    check(are_unique, source, problem, "are videos mixed up?")
     return numbers
