@@ -3,15 +3,16 @@
 A run uses the modules in this order:
 
 1. `configuration` validates the config. `named_videos` lists its videos.
-2. `methods` expands the config's methods into the rows of the results table.
-3. `dataset` and `sequence` locate and check the input files of each sequence, with the help of
+2. `methods` lists the method variants that are to be compared.
+3. `dataset` and `sequence` locate and check the input files of each video, with the help of
    `human36m`, `threedpw`, `labels`, `placeholders`, `pose_models` and `networks`.
-4. `stage_settings` composes the small settings files that decide which jobs rerun. The hashes in
-   these files come from `code_digest`, `rule_digest` and `given_files`.
+4. `stage_settings` writes the settings and hashes of each processing step into a small file, so
+   that a job reruns when they change. The hashes come from `code_digest`, `rule_digest` and
+   `given_files`.
 5. `memory`, `gpus` and `cost` estimate the resources that the jobs need.
 6. `start_of_run`, `misfits` and `end_of_run` produce the warnings and the final summary.
 
-`shards` plans the separate rule `extract`. An edit of this package does not by itself rerun any
-job. At the top of a module, import only packages that are installed with Snakemake, because with
-conda, Snakemake's own environment lacks NumPy, h5py and PyTorch.
+`shards` plans the jobs of the rule `extract`, which processes a large collection of videos. An edit
+of this package does not by itself rerun any job. Snakemake's own environment may lack NumPy, h5py
+and PyTorch, so do not import them at the top of these modules.
 """

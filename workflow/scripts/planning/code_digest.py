@@ -68,7 +68,7 @@ class _Code(NamedTuple):
 
 @cache
 def digest_code(script: str) -> dict[str, str]:
-    """Hash a rule's script and every module of the project that the script imports.
+    """Hash the script of a Snakemake rule, and every module of the project that it imports.
 
     Comments, docstrings and formatting do not affect the hashes.
 
@@ -113,20 +113,19 @@ def digest_files(files: Iterable[Path]) -> dict[str, str]:
 
 
 def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
-    """Hash the source files that determine what finetuning a flow network computes.
+    """Hash the source files that affect the result of finetuning a flow network.
 
-    These files are the job's script, the training code with its imports, and the network. A saved
-    training is reused as long as the hashes stay the same, so they cover as little as possible:
-    they ignore the texts of messages, and modules that only deal with hardware, caches and logs.
-    File readers are left out, too, because a training is also identified by the arrays that it has
-    read.
+    A saved training run is reused as long as these hashes stay the same. They cover the finetuning
+    script, the training code with its imports, and the network's code. To avoid needless
+    retraining, they ignore message texts, file readers, and modules that only deal with hardware,
+    caches and logs.
 
     Args:
-        network_code: The hashes of the network's modules by their paths, and the version of the
-            network's package, as stored in the flow's settings file.
+        network_code: A hash for the path of each source file of the network. It may also have an
+            entry with the version of the package that provides the network.
 
     Returns:
-        The hash of each file by its path, and the package's version unchanged.
+        The hash of each file, by its path. The entry with the package's version is passed through.
     """
     script = digest_files([SCRIPTS / "paper/finetune.py"])
     code = {**script, **digest_modules("flowpose.paper.finetune"), **network_code}
@@ -248,7 +247,11 @@ class _MessageRemover(ast.NodeTransformer):
     """
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
-        """Drop the message arguments from a call of `check`, of a logger or of an exception."""
+        """Remove the message arguments from a call of `check`, `_log.*` or an exception class.
+
+        For example, `check(ok, where, problem)` becomes `check(ok)`. Rewording a message then does
+        not change the hash of the syntax tree.
+        """
         function = ast.unparse(node.func)
         if function == "check":
             node.args = node.args[:1]
@@ -257,7 +260,11 @@ class _MessageRemover(ast.NodeTransformer):
         return self.generic_visit(node)
 
     def visit_Assign(self, node: ast.Assign) -> ast.AST:
-        """Blank a string that is assigned to a variable named `where`, `problem` or `remedy`."""
+        """Replace the message text in an assignment such as `problem = "no such file"` by "".
+
+        This applies to the variables `where`, `problem` and `remedy`, which hold the parts of error
+        messages. Rewording a message then does not change the hash of the syntax tree.
+        """
         is_text = isinstance(node.value, ast.Constant | ast.JoinedStr)
         if is_text and ast.unparse(node.targets[0]) in _MESSAGE_NAMES:
             node.value = ast.Constant("")

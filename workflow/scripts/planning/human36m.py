@@ -1,6 +1,7 @@
-"""The sequences of Human3.6M, and the paths of their labels and of the paper's estimates.
+"""Find the videos of the data set Human3.6M, their ground truth, and published pose estimates.
 
-The sequences are found by listing the videos in the data set's folder.
+The Snakemake workflow uses this module to plan its jobs. The estimates are those that Arko et al.
+(2022) have published: 3D poses from METRO and 2D keypoints from DCPose.
 """
 
 from collections.abc import Collection, Mapping
@@ -38,16 +39,17 @@ PAPER_ESTIMATES = {
 def human36m_sequences(
     human36m: Mapping[str, Any], *, labels: str
 ) -> tuple[dict[str, dict[str, Any]], dict[str, str]]:
-    """Create a sequence entry for each video of Human3.6M that the config selects.
+    """List the Human3.6M videos that the config selects, with their cameras and ground truth.
 
     Args:
         human36m: The config section `human36m`, with the paths, subjects, actions and cameras.
-        labels: The folder into which the workflow writes the label files if `human36m.raw` is set.
+        labels: The folder of the label files that the workflow converts from the raw data set. It
+            is used only if `human36m.raw` is set.
 
     Returns:
-        Two dictionaries by sequence name, such as "S9 Walking 1". The first has each sequence's
-        video, camera intrinsics and ground truth. The second has the reason for each recording that
-        is left out because its labels are missing or shifted.
+        Two dictionaries, keyed by names such as "S9 Walking 1". The first has the video path,
+        camera intrinsics and ground-truth files of each usable video. The second says why each
+        other video was left out: its labels are missing or misaligned.
     """
     labels_3d, labels_2d = human36m["labels_3d"], human36m["labels_2d"]
     if human36m["raw"]:
@@ -110,18 +112,18 @@ def find_unknown_actions(human36m: Mapping[str, Any], found: Collection[str]) ->
 def compare_with_test_set(
     human36m: Mapping[str, Any], frames: FrameSettings, n_sequences: int
 ) -> str:
-    """Explain how a run's data differ from the Human3.6M test set of METRO's published errors.
+    """Describe how the selected Human3.6M data differ from the standard test set, if they do.
 
-    The test set has every fifth frame of the 59 sequences of S9 and S11 from camera 60457274. On
-    other data, METRO's poses need not have the published errors.
+    The errors published for the pose estimator METRO are only comparable on that test set. It has
+    every fifth frame of the 59 videos of subjects S9 and S11 from camera 60457274.
 
     Args:
         human36m: The config section `human36m`.
         frames: The settings that select the frames.
-        n_sequences: The number of sequences in this run.
+        n_sequences: The number of selected videos.
 
     Returns:
-        The first difference that is found, or an empty string for the complete test set.
+        A phrase about the first difference found, or "" if the data are exactly the test set.
     """
     if set(human36m["subjects"]) != _TEST_SUBJECTS or human36m["cameras"] != [_TEST_CAMERA]:
         return f"the test set has S9 and S11, and camera {_TEST_CAMERA}"
@@ -133,16 +135,17 @@ def compare_with_test_set(
 
 
 def locate_paper_estimates(downloads: Collection[str]) -> dict[str, Any]:
-    """Build the settings of the built-in estimator `metro`: METRO's poses and DCPose's keypoints.
+    """Find the pose estimates for Human3.6M that Arko et al. (2022) have published.
 
-    These are the files that the paper's authors have published. A folder of these files in the
-    working directory takes precedence over a download.
+    These are 3D poses from METRO and 2D keypoints from DCPose. Their folders are looked for in the
+    working directory. If a folder is not there and can be downloaded, the download's path is used.
 
     Args:
-        downloads: The names of the downloads that the config defines.
+        downloads: The names of the files that the workflow can download, such as "metro".
 
     Returns:
-        The estimator's keys `pose`, `keypoints` and `error_mm`, as a config would have them.
+        The settings of the estimator `metro`: the format and the path pattern of the files under
+        `pose` and `keypoints`, and METRO's typical joint error under `error_mm`.
     """
     # METRO's MPJPE on Human3.6M, as published by Lin et al. (CVPR 2021).
     estimator: dict[str, Any] = {"error_mm": 54}
@@ -155,13 +158,14 @@ def locate_paper_estimates(downloads: Collection[str]) -> dict[str, Any]:
 
 
 def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
-    """Find the selected subjects and cameras of Human3.6M for which there is no video at all.
+    """Find the combinations of a Human3.6M subject and camera for which no video file exists.
 
     Args:
-        human36m: The config section `human36m`.
+        human36m: The data set's settings, with its `folder` and the `subjects` and `cameras` to
+            check.
 
     Returns:
-        The glob pattern of the expected videos, for each such pair of a subject and a camera.
+        One glob pattern per missing combination, such as "h36m/S9/Videos/*.60457274.mp4".
     """
     folder = Path(human36m["folder"])
     recordings = product(human36m["subjects"], human36m["cameras"])
@@ -172,7 +176,8 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
 def locate_raw_positions(path: str) -> str:
     """Find the subfolder with the 3D joint positions in the folder of a Human3.6M subject.
 
-    Only this subfolder should be an input of the label conversion, and not the subject's videos.
+    The job that converts the labels depends only on this subfolder, so the subject's videos do not
+    count as its inputs.
 
     Args:
         path: The subject's folder or archive, as given under `human36m.raw`.

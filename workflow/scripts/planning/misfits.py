@@ -1,6 +1,7 @@
-"""Collection of the warnings that an input, such as ground truth, does not fit its video.
+"""Collect the logged warnings that an input, such as ground truth, does not match its video.
 
-Such a mismatch can invalidate all scores, so the result tables repeat these warnings.
+Such a mismatch can invalidate the whole evaluation, so these warnings are shown again with the
+result tables.
 """
 
 from collections.abc import Iterable
@@ -10,15 +11,15 @@ from flowpose.errors import DOES_NOT_FIT
 
 
 def read_misfits(logs: Iterable[str]) -> list[str]:
-    """Search job logs for warnings that an estimate, a flow or a label does not fit its video.
+    """Collect from job logs the warnings that an input, such as labels, does not match its video.
 
     Args:
         logs: The paths of the logs, such as `results/demo/cam01/logs/assemble_truth.log`. Paths
             that do not exist are skipped.
 
     Returns:
-        The distinct warnings, sorted. Each begins with "Warning for" and the name of its sequence,
-        in place of the log's timestamp.
+        The distinct warnings, sorted. Each begins with the name of the video's results folder, as
+        in "Warning for cam01: ...".
     """
     return sorted(
         {

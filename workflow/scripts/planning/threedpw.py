@@ -1,4 +1,4 @@
-"""The sequences of the 3DPW data set: one for each labelled person in each video."""
+"""List the videos of the 3DPW data set for evaluation, once for each labelled person in them."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -14,16 +14,16 @@ ABOUT_JOINTS = (
 
 
 def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str, dict[str, Any]]:
-    """Create a sequence entry for each labelled person in the selected videos of 3DPW.
+    """List the input files for each labelled person in the selected videos of the data set 3DPW.
 
     Args:
         threedpw: The config section `threedpw`, with the folder, the split and the videos.
         results: The folder for the data set's results.
 
     Returns:
-        Each sequence's video, camera intrinsics and ground truth, by the name `<video>_<person>` as
-        in VIBE. The additional key `tracks` locates the labelled person in the output of flowpose's
-        tracker, for estimators without files of their own.
+        A dictionary for each person, under the name `<video>_<person>` as in VIBE. It has the
+        video, the camera intrinsics and the ground truth. Its key `tracks` says how to find this
+        person in the output of flowpose's tracker.
 
     Raises:
         InputError: The split has no label files, or none for a video that the config names.
@@ -57,7 +57,8 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
 def _read_outline(labels: Path) -> tuple[int, tuple[float, ...] | None]:
     """Read the number of people and the camera intrinsics (px) from a label file of 3DPW.
 
-    A damaged file gives one person and no intrinsics, so that only that sequence's jobs fail.
+    For a damaged file, (1, None) is returned instead of raising an error, so that the other videos
+    can still be processed.
     """
     try:
         from flowpose.io.datasets.threedpw import read_recording

@@ -22,7 +22,11 @@ class _Collector(logging.Handler):
         self.messages: list[str] = []
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Store a log message, and print it if no other kind of handler is configured."""
+        """Append a log record's text to `messages`, and print it if no other handler would show it.
+
+        Python prints warnings by default only while no handler is installed. This method keeps that
+        behaviour, so that collecting warnings does not hide them.
+        """
         self.messages.append(record.getMessage())
         # Python prints a warning by itself only if no handler at all has got it.
         handlers = logging.getLogger("flowpose").handlers
@@ -91,7 +95,10 @@ def _hold_back(record: logging.LogRecord) -> bool:
 
 
 def _sum_up(first: str, *others: str) -> str:
-    """Merge similar warnings into one: the first, the count of the others, and their people."""
+    """Summarise similar warnings as the first one, followed by the number of further warnings.
+
+    If the further warnings begin with "person N", the summary also lists these people's numbers.
+    """
     people = [match[1] for other in others if (match := re.match(r"person (\d+)", other))]
     people = list(dict.fromkeys(people))
     about = f" (people affected: {name_some(people)})" if people else ""

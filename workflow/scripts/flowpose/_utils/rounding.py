@@ -1,8 +1,8 @@
-"""Round joints and optical flow to steps far below their errors, so that files compress well.
+"""Quantise joint positions and optical flow finely, so that result files compress well.
 
-The functions that compute a result round it, and not the functions that write files. So the Python
-API, which writes no files between its steps, computes with the same numbers as the workflow. The
-poses of the paper's method are not rounded.
+The steps are far smaller than the estimation errors. Results are rounded when they are computed,
+not when they are saved, so later steps get the same numbers whether or not a file was written in
+between. Poses from the method of Arko et al. (2022) are not rounded.
 """
 
 import numpy as np

@@ -1,6 +1,7 @@
 """Import functions from a user's Python files, and report their exceptions concisely.
 
-A user's file can define a flow network, a pose model, a detector, or a term of the paper's energy.
+A user's file can define a flow network, a pose model, a detector, or a loss term for the pose
+optimisation.
 """
 
 import importlib

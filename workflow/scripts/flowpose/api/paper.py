@@ -79,9 +79,9 @@ def bootstrap(
         finetuning: How the network is trained: "fast" (a short training of a part of the network,
             feasible on a CPU), "exact" (the authors' recipe), or a dictionary or
             `FinetuningSettings` with keys such as `epochs`.
-        refinement: The settings of the pose optimisation: "paper", "paper-without-flow" (a control
-            in which the flow term has the weight 0), or a dictionary or `PaperSettings` with keys
-            such as `steps` and `weights`.
+        refinement: The settings of the pose optimisation: "paper" (as published),
+            "paper-without-flow" (an ablation without the flow term), or a dictionary or
+            `PaperSettings` with keys such as `steps` and `weights`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
@@ -134,9 +134,9 @@ def finetune(
 ) -> Module:
     """Finetune a flow network on a clip, so that its flow on the person follows a given pose.
 
-    This is the first step of each cycle of the paper's method. The training target is the network's
-    own flow, in which the pixels on the skeleton's limbs are replaced by the 2D motion of these
-    limbs. No ground truth is needed.
+    This is the first step of each cycle of the method of Arko et al. (2022). The training target is
+    the network's own flow, in which the pixels on the skeleton's limbs are replaced by the 2D
+    motion of these limbs. No ground truth is needed.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
@@ -148,9 +148,8 @@ def finetune(
         flows: This network's flow for the clip before the training, such as the result of
             `estimate_flow`. Passing it only saves time. With None, the flow is computed.
         flow: The flow network, and how it is run: "raft" (RAFT with the weights for Sintel),
-            "raft-int8" (quantised, and faster on a CPU), "raft-exact" (run as by the paper's
-            authors), or a dictionary or `FlowSettings` with keys such as `model`, `weights` and
-            `iterations`.
+            "raft-int8" (quantised, and faster on a CPU), "raft-exact" (run as by Arko et al.), or a
+            dictionary or `FlowSettings` with keys such as `model`, `weights` and `iterations`.
         finetuning: How the network is trained: "fast" (a short training of a part of the network,
             feasible on a CPU), "exact" (the authors' recipe), or a dictionary or
             `FinetuningSettings` with keys such as `epochs`.
@@ -198,9 +197,10 @@ def estimate_finetuned_flow(
 ) -> OpticalFlow:
     """Estimate the optical flow of a clip with a network that was finetuned on this clip.
 
-    This is the second step of each cycle of the paper's method. After a finetuning in the fast
-    mode, RAFT starts from the earlier flow, and updates it near the person. That is faster and more
-    accurate than starting from zero with `estimate_flow`.
+    In the method of Arko et al. (2022), this step follows `finetune`. If the network was trained
+    with `finetuning="fast"`, RAFT starts from the given `flows` and updates them only near the
+    person. That is faster and more accurate than estimating the flow from scratch with
+    `estimate_flow`.
 
     Args:
         clip: The clip on which the network was finetuned.
@@ -248,19 +248,19 @@ def refine_pose_paper(
 ) -> Pose:
     """Optimise a clip's 3D pose so that the motion of its joints agrees with an optical flow.
 
-    This is the last step of each cycle of the paper's method. Starting from the clip's initial
-    pose, Adam minimises the paper's energy. Its terms keep the joints close to the initial
-    estimate, to the 2D keypoints and to the flow, and penalise fast motion and changes of bone
-    length.
+    This is the last step of each cycle of the method of Arko et al. (2022). Starting from the
+    clip's initial pose, the Adam optimiser minimises a loss whose terms keep the joints close to
+    the initial estimate, to the 2D keypoints and to the flow, and penalise fast motion and changes
+    of bone length.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
         flows: The dense flow from any estimator: an `OpticalFlow`, or an array of shape (T-1, H, W,
             2) in pixels of either the original video or the clip's frames.
-        refinement: The settings of the pose optimisation: "paper", "paper-without-flow" (a control
-            in which the flow term has the weight 0), or a dictionary or `PaperSettings` with keys
-            such as `steps` and `weights`.
+        refinement: The settings of the pose optimisation: "paper" (as published),
+            "paper-without-flow" (an ablation without the flow term), or a dictionary or
+            `PaperSettings` with keys such as `steps` and `weights`.
 
     Returns:
         The optimised pose in the T frames.
@@ -305,7 +305,11 @@ def load_raft(path: File, model: str = "raft_large") -> Module:
 
 
 def _parse_network(value: FlowLike, network: Module | None) -> FlowSettings:
-    """Validate the argument `flow` for a finetuning, which needs a neural network."""
+    """Parse the optical flow settings, and check that they select a network that can be finetuned.
+
+    `value` is the caller's argument `flow`, such as "raft", and `network` is the user's own PyTorch
+    module, if any. An estimator that is not a neural network, such as "dis", raises an InputError.
+    """
     flow = parse_flow("flow", value, network)
     problem = f"{flow.model} is not a neural network, so it cannot be finetuned"
     check(flow.is_network, "flow", problem, "choose a network, or call refine_pose_paper alone")

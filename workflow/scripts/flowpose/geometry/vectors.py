@@ -132,7 +132,8 @@ def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T 
     """Translate 3D poses so that the midpoint of the hips is at the origin in every frame.
 
     Args:
-        joints: The joints of `METRO_14` or `WITH_FEET`, shape (..., J, 3).
+        joints: The 14 body joints in the order of `METRO_14`, optionally followed by foot joints,
+            shape (..., J, 3).
 
     Returns:
         The centred joints, in the same shape and unit.

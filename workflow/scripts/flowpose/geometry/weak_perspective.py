@@ -2,7 +2,7 @@
 
 These estimators scale the image and cut out a square of 224 pixels around the person. Their camera
 (s, tx, ty) projects a joint (x, y, z) to s (x + tx, y + ty) in that square, whose edges are at -1
-and 1. The paper's method optimises this camera together with the pose.
+and 1. The method of Arko et al. (2022) optimises this camera together with the pose.
 """
 
 from collections.abc import Callable
@@ -26,7 +26,7 @@ class SquareCrop:
     Attributes:
         scale: The factor by which each image was scaled, shape (T,).
         start: x and y of the square's centre, in pixels of the scaled image, shape (T, 2).
-        size: The side in pixels of the square that `start` refers to.
+        size: The side length of the square, in pixels of the scaled image.
     """
 
     scale: Float[np.ndarray, "T"]
@@ -35,7 +35,7 @@ class SquareCrop:
 
     @property
     def inverse_scale(self) -> Float[np.ndarray, "T 1 1"]:
-        """The factor from pixels of the crop to pixels of the image, float32, shape (T, 1, 1)."""
+        """The factor 1 / `scale`, which undoes the image's scaling, float32, shape (T, 1, 1)."""
         return (1 / self.scale.astype(float)).astype(np.float32)[:, None, None]
 
 
@@ -57,8 +57,8 @@ class WeakCamera:
     def project(self, joints: Points3D) -> Points2D:
         """Project 3D joints into the uncropped image with the weak-perspective camera.
 
-        The arithmetic is in float32 and in the same order as in the paper's original code, so that
-        the results agree exactly (docs/paper.md, 4).
+        The arithmetic is in float32 and in the same order as in the code of Arko et al. (2022), so
+        that the results agree exactly (docs/paper.md, 4).
 
         Args:
             joints: Positions in metres, shape (T, J, 3). The depth is ignored.

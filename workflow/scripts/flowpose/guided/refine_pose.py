@@ -1,8 +1,8 @@
-"""The pose half of the guided method: repair and refine a 3D pose, and place it in the world.
+"""Repair and refine an estimated 3D pose with optical flow, and place it in world coordinates.
 
-`refine_pose` chains the steps of the packages `refinement`, `lifting` and `world`. The Snakemake
-rule of the same name, the Python API and the command all call it. docs/method.md describes the
-method.
+This is flowpose's default pose refinement. Its entry point `refine_pose` calls the packages
+`refinement`, `lifting` and `world`. The Snakemake workflow, the Python API and the command line all
+use it. docs/method.md describes the method.
 """
 
 from dataclasses import replace
@@ -55,14 +55,15 @@ def refine_pose(
 
     Gross errors such as left/right swaps are repaired first. Then a least-squares fit finds a
     smooth pose sequence that stays near the estimate, projects onto the keypoints and moves with
-    the flow. Finally, the feet are added, and the direction of gravity and the ground are
+    the flow. Finally, foot joints are added, and the direction of gravity and the ground are
     estimated.
 
     Args:
         initial: One person's estimated 3D pose and 2D keypoints in T frames, with the timestamps,
-            the sparse flow at the keypoints, and the flow of the background.
-        settings: The standard deviations that weight the terms of the fit, and switches for the
-            lifting network, the repair and the flow term.
+            the optical flow tracked at the keypoints (sparse flow), and the motion of the
+            background.
+        settings: The standard deviations that weight the terms of the fit, the 2D-to-3D lifting
+            network to use, and whether to repair and to follow the flow.
         height: The person's body height in metres, which scales the joints and the root trajectory.
             If None, the estimate keeps its size.
         error_mm: The typical mean joint position error (MPJPE) of the pose estimator, in mm. The
@@ -76,9 +77,9 @@ def refine_pose(
         progress: Wraps the solver's loop over windows of frames to show progress, like `tqdm`.
 
     Returns:
-        The refined pose in metres, in the axes of the first frame's camera. The pose also holds the
-        transform to the world frame, the repairs, and the energy after each iteration. If no frame
-        has an estimate, the initial pose is returned, only rounded.
+        The refined pose in metres, in the axes of the first frame's camera. The result also has the
+        camera-to-world transform, a record of what was repaired, and the fit's cost after each
+        iteration. If no frame has an estimate, the initial pose is returned unrefined.
 
     Raises:
         InputError: The timestamps do not increase, `flows` or `fb_errors` does not have T-1
@@ -138,16 +139,17 @@ def refine_pose(
 
 
 def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: float) -> PoseSettings:
-    """Scale the standard deviations of the prior and of its rotation by the estimator's error.
+    """Adapt to the pose estimator's accuracy how far the refinement may deviate from its pose.
 
-    The less accurate the estimator is, the farther the refinement may move the joints and tilt the
-    whole pose.
+    Two standard deviations are scaled. `sigma_prior_m`, for the displacement of the joints, is
+    proportional to the estimator's error. `sigma_rotation_deg`, for the tilt of the whole pose, is
+    proportional to the cube of the error.
 
     Args:
         settings: The settings as the user has given them.
         error_mm: The typical mean joint position error of the estimator.
-        default_error_mm: The error for which `sigma_prior_m` applies unchanged.
-            `sigma_rotation_deg` always refers to an error of 60 mm.
+        default_error_mm: The error at which `sigma_prior_m` stays unchanged. For
+            `sigma_rotation_deg`, that error is always 60 mm.
 
     Returns:
         A copy of the settings with the scaled `sigma_prior_m` and `sigma_rotation_deg`.
@@ -158,7 +160,7 @@ def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: flo
 
 
 def _round(initial: InitialEstimate) -> InitialEstimate:
-    """Round the pose, keypoints and flow tracks to float32, and make the timestamps start at 0.
+    """Quantise the joint positions and their flow as float32, and shift the time to start at 0.
 
     The rounding steps, about 0.015 mm and 0.008 px, are far below the errors of any estimate.
     Single precision halves the memory that a long video needs.
@@ -176,9 +178,10 @@ def _round(initial: InitialEstimate) -> InitialEstimate:
 def _get_joint_flow(
     initial: InitialEstimate, flows: Flows | None, fb_errors: Stream[FbErrorMap] | None
 ) -> JointFlow:
-    """Sample the dense optical flow at the keypoints, or take the sparse flow if `flows` is None.
+    """Get the optical flow at a person's keypoints, by sampling the dense flow fields `flows`.
 
-    The sparse flow is the one that was tracked at the keypoints when `initial` was estimated.
+    `fb_errors` has the forward-backward errors of these fields. If `flows` is None, the result is
+    `initial.joint_flow`, which was measured earlier by tracking the keypoints.
 
     Raises:
         InputError: `flows` or `fb_errors` does not have one element for each pair of consecutive
@@ -203,9 +206,9 @@ def _build_pose(
 ) -> Pose:
     """Build the refined `Pose` from the joints and the root translation that the solver has found.
 
-    The result is a copy of `estimate` with the new 3D joints (in metres), their projection, and as
-    `residual` the distance of each projected joint from its keypoint, in metres at the person's
-    depth. The joints keep the estimate's single precision, which halves the memory.
+    The result is a copy of `estimate` with the new 3D joints (in metres) and their 2D projection.
+    Its field `residual` is the reprojection error of each joint against `keypoints`, converted to
+    metres at the person's depth. The joints keep the dtype of `estimate`.
     """
     pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root.copy(), camera)
     joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)

@@ -1,8 +1,8 @@
-"""The training targets of the paper's finetuning: a skeleton's motion drawn over a flow field.
+"""Training targets for finetuning a flow network: a skeleton's motion drawn over a flow field.
 
 A target equals the network's own flow, except along the bones, where it is the motion of the pose.
-`finetune` trains the network on these targets. The drawing follows the authors' code, including its
-quirks at the image border (docs/paper.md, section 8).
+`finetune` trains the network on these targets. The drawing follows the code of Arko et al. (2022),
+including its quirks at the image border (docs/paper.md, section 8).
 """
 
 import numpy as np
@@ -27,7 +27,7 @@ _MIN_CONFIDENCE = 0.6
 
 
 def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 1) -> Flow:
-    """Make the finetuning target of one frame pair, by drawing a pose's motion over the flow.
+    """Make a training target for a flow network, by drawing a pose's motion over a flow field.
 
     The bones are drawn as thick lines, whose pixels get the displacement of the bone from frame t
     to frame t+1. All other pixels retain the estimated flow.
@@ -35,8 +35,8 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 
     Args:
         flow: The estimated flow from frame t to frame t+1 in pixels, shape (H, W, 2). It is not
             modified.
-        pose: The pose in all frames. If it was made from 2D keypoints alone, the confident
-            keypoints are drawn instead of the projected joints.
+        pose: The person's pose in all frames. Its 2D joints define the bones. If the pose has only
+            detected 2D keypoints and no 3D estimate, low-confidence bones are left out.
         t: The index of the first frame of the pair.
         limb_width: The width of the lines, either in pixels of the original video ("30 px") or
             relative to the longer side of the flow field ("3 %"). It is rounded to an even number
@@ -58,11 +58,11 @@ def draw_skeleton_target(flow: Flow, joints: Pixels, next_joints: Pixels, radius
     """Draw the motion of a 14-joint skeleton over a flow field, as square blocks along its bones.
 
     Each bone is sampled at 22 points, and the block around each point is filled with that point's
-    displacement. The result is the training target of the paper's finetuning.
+    displacement. The result is the target on which Arko et al. (2022) finetune the flow network.
 
     Args:
         flow: The estimated flow between two frames in pixels, shape (H, W, 2). It is not modified.
-        joints: The `METRO_14` joints in the first frame, in pixels, shape (14, 2).
+        joints: The joints in the first frame, in pixels, shape (14, 2).
         next_joints: The joints in the second frame, in pixels, shape (14, 2).
         radius: Half the side length of a block, in pixels.
 
@@ -80,13 +80,13 @@ def _draw_keypoint_target(
 ) -> Float32[np.ndarray, "H W 2"]:
     """Draw the motion of detected 2D keypoints over a flow field, as blocks along their bones.
 
-    This is the finetuning target for a sequence without a 3D pose. A bone is drawn only if both of
-    its ends have a confidence above 0.6 in both frames.
+    The result is the target for finetuning a flow network on a video that has no 3D pose estimate.
+    A bone is drawn only if both of its ends have a confidence above 0.6 in both frames.
 
     Args:
         flow: The estimated flow between two frames in pixels. It is not modified.
-        keypoints: x and y in pixels and the confidence of the `METRO_AND_NOSE` joints in the first
-            frame.
+        keypoints: x and y in pixels and the confidence of 14 body joints and the nose in the first
+            frame, shape (15, 3).
         next_keypoints: The keypoints in the second frame, in the same format.
         radius: Half the side length of a square block, in pixels.
     """
@@ -112,9 +112,9 @@ def _sample_bones(
         bones: The indices of the two joints of each bone.
 
     Returns:
-        The points of all bones in pixels, one bone after another. The difference between a bone's
-        ends is computed in the dtype of `joints`, and the interpolation in float64. This reproduces
-        the rounding of the authors' code under NumPy 1 (docs/paper.md, bug B27).
+        The points of all bones in pixels, one bone after another. To match the code of Arko et al.
+        (2022) bit for bit, a bone's ends are subtracted in the dtype of `joints`, and the rest is
+        computed in float64 (docs/paper.md, bug B27).
     """
     start, end = (joints[list(indices), None] for indices in zip(*bones, strict=True))
     step = (end - start).astype(np.float64) / (_POINTS_PER_BONE - 1)
@@ -128,9 +128,11 @@ def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -
 
     The motion is `next_points - points`, and a block has the side length `2 * radius`, all in
     pixels. Later points overwrite earlier ones. A point is skipped if any of its coordinates in
-    either frame is 0 or not finite. As in the authors' code, negative indices wrap around: a block
-    that crosses the upper or left border is lost, and a block beyond that border appears at the
-    opposite one (docs/paper.md, bug B11).
+    either frame is 0 or not finite.
+
+    To reproduce the code of Arko et al. (2022), blocks are not clipped at the upper and left image
+    border. A block that crosses this border is not drawn. A block that lies completely outside it
+    wraps around to the opposite side (docs/paper.md, bug B11).
     """
     coordinates = np.concatenate([points, next_points], axis=1)
     is_valid = (coordinates != 0).all(1) & np.isfinite(coordinates).all(1)

@@ -1,7 +1,7 @@
 """Test whether pose estimates are physically plausible: in metres, not mirrored, and continuous.
 
-These tests look at one pose or one set of keypoints on its own, whereas `agreement` compares two
-inputs. All joints are the 14 of METRO_14, and may be NaN.
+Each test needs only one input, either a 3D pose or 2D keypoints. (The module `agreement` compares
+two inputs.) Poses have 14 body joints, and missing joints are NaN.
 """
 
 import logging
@@ -93,9 +93,10 @@ class Jumps(NamedTuple):
 
     Attributes:
         is_bad: The mask of the outlier frames, shape (T,). Later steps treat them as missing.
-        segments: The remaining frames, as indices among the T frames, split wherever the estimates
-            seem to switch to another person or shot. One segment is the normal case.
-        source: The file or the model of the estimates, for messages.
+        segments: The indices of the valid frames, as one array per continuous section. A new
+            section begins where the estimates seem to switch to another person, or at a cut in the
+            video. Normally there is only one.
+        source: The name of the file or model that the estimates come from, for messages.
     """
 
     is_bad: FrameMask
@@ -110,8 +111,8 @@ def check_size(joints: Joints3D, where: str) -> None:
     passes if no limb is known.
 
     Args:
-        joints: The METRO_14 joints, shape (T, 14, 3); NaN where missing.
-        where: The file or the model of the joints, for the message.
+        joints: The 14 body joints, shape (T, 14, 3); NaN where missing.
+        where: The name of the file or model that the joints come from, for the message.
 
     Raises:
         InputError: The limbs are too long or too short. The message suggests the likely unit, such
@@ -134,8 +135,8 @@ def warn_of_small_body(joints: Joints3D, where: str) -> None:
     close to a human's size to be refused.
 
     Args:
-        joints: The METRO_14 joints, supposedly in m, shape (T, 14, 3).
-        where: The file or the model of the joints, for the message.
+        joints: The 14 body joints, supposedly in m, shape (T, 14, 3).
+        where: The name of the file or model that the joints come from, for the message.
     """
     limb_m = measure_limb_length(joints)
     if limb_m < _MIN_USUAL_LIMB_M:
@@ -147,11 +148,11 @@ def warn_of_small_body(joints: Joints3D, where: str) -> None:
 
 
 def warn_of_flat_pose(joints: Joints3D, where: str) -> None:
-    """Warn if a 3D pose has no extent along one axis in any frame, so that it is really 2D.
+    """Warn if a 3D pose is really 2D: in every frame, all joints have the same x, y or z.
 
     Args:
-        joints: The METRO_14 joints in m, shape (T, 14, 3).
-        where: The file or the model of the joints, for the message.
+        joints: The 14 body joints in m, shape (T, 14, 3).
+        where: The name of the file or model that the joints come from, for the message.
     """
     if (np.ptp(joints, axis=1).max(0) < _MIN_THICKNESS_M).any():
         _log.warning("%s: all joints have the same depth. %s", where, FLAT_POSE_REMEDY)
@@ -161,10 +162,10 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
     """Check that a 3D pose is not mirrored, and warn if it is in normalised image coordinates.
 
     Args:
-        joints: The METRO_14 joints in the axes of the camera, supposedly in m, shape (T, 14, 3).
+        joints: The 14 body joints in the axes of the camera, supposedly in m, shape (T, 14, 3).
         joints_2d: The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2).
         header: The crop of the frames and the size of the video.
-        where: The file or the model of the pose, for the messages.
+        where: The name of the file or model that the pose comes from, for the messages.
 
     Raises:
         InputError: The knees bend backward, which means that the pose is mirrored.
@@ -180,17 +181,17 @@ def find_jumps(
 ) -> Jumps:
     """Find the frames in which a person moves, or changes size, faster than a human can.
 
-    Such jumps are outliers of the estimator, or switches to another person or shot. Spikes and very
-    short segments are marked as outliers. So are longer segments, as long as at most a fifth of the
-    frames is lost. If jumps remain after that, the result has several segments. `report_jumps`
-    turns the result into messages.
+    A brief jump is an error of the pose estimator, and its frames are marked as outliers. A lasting
+    jump suggests a switch to another person, or a cut in the video, and splits the frames into
+    segments. The shorter segments are marked as outliers too if that leaves one segment and loses
+    at most a fifth of the frames. `report_jumps` turns the result into messages.
 
     Args:
-        joints_2d: The METRO_14 joints in px of the cropped and scaled frames, shape (T, 14, 2).
+        joints_2d: The 14 body joints in px of the cropped and scaled frames, shape (T, 14, 2).
             Frames without both hips are skipped.
         header: The timestamps of the T frames.
-        people: The source of the joints. Unless it `may_have_bad_frames`, no frame is marked as an
-            outlier, and only switches are found.
+        people: The table of detections that the joints come from. If its flag `may_have_bad_frames`
+            is False, only the segments are found, and no outliers are marked.
         px_per_m: The scale of the person in each frame, shape (T,). NaN makes a frame an outlier.
             If None, only the position is tested.
 
@@ -212,8 +213,9 @@ def find_jumps(
 def report_jumps(jumps: Jumps, header: FramesHeader, effect: str, *, strict: bool) -> None:
     """Tell the user where a person's position or size changes impossibly fast.
 
-    A few outlier frames get a warning that lists them. If the estimates switch to another person
-    or shot, the message suggests values of `frames.start` and `frames.end` that avoid the switch.
+    Isolated outlier frames are listed in a warning. A lasting jump suggests that the estimates have
+    switched to another person, or that the video has a cut. The message then suggests values of the
+    settings `frames.start` and `frames.end` that select a section without such a switch.
 
     Args:
         jumps: The outlier frames and the segments between switches, from `find_jumps`.
@@ -222,7 +224,7 @@ def report_jumps(jumps: Jumps, header: FramesHeader, effect: str, *, strict: boo
         strict: Whether a switch is an error. Otherwise, it is a warning.
 
     Raises:
-        InputError: `strict` is set, and the estimates switch to another person or shot.
+        InputError: `strict` is set, and the estimates have such a switch.
     """
     if len(jumps.segments) > 1:
         problem = _describe_switches(jumps.segments, header)
@@ -261,10 +263,11 @@ def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
 
 
 def _describe_switches(segments: _Segments, header: FramesHeader) -> str:
-    """Write the message that the estimates switch between people or shots.
+    """Build a message that says where pose estimates seem to jump to another person or scene.
 
-    The message names the first three switches between the `segments` (arrays of frame indices), and
-    the values of `frames.start` and `frames.end` that select each of the three longest segments.
+    `segments` has the frame indices of each continuous section between such jumps. The message
+    lists the first three jumps. It then suggests values of the settings `frames.start` and
+    `frames.end` that select one of the three longest sections.
     """
     time = header.time
     switches = [
@@ -293,7 +296,7 @@ def measure_limb_length(joints: Joints3D) -> float:
     depend on the posture. It is about 0.35 m for an adult.
 
     Args:
-        joints: The METRO_14 joints, shape (T, 14, 3); NaN where missing.
+        joints: The 14 body joints, shape (T, 14, 3); NaN where missing.
 
     Returns:
         The length in the unit of the joints, or NaN if no bone is ever known.
@@ -310,7 +313,7 @@ def is_mirrored(joints: Joints3D) -> bool:
     left-handed or if left and right are swapped.
 
     Args:
-        joints: The METRO_14 joints in m, shape (T, 14, 3).
+        joints: The 14 body joints in m, shape (T, 14, 3).
 
     Returns:
         True if the knees mostly point backward. False if the legs are too straight to tell.
@@ -332,9 +335,10 @@ def _warn_of_image_fractions(
 ) -> None:
     """Warn if 3D joints seem to be in normalised image coordinates instead of metres.
 
-    The sign is that one 3D unit spans the image's width or height, or half of it, in nearly all
-    frames. `joints_2d` are the same joints in px of the cropped and scaled frames, and `where`
-    names their source.
+    The test compares the 3D joints with `joints_2d`, the same joints in pixels, to find how many
+    pixels one 3D unit covers. The warning is logged if that number equals the image's width or
+    height (coordinates from 0 to 1), or half of it (from -1 to 1). Poses of an adult's size get no
+    warning. `header` has the image size and the crop, and `where` names the input in the warning.
     """
     # The scale of each frame is the least-squares slope of y in the video against y in 3D.
     y_px = header.crop.to_video(joints_2d)[..., 1]
@@ -361,13 +365,14 @@ def _warn_of_image_fractions(
 def _split_at_switches(
     joints_2d: Joints2D, scale: Values, time: Times, max_dropped: float
 ) -> _Segments:
-    """Split a track into continuous segments, where the person jumps or changes size.
+    """Split a person's frames into continuous segments, at sudden changes of position or size.
 
-    Spikes and very short segments are dropped as outliers. Longer segments are also dropped, the
-    shortest first, as long as the total loss stays within `max_dropped` frames.
+    Single outlier frames and segments shorter than 0.2 s are discarded. If several segments remain,
+    the shortest is discarded repeatedly, unless more than `max_dropped` frames would then be lost
+    in total.
 
     Args:
-        joints_2d: The METRO_14 joints in px, shape (T, 14, 2). Both hips must be finite.
+        joints_2d: The 14 body joints in px, shape (T, 14, 2). Both hips must be finite.
         scale: The positive scale of the person in each frame, px per m, shape (T,).
         time: The time of each frame in s, shape (T,).
         max_dropped: The limit on the number of lost frames.
@@ -418,10 +423,10 @@ def _filter_median(values: Series, time: Times, window_s: float) -> Series:
 def _find_switches(
     root: Float[np.ndarray, "T 2"], log_scale: Values, heights: Values, time: Times
 ) -> Bool[np.ndarray, "pairs"]:
-    """Find the pairs of consecutive frames between which a person moves or scales impossibly fast.
+    """Find the frame pairs between which a person's position or size changes impossibly fast.
 
-    A fast motion passes if the velocity is similar to that of the neighbouring frames, as for a
-    cyclist.
+    Fast but steady motion, such as a cyclist's, is not flagged: its velocity is similar to that in
+    the neighbouring frames.
 
     Args:
         root: The midpoint of the hips in px, shape (T, 2).
@@ -430,7 +435,7 @@ def _find_switches(
         time: The time of each frame in s, shape (T,).
 
     Returns:
-        A mask of shape (T-1,).
+        A mask of shape (T-1,) that is True if there is a jump from frame t to frame t+1.
     """
     dt = np.diff(time)
     velocity = np.diff(root, axis=0) / dt[:, None]

@@ -1,8 +1,7 @@
 """Detect a video that is rotated by 90 or 180 degrees, from the way a person moves in it.
 
-A single posture is not enough: a person who stands still in a sideways video looks like a person
-who lies in an upright video. So the warning also needs evidence that the legs support the body,
-such as walking or jumping.
+The posture alone is not enough: in a video that is rotated by 90°, a standing person looks as if
+they were lying down. So a rotation by 90° is reported only if the person also walks or jumps.
 """
 
 import logging
@@ -41,7 +40,7 @@ _log = logging.getLogger(__name__)
 
 
 def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
-    """Warn if a person seems to stand sideways or upside down throughout the video.
+    """Warn if a video seems to be rotated by 90° or 180°, judging by the person in it.
 
     The warning suggests the value of the config key `rotate` that makes the video upright.
 
@@ -62,16 +61,16 @@ def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
 def find_rotation(estimate: InitialEstimate) -> int:
     """Find the rotation of the video that would make a standing person upright.
 
-    A rotation is proposed if the body points sideways or down in nearly all frames, and the arms
-    often hang toward the feet. A sideways person must also walk or move their whole body, because
-    they could otherwise be lying down.
+    A rotation is proposed if the body is horizontal or upside down in nearly all frames, and the
+    arms often hang toward the feet. A horizontal person might really be lying down. So for 90° and
+    270°, the person must also take steps or move through the scene.
 
     Args:
         estimate: The person's initial 3D pose, with the motion of the background.
 
     Returns:
         The clockwise rotation in degrees: 90, 180 or 270. The result is 0 if the person is upright,
-        or may be lying or resting on the hands.
+        or may really be lying down or doing a handstand.
     """
     joints = root_relative(estimate.pose.joints_3d[estimate.pose.estimated])
     body = normalize(joints[:, NECK] - joints[:, ANKLES].mean(1))
@@ -97,9 +96,11 @@ def _takes_steps(joints: Joints3D) -> bool:
 
 
 def _travels(estimate: InitialEstimate) -> bool:
-    """Tell whether a sideways person's hips and neck move too far for a person who is lying down.
+    """Tell whether a person who appears horizontal in the image moves too far to be lying down.
 
-    The motion is measured in the image, relative to the background, and converted to m.
+    If so, the person is probably standing, and the video is rotated by 90°. The hips and the neck
+    must all move more than 0.25 m along the image's x axis or 0.75 m along its y axis, relative to
+    the background.
     """
     pose = replace(estimate.pose, joints_2d=estimate.header.crop.to_video(estimate.pose.joints_2d))
     points = pose.joints_2d[:, [*HIPS, NECK]]

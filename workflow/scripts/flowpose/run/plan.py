@@ -1,7 +1,7 @@
-"""Validation of the command's settings, and hashes of the installed code and the user's files.
+"""Validate the settings of the `flowpose` command line, and hash the code and input files.
 
-A `Plan` is made before any video is processed, so that a wrong setting fails at once. The hashes
-tell a later run whether its results are still up to date.
+The class `Plan` checks the settings before any video is processed, so that a wrong one fails at
+once. A later run compares the hashes to decide whether saved results are still up to date.
 """
 
 from collections.abc import Iterable
@@ -35,7 +35,10 @@ _EXPORTS_OF_KEY = {
 
 
 class Plan:
-    """The command's settings, validated as far as possible without a video, with their files.
+    """The validated settings of a run of the `flowpose` command line, and the files they refer to.
+
+    Everything that can be checked without opening a video is checked here, so that mistakes fail
+    early.
 
     Args:
         keys: The settings from the options and the config file.
@@ -76,9 +79,10 @@ class Plan:
             self._add("models", "estimator", item.model, filter(None, [item.weights, *item.files]))
 
     def add_clip_files(self, name: str) -> None:
-        """Register the default weights, and another tool's estimates for one video, as inputs.
+        """Register the remaining input files of one video, so that changes to them can be detected.
 
-        The default weights of MediaPipe and RAFT are downloaded if they are needed and missing.
+        These are the weights of MediaPipe and of the flow network, and any files with poses or
+        keypoints from another tool. Default weights are downloaded if they are needed and missing.
 
         Args:
             name: The video's name, which replaces the placeholder `{sequence}` in the paths of the
@@ -96,7 +100,7 @@ class Plan:
                 self._add("estimates", "estimator", "", [source[key]])
 
     def locate_flow_weights(self) -> list[str]:
-        """Find the file with the flow network's weights, and download RAFT's default if needed.
+        """Return the path of the flow network's weights, downloading RAFT's default ones if needed.
 
         Returns:
             A list with the one path, or an empty list if the flow estimator needs no such file.
@@ -125,13 +129,18 @@ class Plan:
         return digests
 
     def _add(self, digest: Digest, key: str, model: object, paths: Iterable[str]) -> None:
-        """Register the files of one setting as inputs of the results, and check that they exist.
+        """Register files on which the results depend, and check that they exist.
+
+        The registered files are hashed later, so that results are recomputed when a file has
+        changed.
 
         Args:
-            digest: The group of files whose hash will cover them, such as "models".
-            key: The name of the setting, for error messages.
+            digest: The name of the group to add the files to, such as "models". Each group gets one
+                hash.
+            key: The setting that refers to the files, for error messages.
             model: The name of a model. For a name such as "my.py:build", the Python file and its
-                local imports are registered. A callable is refused, because it cannot be hashed.
+                local imports are registered. A Python object instead of a name raises an
+                InputError.
             paths: Further files or folders, such as the model's weights.
         """
         problem = "a Python object cannot be checked for changes between runs"

@@ -1,8 +1,9 @@
-"""The built-in presets, and the defaults for processing a user's own video.
+"""The built-in presets (named groups of settings), and the defaults for a user's own video.
 
-A preset is a named group of settings, such as `flows.raft-int8` or `refinements.guided`. A method
-consists of an algorithm and one preset of each kind that the algorithm needs; the code calls these
-its `parts`. Each preset below lists only the settings that differ from the defaults.
+For example, the flow preset "raft-int8" runs RAFT with 6 iterations in 8-bit integers. A method
+combines presets of several kinds, such as one for the flow and one for the pose refinement. The
+code calls these the `parts` of the method. Each preset below lists only the settings that differ
+from the defaults.
 """
 
 from typing import Any

@@ -1,7 +1,8 @@
-"""Estimate poses at candidate locations in one frame, without finding any person twice.
+"""Estimate poses at possible locations of people in one frame, without finding anybody twice.
 
-The tracker creates one `FrameSearch` per keyframe. The search remembers the poses found so far,
-masks them as occluders, and rejects new poses that duplicate them.
+The tracker creates a `FrameSearch` for each frame in which it runs the pose network. The object
+remembers the poses found so far. It masks these people out when it crops another person, and it
+rejects new poses that duplicate them.
 """
 
 from collections.abc import Iterator
@@ -32,10 +33,10 @@ _CENTRAL_ROI = 0.55, 0.05
 
 @dataclass
 class FrameSearch:
-    """Runs the landmark (pose) network at candidate locations in one frame, rejecting duplicates.
+    """Estimates poses at possible locations of people in one frame, finding nobody twice.
 
     Attributes:
-        networks: MediaPipe's networks, of which only the landmark network is used.
+        networks: MediaPipe's networks, of which only the pose (landmark) network is used.
         image: The RGB frame, shape (H, W, 3).
         people: The poses found in this frame so far, by track ID. The caller adds the poses that it
             accepts.
@@ -46,20 +47,21 @@ class FrameSearch:
     people: dict[int, Observation] = field(default_factory=dict)
 
     def select_sure(self) -> "FrameSearch":
-        """Copy this search, retaining only the found poses that have a high score.
+        """Return a copy of this object whose `people` has only the poses with a high score.
 
-        A pose with a low score may be a false positive. In the copy, such a pose cannot mask a real
-        person or make that person's pose count as a duplicate.
+        A pose with a low score may be a false positive. Dropping it keeps it from hiding a real
+        person, who would otherwise be masked out or rejected as its duplicate.
         """
         return replace(self, people={i: pose for i, pose in self.people.items() if pose.is_sure})
 
     def is_known(self, pose: Observation, track: PersonTrack | None = None) -> bool:
-        """Check whether a pose lies on a person who has already been found in this frame.
+        """Check whether a new pose duplicates a person who has already been found in this frame.
 
         Args:
-            pose: The candidate pose.
-            track: The track that the pose is meant for. If the pose fits this track well, it may
-                overlap a person with other colours, because its person may be standing in front.
+            pose: The new pose.
+            track: The tracked person to whom the pose should belong, if known. If the pose matches
+                this track well, the test also compares clothing colours. Two overlapping people in
+                different clothes then do not count as duplicates.
 
         Returns:
             True if the pose should be rejected as a duplicate.
@@ -82,16 +84,18 @@ class FrameSearch:
         return [pose for pose in large if pose.is_confident and box_iou(pose.box, box)]
 
     def observe_box(self, box: BoundingBox, rois: list[Roi]) -> Iterator[Observation]:
-        """Estimate poses for a bounding box, trying regions of interest until a pose fits well.
+        """Estimate the pose of the person in a bounding box, trying several crops until one fits.
 
         Args:
             box: Left, top, right and bottom of the person, px.
-            rois: The regions of interest to try in order, such as upright and upside down.
-                Occluders are masked only in the first.
+            rois: The regions of interest to crop, in the order to try them, such as upright and
+                then upside down. In the first crop, other people who overlap the box are masked
+                out.
 
         Yields:
-            The poses that duplicate no person found so far. Only the pose from the first region may
-            have a low score.
+            One pose per crop, until a pose fits the box well. Duplicates of people who were already
+            found in this frame are skipped. Low-confidence poses are skipped too, except from the
+            first crop.
         """
         for n, roi in enumerate(rois):
             # Only large people get further regions, and the people around them are probably behind.
@@ -104,8 +108,9 @@ class FrameSearch:
     def verify_detection(self, roi: Roi) -> Observation | None:
         """Confirm a coarse person detection by estimating a pose in it.
 
-        The landmark network runs three times, each time on the region that the previous run has
-        returned, and must reach a higher score each time.
+        MediaPipe's pose network runs up to three times, each time on the region of interest that
+        the previous run has predicted. The pose's score must pass a threshold after each run, and
+        the threshold rises from run to run.
 
         Args:
             roi: The detected region of interest: the middle of the hips and a point above the head,
@@ -140,17 +145,17 @@ class FrameSearch:
         return self.verify_detection(np.array([[width / 2, height * y] for y in _CENTRAL_ROI]))
 
     def verify_region(self, box: BoundingBox) -> Observation | None:
-        """Check whether a moving image region is an untracked person, and estimate their pose.
+        """Check whether a moving image region shows a new person, and estimate that person's pose.
 
-        The landmark network is tried in four orientations. No other person is masked, because the
-        moving person is assumed to be in front.
+        MediaPipe's pose network runs on the region in four rotations. The pose that fits the box
+        best is then estimated once more, and tested.
 
         Args:
             box: Left, top, right and bottom of the moving region, px.
 
         Returns:
-            The pose. None if no pose with a high enough score fills the region, or if a person who
-            has already been found explains the motion.
+            The pose, or None if the region shows no new person. That is the case if the pose has a
+            low score or does not fill the box, or if a person who was found earlier fits the box.
         """
         fit = partial(measure_fit, box=box)
         if any(fit(pose) > _EXPLAINING_FIT for pose in self.people.values()):
@@ -166,6 +171,11 @@ class FrameSearch:
     def _observe(
         self, roi: Roi, occluders: list[Observation], *, flip_test: bool = False
     ) -> Observation | None:
-        """Estimate the pose in a region of interest. Return None if it shows no new person."""
+        """Estimate the pose in a region of interest, with the people in `occluders` masked out.
+
+        The result is None if no pose is found, or if it duplicates a person already found in this
+        frame. With `flip_test`, the network also runs on the mirrored crop, for a more accurate
+        pose.
+        """
         pose = observe_person(self.networks, self.image, roi, occluders, flip_test=flip_test)
         return pose if pose and not self.is_known(pose) else None

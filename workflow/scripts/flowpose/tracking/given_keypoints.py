@@ -1,8 +1,9 @@
 """Track and number the people in 2D keypoints that another tool has estimated.
 
-Each row of the input is one detection: one person's pose in one frame. Rows to which the tool has
-given the same ID belong to one person. Rows without an ID are associated here, by their bounding
-boxes. The people are then numbered by the same rules as in flowpose's own tracker.
+The input is a table of detections, each being one person's pose in one frame. Detections with the
+same track ID from the other tool belong to one person. Detections without an ID are linked across
+frames by their bounding boxes. The people are then numbered from 1, with large, central and moving
+people first.
 """
 
 from collections import defaultdict
@@ -63,11 +64,11 @@ def split_shots(people: People, header: FramesHeader) -> list[tuple[Indices, flo
 
 
 def track_keypoints(shot: People, searched_s: float) -> Indices:
-    """Assign another tool's pose detections in one shot to people.
+    """Track people through another tool's pose detections, and label each detection's person.
 
-    Detections with the same ID of the tool belong to one person. The other detections are
-    associated by their bounding boxes. Tracks are then linked across gaps, and brief tracks are
-    dropped as false positives.
+    Detections to which the tool has given the same track ID belong to one person. The other
+    detections are associated by their bounding boxes. Tracks are then linked across gaps, and brief
+    tracks are dropped as false positives.
 
     Args:
         shot: The detections of one shot (the video between two cuts), with one row per person and
@@ -75,9 +76,8 @@ def track_keypoints(shot: People, searched_s: float) -> Indices:
         searched_s: The duration of the shot, s.
 
     Returns:
-        The label of each row's person, from 1, shape (n,). False and duplicate detections get the
-        label 0. If no frame has two detections, and all seem to show one person, all rows get the
-        label 1.
+        A person label for each detection, counted from 1, shape (n,). False and duplicate
+        detections get 0. If the shot seems to show only one person, all detections get 1.
     """
     labels, is_alone = np.zeros(len(shot.frames), int), np.diff(shot.frames).all()
     if is_alone and (shot.tool_ids is None or not shot.confidence.any()):
@@ -97,10 +97,11 @@ def track_keypoints(shot: People, searched_s: float) -> Indices:
 
 
 def _changes_place(shot: People, labels: Indices) -> bool:
-    """Check whether the box jumps to another place where the rows' person label changes.
+    """Check whether a change of the person label coincides with a jump of the bounding box.
 
-    Such a jump shows that the labels are really of different people. Without a jump, the track may
-    have ended only because its box shrank, for example when a table hides half of the person.
+    `shot` has at most one detection per frame, and `labels` has the person assigned to each (0 for
+    none). A jump shows that the labels really are different people. Without a jump, one person's
+    track may just have broken, for example because a table hides half of the body.
     """
     boxes, is_change = shot.boxes[labels > 0], np.diff(labels[labels > 0]) != 0
     sizes = np.maximum(box_size(boxes[:-1]), box_size(boxes[1:]))
@@ -108,20 +109,20 @@ def _changes_place(shot: People, labels: Indices) -> bool:
 
 
 def rank_tracks(people: People, header: FramesHeader, camera: CameraMotion | None = None) -> People:
-    """Renumber another tool's tracked people by prominence, as flowpose's own tracker does.
+    """Renumber the people that another tool has tracked, so that the most prominent come first.
 
     Large, central and moving people get the lowest numbers, and low-confidence tracks come last.
 
     Args:
-        people: One row per person and frame, all within the shots of `header`. The field `numbers`
-            may have any labels that distinguish the people of a shot.
+        people: A table with one row per person and frame. Its field `numbers` may hold any labels
+            that distinguish the people between two cuts.
         header: The numbers and timestamps of the frames selected for processing, and the cuts.
-        camera: The motion of the background in these frames. If None, only the motion of the limbs
-            counts, and not the motion of the whole person past the background.
+        camera: The motion of the background in these frames. It is used to measure how far each
+            person moves through the scene. If None, only the motion of the limbs counts.
 
     Returns:
-        A copy of `people` with the new numbers, and with the fields that say who is a spectator,
-        who is motionless, and whose track has low confidence.
+        A copy of `people` with the new numbers, and with flags for spectators, motionless people
+        and low-confidence tracks.
     """
     ranked_shots = []
     for rows, searched_s in split_shots(people, header):
@@ -136,11 +137,12 @@ def rank_tracks(people: People, header: FramesHeader, camera: CameraMotion | Non
 
 
 def _associate(shot: People, ids: list[str]) -> list[Indices]:
-    """Associate the detections of a shot into tracks, and return the row indices of each track.
+    """Link pose detections across frames into tracks, and return each track's detection indices.
 
-    `ids` has the other tool's ID for each row, or "" if there is none. A row with an ID joins the
-    track of that ID. A row without an ID joins the nearest track that has no detection in this
-    frame, or else starts a new track. So it can fill a gap in which the tool has lost the ID.
+    `shot` has the detections between two cuts of a video. `ids` has the track ID that the pose
+    estimator has given to each, or "" for none. Detections with the same ID form one track. A
+    detection without an ID joins the nearest track that has no detection in that frame. If no such
+    track is close enough, it starts a new one.
     """
     keypoints, boxes, sizes = shot.keypoints, shot.boxes, box_size(shot.boxes)
     detected = np.flatnonzero(is_finite(keypoints).any(1))
@@ -176,10 +178,13 @@ def _associate(shot: People, ids: list[str]) -> list[Indices]:
 def _drop_duplicates(
     rows: np.ndarray, keypoints: _Keypoints, sizes: Values, ids: list[str]
 ) -> list[int]:
-    """Remove duplicate detections in one frame, and return the indices of the remaining rows.
+    """Remove duplicate detections of a person in one frame, and return the indices of the rest.
 
-    Among duplicates, a row with an ID of the other tool is preferred, and then the row with the
-    most keypoints. Rows with different IDs are never duplicates.
+    `rows` has the indices of this frame's detections in the other three arguments. `ids` has the
+    track IDs that the pose estimator has given, or "" for none. Detections with an ID are
+    duplicates if their IDs are equal. A detection without an ID is a duplicate if its keypoints lie
+    on those of another. Of duplicates, one with an ID is kept if possible, and then the one with
+    the most keypoints.
     """
     kept: list[int] = []
     for row in sorted(rows.tolist(), key=lambda n: (not ids[n], -is_finite(keypoints[n]).sum())):
@@ -193,10 +198,11 @@ def _drop_duplicates(
 
 
 def _make_tracklet(track_id: int, track: People, camera: CameraMotion | None = None) -> Tracklet:
-    """Build a tracklet from another tool's keypoints of one person, for linking and ranking.
+    """Summarise one track of another tool's keypoints as a `Tracklet`.
 
-    Position, size, motion and prominence are measured from the keypoints. There are no images, so
-    the colours are NaN, and every pose gets the score 1.
+    A tracklet has the person's position, size and motion in each frame. It is used to link tracks
+    across gaps, and to rank people by prominence. No images are read, so its clothing colours are
+    NaN. Every pose gets the score 1.
     """
     # A pose without keypoints has no box. Its prominence then only counts its frames.
     boxes, n, video = np.nan_to_num(track.boxes), len(track.frames), track.header.video

@@ -281,9 +281,12 @@ def _is_same_pose(first: Pixels, second: Pixels) -> bool:
 def _combine(first: Landmarks, second: Landmarks, expected: Pixels | None) -> Landmarks:
     """Merge the landmarks from a crop and from its mirror image (flip test) into one result.
 
-    If one result has a clearly higher score, it is used alone. Otherwise, results that agree are
-    averaged. Of results that disagree, the one closer to the `expected` 2D landmarks is used, or
-    the one with the higher score if `expected` is None.
+    The first rule that applies decides:
+
+    1. If one result has a clearly higher score, it is returned.
+    2. If the two results agree, their average is returned.
+    3. If `expected` 2D landmarks are given, the result that is closer to them is returned.
+    4. The result with the higher score is returned.
     """
     better = max(first, second, key=lambda result: result.score)
     if abs(first.score - second.score) > _MAX_FLIP_SCORE_DIFFERENCE:

@@ -63,9 +63,10 @@ def track_shot(
 ) -> People:
     """Track all people in one shot, estimating their poses and the optical flow at their joints.
 
-    A shot is the video between two cuts. If the selected frames have a rate below 18 Hz, the
+    A shot is the video between two cuts. If the frames in `used` have a rate below 18 Hz, the
     tracker also processes frames between them, so that it does not lose fast people. The most
-    prominent people are also tracked backward in time from their first detection.
+    prominent (large, central, moving) people are also tracked backward in time from their first
+    detection.
 
     Args:
         video: A video file, a folder of images, or an array of images.
@@ -77,8 +78,8 @@ def track_shot(
         ticks: The iterator of a progress bar, which is advanced once for each frame in `used`.
 
     Returns:
-        One row per person and frame, with 2D positions in px of the original video. The main person
-        has the number 1. `join_tracks` combines the results of several shots.
+        A table with one row per person and frame, and 2D positions in px of the original video. The
+        most prominent person has the number 1. `join_tracks` combines the results of several shots.
 
     Raises:
         InputError: The video is damaged, or the given detector fails.
@@ -127,24 +128,29 @@ def track_shot(
 def join_tracks(
     shots: list[People], header: FramesHeader, used: range, estimator: str, source: str
 ) -> People:
-    """Combine the tracked people of all shots of a video, and give them unique numbers.
+    """Merge the tracking results of all shots of a video, and give each person a unique number.
 
-    High-confidence tracks get the first numbers, in the order of decreasing prominence. The joints
-    are rounded to about 0.008 px and 0.015 mm, so that the saved file compresses well.
+    A shot is the part of a video between two cuts. Prominent (large, central, moving) people get
+    the lowest numbers, and low-confidence tracks get the highest. The joints are rounded to about
+    0.008 px and 0.015 mm, so that the saved file compresses well.
 
     Args:
         shots: The result of `track_shot` for each shot, in chronological order.
         header: The frame numbers and timestamps of the whole video, and its cuts.
-        used: The numbers of the frames that the config key `frames` selects.
+        used: The numbers of the frames that the user has selected for processing.
         estimator: The name of the pose estimator, which is stored with the result.
         source: The name of the video, for messages.
 
     Returns:
-        All people of the video, with one row per person and frame.
+        A table of all people of the video, with one row per person and frame.
     """
 
     def join(empty: dict[str, Any], items: list[Any]) -> dict[str, Any]:
-        """Concatenate the items' attributes that `empty` names. It has empty arrays for them."""
+        """For each key of `empty`, concatenate the array attribute of that name over all `items`.
+
+        The values of `empty` are zero-length arrays, which give the shape and dtype if there are no
+        items.
+        """
         return {k: np.concatenate([empty[k], *(getattr(x, k) for x in items)]) for k in empty}
 
     if len(shots) == 1:
@@ -172,10 +178,11 @@ def join_tracks(
 
 
 def _select_tracked_frames(used: range, times: VideoTimes) -> range:
-    """Choose the frames to track: the `used` frames, plus enough between them to reach 18 Hz.
+    """Choose the frames on which the tracker runs, so that it sees at least 18 frames per second.
 
-    The chosen frames are evenly spaced. If the video itself is slower than 18 Hz, all frames are
-    chosen.
+    `used` has the numbers of the frames for which results are wanted. If these are too far apart,
+    evenly spaced frames between them are added. For example, if every 6th frame of a 60 Hz video is
+    wanted, every 3rd is tracked. In a video below 18 Hz, every frame is tracked.
     """
     rate = frame_rate(times[used[0] : used[-1] + 1])
     divisors = [step for step in range(1, used.step + 1) if used.step % step == 0]
@@ -196,10 +203,15 @@ def _track(
 
 
 def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, Any]:
-    """Gather the recorded poses of all people into the arrays of `People`, sorted by frame.
+    """Collect the tracked poses of all people into a table with one row per person and frame.
 
-    The people are numbered from 1 in the given order. `tracks` has the recorded tracks, by ID, to
-    which their tracklets refer.
+    Args:
+        people: The people, who are numbered from 1 in this order. Each consists of pieces of
+            tracks.
+        tracks: The recorded poses of each track, by track ID.
+
+    Returns:
+        The table's columns by name, such as "frames" and "joints_2d". The rows are sorted by frame.
     """
     pieces = [
         (number, tracks[piece.track_id], slice(piece.rows.start, piece.rows.stop))

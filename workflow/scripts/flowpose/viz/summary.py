@@ -24,12 +24,12 @@ _MAX_LISTED_GAPS = 2
 def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> str:
     """Write a short text that says how many people were found in a video, and when.
 
-    The text also counts the "unsure" tracks, which may be animals or objects, and says if the video
-    has several shots or if some people got no pose.
+    Low-confidence tracks, which may be animals or objects, are counted separately. The text also
+    mentions cuts in the video, and people for whom no pose was estimated.
 
     Args:
         people: The people who were processed, by their numbers.
-        header: The processed frames of the video, with its cuts.
+        header: The timestamps of the processed frames, and the cuts of the video.
 
     Returns:
         One or more sentences, such as "flowpose found 2 people between 0.0 and 6.0 s."
@@ -90,16 +90,16 @@ def _count(n: int, singular: str, plural: str) -> str:
 
 
 def _find_edges(header: FramesHeader) -> Values:
-    """Return the T + 1 time boundaries of T frames in s: each start, and the end of the last."""
+    """Return the start time of each frame and the end time of the last one, in seconds."""
     duration = max(header.video.n_frames / header.video.fps, header.time[-1])
     return np.append(header.time, min(header.time[-1] + 1 / header.fps, duration))
 
 
 def _list_gaps(person: Person, edges: Values) -> list[str]:
-    """Write clauses that say when the whole pose is missing, and when a limb is not visible.
+    """Describe in words when a person's whole pose is missing, and when an arm or leg is hidden.
 
-    An example is "the left arm is not visible from 1.0 to 2.5 s". `edges` has the T + 1 time
-    boundaries of the frames in s.
+    Each item is a phrase such as "the left arm is not visible from 1.0 to 2.5 s". `edges` has the
+    start time of each frame and the end time of the last one, in seconds.
     """
     has_pose = np.any(person.seen, axis=1)
     gaps = {"the pose is missing": _describe_times(~has_pose, edges)}
@@ -118,7 +118,8 @@ def _describe_times(mask: FrameMask, edges: Values) -> str:
     """Describe in words when a per-frame mask is true, such as "from 1.0 to 2.5 s".
 
     Intervals shorter than 0.25 s are ignored, and the result is "" if none remains. More than two
-    intervals are only counted. `edges` has the T + 1 time boundaries of the frames in s.
+    intervals are only counted. `edges` has the start time of each frame and the end time of the
+    last one, in seconds.
     """
     runs = [(edges[run.start], edges[run.stop]) for run in find_runs(mask)]
     runs = [(start, end) for start, end in runs if end - start >= _MIN_GAP_S]

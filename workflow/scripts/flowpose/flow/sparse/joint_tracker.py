@@ -1,6 +1,6 @@
 """Measure the optical flow at the keypoints of one person, while a video is read frame by frame.
 
-The pose refinement of the guided method uses these tracks as evidence of how each joint moves.
+The 3D pose refinement uses this sparse flow as evidence of how each joint moves.
 """
 
 from collections.abc import Sequence
@@ -57,7 +57,7 @@ class JointTracker:
         keypoints: Float[np.ndarray, "14 2"],
         confidence: Float[np.ndarray, "14"],
     ) -> None:
-        """Advance the running tracks into a new frame, and start new tracks at its keypoints.
+        """Process the next frame: track earlier keypoints into it, and start tracking its own.
 
         Args:
             pyramid: The grey image pyramid of the new frame, from `build_image_pyramid`.
@@ -88,17 +88,21 @@ class JointTracker:
             self._frames = self._frames[-2 * VOTE_STEPS :]
 
     def result(self, frames: Sequence[int]) -> dict[str, np.ndarray]:
-        """Return the motion that was measured at the keypoints of the given frames.
+        """Return the optical flow that was measured at the keypoints of the given frames.
 
         Args:
-            frames: The n frames to return. Frame 0 is the first call of `update`.
+            frames: The indices of the n frames to return. 0 is the first frame passed to `update`.
 
         Returns:
-            Three float16 arrays in pixels of the images, with NaN where there is no value. "flow"
-            is the displacement of each keypoint after 1, 2 and 3 frames, shape (n, 3, 14, 2).
-            "fb_error" is the forward-backward error of the track into the next frame, shape (n,
-            14). "votes" is the offset from each low-confidence keypoint to the position that the
-            neighbouring frames predict for it, shape (n, 14, 2).
+            Three float16 arrays in pixels of the images, with NaN where there is no value.
+
+            "flow": The displacement of each keypoint after 1, 2 and 3 frames, shape (n, 3, 14, 2).
+
+            "fb_error": The forward-backward error of tracking each keypoint into the next frame,
+            shape (n, 14).
+
+            "votes": A correction for each low-confidence keypoint, shape (n, 14, 2). It is the
+            offset to the position that tracking from the neighbouring frames predicts.
         """
 
         def pad(stored: bytearray, *shape: int) -> np.ndarray:
@@ -116,10 +120,11 @@ class JointTracker:
         }
 
     def _count_votes(self, n_frames: int) -> None:
-        """Predict the low-confidence keypoints of the `n_frames` oldest frames that are pending.
+        """Predict the low-confidence keypoints in `n_frames` buffered frames.
 
-        The predictions ("votes") come from tracking confident keypoints of the neighbouring frames.
-        They are stored as offsets from the detected keypoints.
+        Confident detections of the same joint are tracked from the neighbouring frames by optical
+        flow. The predicted position is stored as an offset from the detected keypoint. The oldest
+        frames that have no predictions yet are processed first.
         """
         if n_frames:
             start = len(self._frames) - self._n_waiting

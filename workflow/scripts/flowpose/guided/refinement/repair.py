@@ -1,19 +1,18 @@
-"""Detecting left/right swaps and outliers, so that they can be repaired before the refinement.
+"""Detect left/right swaps and outliers in estimated poses, so that they can be repaired.
 
 Pose estimators sometimes swap the left and right labels of the hips, the legs or the arms. Optical
 flow leads from a joint to the same joint in the next frame, whatever its label is, so it reveals
 such swaps. The search has three parts:
 
-1. In each frame, the keypoints and the 3D pose each have one of 8 *swap states*, which says which
-   of the three limb groups are swapped. The Viterbi algorithm finds the sequence of states for
-   which the keypoints follow the flow best, the 3D pose moves least and has no twisted trunk, and
-   keypoints and pose agree.
-2. The cheapest sequence may swap correct frames only to avoid a jump, for example if an estimate
-   flips suddenly and then drifts back. So a swap is rejected if it would make the person face away
-   from the direction in the frames before and after it.
-3. In a side view, the legs can also swap their labels at the moment when one hides the other.
-   Nothing jumps then, and the flow sees only the nearer leg. But legs have momentum: a second
-   search finds the moments at which they seem to bounce off each other instead of passing.
+1. In each frame, the 2D keypoints and the 3D pose each have one of 8 *swap states*, which says
+   which of the three limb groups are swapped. The Viterbi algorithm finds the sequence of states
+   for which the keypoints follow the flow best, the 3D pose moves least and has no twisted trunk,
+   and keypoints and pose agree.
+2. That search can report a swap where there is none. So a swap is rejected if correcting it would
+   make the person face the opposite way from the frames before and after it.
+3. In a side view, the legs can also swap their labels at the moment when one hides the other. The
+   flow cannot reveal this. A second search therefore finds the moments at which the legs seem to
+   bounce off each other instead of passing.
 
 Distances, and the costs of the first search, are in units of the person's height.
 """
@@ -123,11 +122,12 @@ _StateCosts = Float[np.ndarray, "_ 8"]  # the cost of each state, per frame or p
 def detect_swaps(
     joints: Joints3D, keypoints: Joints2D, tracks: Tracks, camera: PinholeCamera, time: Times
 ) -> tuple[Swaps, Swaps]:
-    """Detect the frames in which an estimator has swapped left and right, in the keypoints or pose.
+    """Detect the frames in which left and right are swapped in the 2D keypoints or the 3D pose.
 
-    Hips, legs and arms can each be swapped on their own. The Viterbi algorithm finds the swaps
-    after whose correction the keypoints follow the optical flow, the 3D pose moves smoothly, and
-    both agree. A second search finds legs that exchange their labels while one passes the other.
+    Hips, legs and arms can each be swapped on their own. The Viterbi algorithm chooses the most
+    consistent correction: the keypoints should follow the optical flow, and the 3D pose should move
+    smoothly and project onto the keypoints. A second search finds legs that exchange their labels
+    while one passes the other.
 
     Args:
         joints: The estimated 3D joints relative to the root, in metres, shape (T, 14, 3).
@@ -163,16 +163,17 @@ def detect_swaps(
 def detect_outliers(
     keypoints: Joints2D, tracks: Tracks, swapped: Swaps
 ) -> Bool[np.ndarray, "T 14"]:
-    """Detect keypoints that jump off their optical flow track for one or two frames, and return.
+    """Detect keypoints that jump to a wrong position for one or two frames, and then come back.
 
-    A keypoint is off the track if it is more than 12 % of the person's height away from it.
+    A position is wrong if it is more than 12 % of the person's height away from where the optical
+    flow predicts it.
 
     Args:
         keypoints: The detected 2D joints in pixels of the frames, with left/right swaps already
             undone, shape (T, 14, 2); NaN where undetected.
         tracks: The keypoints tracked by optical flow, in pixels, shape (3, T, 14, 2). Element [k,
-            t] is the position in frame t + k + 1 of the keypoints of frame t. The joints still have
-            the detector's left and right.
+            t] is the position in frame t + k + 1 of the keypoints of frame t. Left/right swaps are
+            not yet undone in this array.
         swapped: In which frames the detector has swapped the hips, the legs and the arms, shape (T,
             3).
 
@@ -195,9 +196,9 @@ def detect_outliers(
 def undo_pose_swaps(joints: Joints3D, swapped: Swaps) -> Joints3D:
     """Undo left/right swaps in a 3D pose, by exchanging the joints of the affected limbs.
 
-    An estimator that confuses the legs in the image may still put each leg at the depth of its own
-    hip. Exchanging the joints completely would then cross the legs in depth. In that case, the legs
-    exchange only their x and y coordinates.
+    Sometimes an estimator swaps the legs in the image, but gets their depths right. A full exchange
+    would then cross the legs in depth. If that happens, only the x and y coordinates of the legs
+    are exchanged.
 
     Args:
         joints: The 3D joints in metres and in the camera's axes, shape (T, 14, 3).
@@ -218,10 +219,10 @@ def undo_pose_swaps(joints: Joints3D, swapped: Swaps) -> Joints3D:
 
 
 def _split_at_long_gaps(keypoints: Joints2D) -> list[slice]:
-    """Split a sequence into ranges wherever more than two frames in a row have no keypoints.
+    """Split a video's frames into slices, at each gap of more than two frames without keypoints.
 
-    The flow tracks are too short to lead across such a gap. Each range begins and ends with a frame
-    that has keypoints.
+    Keypoints are tracked by optical flow over only three frames, so the two sides of such a gap
+    cannot be compared. Each slice begins and ends with a frame that has keypoints.
     """
     frames = np.flatnonzero(is_finite(keypoints).any(1))
     gap_lengths = np.diff(frames) - 1
@@ -237,12 +238,13 @@ def _detect_swaps_in_segment(
     time: Times,
     height_px: float,
 ) -> tuple[Swaps, Swaps]:
-    """Detect left/right swaps with the Viterbi algorithm, in a range of frames without long gaps.
+    """Detect left/right swaps with the Viterbi algorithm, in consecutive frames of one person.
 
     The search runs over the 8 x 8 combinations of swapped hips, legs and arms in the 2D keypoints
-    and in the 3D joints. Its costs penalise keypoints that leave their flow `tracks`, jumps of the
-    3D pose, reprojection errors, a twisted trunk, and swaps as such. `height_px`, the person's
-    height in the image, is the unit of the 2D distances.
+    and in the 3D joints. Its costs penalise keypoints that deviate from the positions predicted by
+    optical flow (`tracks`), jumps of the 3D pose, reprojection errors, and a twisted trunk. Each
+    swap also has a small fixed cost. `height_px`, the person's height in the image, is the unit of
+    the 2D distances.
 
     Returns:
         Two masks of shape (T, 3), for the keypoints and for the 3D pose. The columns tell whether
@@ -268,15 +270,18 @@ def _detect_swaps_in_segment(
 
 
 def _find_false_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: Times) -> FrameMask:
-    """Find detected left/right swaps whose correction would make the person face the wrong way.
+    """Find the false positives among detected left/right swaps, from the direction of the trunk.
 
-    A run of swapped frames is a false detection if, after the correction, the trunk would be turned
-    against its direction both in the 1.5 s before the run and in the 1.5 s after it. Short runs in
-    the middle of the sequence, and runs that swap only the legs, are always accepted.
+    Each run of consecutive swapped frames is corrected on trial. The trunk's direction in the run
+    is then compared with that in the 1.5 s before and the 1.5 s after. If the person now faces the
+    opposite way in both comparisons, the swap was a false positive.
+
+    Two kinds of run are not tested, and count as real swaps: runs that swap only the legs, and runs
+    shorter than 0.5 s that are not at the start or end of the video.
 
     Args:
         joints: The 3D joints before the correction, shape (T, 14, 3).
-        states: The detected swaps of each frame, as an index into `_STATES`; 0 means no swap.
+        states: For each frame, a code from 0 to 7 for the swapped limb groups; 0 means no swap.
         time: The time of each frame in seconds.
 
     Returns:
@@ -301,12 +306,12 @@ def _find_false_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: Time
 
 
 def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:
-    """Detect frames with swapped legs, from legs that seem to bounce back instead of passing.
+    """Detect frames in which the left and right leg are swapped, from the motion of the legs.
 
     In a side view of walking or running, a detector may exchange the legs' labels at the moment
-    when they overlap. The legs then appear to meet and reverse. The Viterbi algorithm decides for
-    each meeting whether the labels change there. Nothing is detected below about 15 frames per
-    second.
+    when they overlap. The legs then seem to bounce off each other instead of passing. The Viterbi
+    algorithm decides for each meeting whether the labels change there. This needs a frame rate of
+    at least about 15 Hz; at lower rates, no swaps are reported.
 
     Args:
         keypoints: The 2D joints in units of the person's height, shape (T, 14, 2).
@@ -340,22 +345,22 @@ def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:
 def _compute_swap_gains(
     separation: Float[np.ndarray, "T 3 2"], distance: Float[np.ndarray, "T"], radius: int
 ) -> Float[np.ndarray, "T"]:
-    """Score for each frame how much smoother the legs would move if their labels changed there.
+    """Score for each frame how likely it is that the left and right leg swap their labels there.
 
-    A straight line (constant velocity) is fitted to the vector between the legs in a window around
-    the frame, once as it is, and once with the legs exchanged from this frame on. Legs that really
-    stop beside each other, as in a step-to gait, fit better as they are.
+    The vector between the legs should change at a nearly constant velocity. So a straight line over
+    time is fitted to it in a window around the frame. The fit is done twice: on the data as given,
+    and with the legs exchanged from this frame on.
 
     Args:
         separation: The 2D vectors from the right to the left hip, knee and ankle, in units of the
             person's height.
-        distance: The mean length of the knees' and the ankles' vector; infinite where unknown.
+        distance: The distance between the legs, averaged over knees and ankles; infinite if
+            unknown.
         radius: Half the length of the window, in frames.
 
     Returns:
-        The logarithm of the fit's error without the exchange, divided by its error with the
-        exchange. So a positive gain favours the exchange. The gain is 0 near the first and the last
-        frame.
+        For each frame, log(error without the exchange / error with the exchange). A positive value
+        favours the exchange. The value is 0 near the first and the last frame.
     """
     is_apart = 1 - np.exp(-((distance / _MERGED_SEPARATION) ** 2))
     weights = np.where(np.isfinite(distance), is_apart, 0)[:, None] + _MIN_WEIGHT
@@ -364,7 +369,11 @@ def _compute_swap_gains(
     ones = np.ones_like(offsets)
 
     def average(series: np.ndarray | float, kernel: np.ndarray) -> np.ndarray:
-        """Compute the weighted mean of the series times the kernel in each window."""
+        """Compute a sliding-window mean of `kernel * series` over time, with per-frame weights.
+
+        `kernel` has one factor per position in the window. The `weights` come from the enclosing
+        function.
+        """
         return correlate1d(weights * series, kernel, axis=0) / correlate1d(weights, ones, axis=0)
 
     # A weighted linear regression in each window, without and with the swap.
@@ -384,11 +393,12 @@ def _compute_swap_gains(
 
 
 def _find_ambiguous_frames(keypoints: Joints2D, tracks: Tracks, height_px: float) -> FrameMask:
-    """Find frames whose keypoints fit the neighbouring frames under no left/right assignment.
+    """Find frames whose keypoints match the neighbouring frames neither as they are nor swapped.
 
-    This happens when an estimator mixes up both sides within a limb group. Such a frame is
-    recognised by the flow `tracks`: going from the previous frame through its keypoints to the next
-    frame costs much more than skipping it. `height_px` is the person's height in the image.
+    An example is a frame in which the knees are left/right swapped but the ankles are not. The test
+    uses `tracks`, the keypoints tracked by optical flow. A frame is flagged if it matches its two
+    neighbours much worse than they match each other. `height_px` is the person's height in the
+    image.
     """
     is_ambiguous = np.zeros(len(keypoints), bool)
     if len(keypoints) > 2:
@@ -399,14 +409,15 @@ def _find_ambiguous_frames(keypoints: Joints2D, tracks: Tracks, height_px: float
 
 
 def _bridge_gaps(keypoints: Joints2D, tracks: Tracks) -> tuple[Pixels, Pixels]:
-    """Pair the keypoints of frames 1 to T-1 with their flow predictions, filling short gaps.
+    """Fill short gaps in the keypoints by optical flow, and predict each frame from the previous.
 
-    A missing keypoint is replaced by the flow track from one of the two frames before it, so that
-    swaps can be detected across the gap.
+    `tracks` has the positions to which the flow moves each keypoint after 1, 2 and 3 frames. A
+    missing keypoint is replaced by its tracked position from one or two frames earlier. So
+    left/right swaps can be detected across the gap.
 
     Returns:
-        The positions that the flow predicts from the previous frame, and the filled keypoints, both
-        in pixels and of shape (T-1, 14, 2).
+        Two arrays for the frames 1 to T-1, in pixels and of shape (T-1, 14, 2): the positions that
+        the flow predicts from the previous frame, and the keypoints with their gaps filled.
     """
     keypoints = keypoints.copy()
     predicted = tracks[0].copy()
@@ -421,13 +432,14 @@ def _bridge_gaps(keypoints: Joints2D, tracks: Tracks) -> tuple[Pixels, Pixels]:
 def _compute_transition_costs(
     before: Float[np.ndarray, "pairs 14 d"], after: Float[np.ndarray, "pairs 14 d"], height: float
 ) -> _StateCosts:
-    """Compute the distance between two sets of joints for each way to swap left and right in one.
+    """Compute how well the joints of consecutive frames match, for each possible left/right swap.
 
-    A joint counts only if it and its counterpart on the other side are valid in both sets.
-    Otherwise, the swap that leaves the fewest joints to compare would be the cheapest.
+    These are the transition costs of the Viterbi search for swaps. A joint counts only if its left
+    and its right version are valid in both frames, so that all swaps are compared on the same
+    joints.
 
     Args:
-        before: The 2D or 3D joints that the earlier frame of each pair leads to expect.
+        before: The 2D or 3D joint positions that are predicted from the earlier frame of each pair.
         after: The joints of the later frame, to which the 8 combinations of swapped hips, legs and
             arms are applied.
         height: The person's height, in the unit of the joints.
@@ -499,11 +511,11 @@ def _run_viterbi(
     pose_transitions: Float[np.ndarray, "_ b"],
     change_cost: float,
 ) -> Int[np.ndarray, "T"]:
-    """Find the cheapest sequence of swap states with the Viterbi algorithm (Viterbi 1967).
+    """Find the cheapest sequence of left/right swaps with the Viterbi algorithm (Viterbi 1967).
 
-    A frame's state combines one of a states of the keypoints with one of b states of the pose. Each
-    bit of a state says whether a limb group is swapped, so the change between two states is their
-    XOR. Ties go to the lowest state, which is the one without swaps.
+    The 2D keypoints have `a` possible states, and the 3D pose has `b`. A state is a bit mask of the
+    swapped limb groups, so 0 means no swap. The state of a frame combines one of each. Transition
+    costs are indexed by the XOR of the old and the new state. In a tie, the lowest state wins.
 
     Args:
         unary_costs: The cost of each combined state in each frame.
@@ -513,7 +525,7 @@ def _run_viterbi(
         change_cost: An additional cost for any change of state.
 
     Returns:
-        The state of each frame, encoded as b * state of the keypoints + state of the pose.
+        The state of each frame, encoded as `b * keypoint_state + pose_state`.
     """
     path_costs = unary_costs[0].ravel()
     states = np.arange(path_costs.size)

@@ -1,6 +1,6 @@
-"""Temporal filters for a 3D pose, and the interpolation of frames with an impossible estimate.
+"""Smooth a 3D pose over time with simple filters, and interpolate over its outlier frames.
 
-The filters are the baseline with which the pose refinements are compared. Their widths are given in
+Benchmarks compare the flow-based pose refinement with these filters. The filter widths are given in
 seconds, so that they smooth equally at any frame rate.
 """
 
@@ -69,11 +69,11 @@ FILTERS = {"gaussian": filter_gaussian, "savitzky_golay": filter_savitzky_golay}
 
 
 def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
-    """Replace the frames in which a pose estimate is impossible by linear interpolation.
+    """Replace the outlier frames of an estimated pose by linear interpolation over time.
 
-    The checks of another tool's pose list such frames in `traits.bad_frames`, but leave their
-    joints in place. This function interpolates the 3D joints, the 2D joints and the root
-    translation from the frames that have a usable estimate.
+    The outliers are listed in `estimate.traits.bad_frames`. They are frames in which the person's
+    position or size changes impossibly fast. This function interpolates the 3D joints, the 2D
+    joints and the root translation from the frames that have a usable estimate.
 
     Args:
         estimate: The estimated pose in T frames.

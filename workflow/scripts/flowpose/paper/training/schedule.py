@@ -1,4 +1,4 @@
-"""The number of optimiser steps of a finetuning.
+"""Count the optimiser steps needed to finetune a flow network on a video.
 
 Snakemake uses this number to estimate the cost of a run while it plans its jobs, so this module
 must not import NumPy or PyTorch.

@@ -41,14 +41,14 @@ _MAX_HIP_OFFSET_M = 0.03
 def make_people(
     source: File, header: FramesHeader, frames: Indices, skeleton: Skeleton, **arrays: Any
 ) -> People:
-    """Build a `People` table from another tool's detections, and number the people in it.
+    """Convert another tool's pose detections into a table of tracked and numbered people.
 
     The detections are validated, empty ones are dropped, and the rest are grouped into tracks. The
-    people are then numbered from 1 by their prominence.
+    people are then numbered from 1, with large, central and moving people first.
 
     Args:
-        source: The file or the model of the detections, for messages.
-        header: The video, and the frames selected for processing.
+        source: The name of the file or model that the detections come from, for error messages.
+        header: The video's metadata, such as its size and the frames selected for processing.
         frames: The frame number in the video of each of the n detections, shape (n,).
         skeleton: The names of the J joints.
         **arrays: The detections, as the keyword arguments of `make_rows`. The main ones are
@@ -81,34 +81,34 @@ def make_rows(
     axes: PoseAxes | None = None,
     weak_camera: WeakCamera | None = None,
 ) -> People:
-    """Validate another tool's detections, and put them into a `People` table without identities.
+    """Validate another tool's pose detections, and put them into a table with one row for each.
 
-    Each of the n detections is one person in one frame. They may come in any order.
+    Each of the n detections is one person in one frame. They may come in any order. They are not
+    yet grouped by person; `number_people` does that.
 
     Args:
-        source: The file or the model of the detections, for messages.
-        header: The video, and the frames selected for processing.
+        source: The name of the file or model that the detections come from, for error messages.
+        header: The video's metadata, such as its size and the frames selected for processing.
         frames: The frame number in the video of each detection, shape (n,).
         skeleton: The names of the J joints.
         ids: The tool's track ID of each detection, as the file has it. Placeholders such as None or
-            -1 are allowed. Leave this argument out if the format holds one person: detections that
-            are alone in their frames are then all taken to be that person.
+            -1 are allowed. Pass None for a single-person file format.
         joints_2d: The keypoints in px of the original video, shape (n, J, 2). Missing joints are
             NaN, (0, 0) or (-1, -1).
         confidence: The score of each keypoint, shape (n, J), which is clipped to the range from 0
             to 1. If None, all keypoints have the score 1.
-        limits: The lowest and the highest score that the format allows.
+        limits: The lowest and the highest valid value of `confidence` before clipping.
         image_size: The width and height of the tool's input images in px, if the file states them.
         joints_3d: The 3D joints in m, with any origin, shape (n, J, 3). Missing joints are NaN or
             (0, 0, 0).
-        axes: The axes of `joints_3d`: "camera", "crop" or "world". None means "crop" for
-            MediaPipe's landmarks, and "camera" for any other skeleton.
+        axes: How the axes of the 3D joints are oriented: "camera" (as the real camera), "crop" (as
+            a virtual camera that points at the person), or "world" (any fixed orientation). None
+            means "crop" for MediaPipe's landmarks, and "camera" for any other skeleton.
         weak_camera: A weak-perspective camera for each detection, for tools that give no
             `joints_2d`. It projects `joints_3d` into the image.
 
     Returns:
-        The detections, sorted by frame. All have the person number 0 until `number_people` is
-        called.
+        The detections, sorted by frame. Their person numbers are all 0.
 
     Raises:
         InputError: `image_size` differs from the video's size, or a score is outside the `limits`.
@@ -158,17 +158,18 @@ def drop_empty_rows(people: People) -> People:
 
 
 def number_people(rows: People, header: FramesHeader, keypoints: People | None = None) -> People:
-    """Group another tool's detections into tracks, and number the people by their prominence.
+    """Group another tool's pose detections into tracks, and number the people from 1.
 
-    Within each shot, the tool's track IDs are followed where they are credible, and the other
-    detections are linked by their bounding boxes. The numbering has the same rules as in flowpose's
-    own tracker. After a cut, everybody gets a new number, even if the tool's ID continues.
+    Each shot (the video between two cuts) is tracked separately, so everybody gets a new number
+    after a cut. The tool's own track IDs are used where they are plausible. The remaining
+    detections are linked by their bounding boxes. Large, central and moving people get the lowest
+    numbers.
 
     Args:
         rows: The detections, with one row for each person in each frame.
         header: The frames selected for processing, and the cuts between shots.
-        keypoints: The 2D keypoints of the same detections, row by row. If given, they are tracked
-            instead of `rows`, which may have only 3D joints.
+        keypoints: A second table with the 2D keypoints of the same detections, in the same order.
+            If given, the tracking uses this table. That is useful if `rows` has only 3D joints.
 
     Returns:
         The detections with their people's numbers. False detections are dropped, as are those
@@ -191,15 +192,15 @@ def number_people(rows: People, header: FramesHeader, keypoints: People | None =
 
 
 def renumber_with_video(people: People, header: FramesHeader, video: VideoInput | None) -> People:
-    """Rank and number the people of a file or a model again, taking camera motion into account.
+    """Renumber another tool's tracked people by prominence, compensating for camera motion.
 
-    People who move through the scene rank higher than spectators. But keypoints alone cannot tell a
-    person who rolls through the image from a spectator whom a camera pan sweeps through it. So the
-    motion of the background is measured in the video.
+    People who move through the scene get lower numbers than people who stand and watch. From
+    keypoints alone, a person standing still during a camera pan looks like a moving one. So the
+    camera motion is measured from the background of the video.
 
     Args:
         people: The people, as numbered from their keypoints alone.
-        header: The frames selected for processing.
+        header: The numbers and timestamps of the frames selected for processing.
         video: A video file, a folder of images, or None.
 
     Returns:
@@ -220,11 +221,11 @@ def renumber_with_video(people: People, header: FramesHeader, video: VideoInput 
 def _mask_placeholders(
     points: Float[np.ndarray, "n J 3"], skeleton: Skeleton
 ) -> Float[np.ndarray, "n J 3"]:
-    """Replace 3D joints that are (0, 0, 0) by NaN, unless that joint is the root of the skeleton.
+    """Replace 3D joints at (0, 0, 0) by NaN, because many tools write zeros for a missing joint.
 
-    Many tools write zeros for a joint that they have not estimated, but a root joint is zero as
-    well. A joint counts as the root if it is the only one that is zero in every frame with a
-    person. If the pose is centred between the hips, none of the METRO_14 joints can be the root.
+    The root joint of a root-relative pose is really at zero, so it is kept. A joint is taken to be
+    the root if it is the only one that is zero in all frames. Exception: if the origin is between
+    the hips, a main body joint such as the head cannot be the root, and is replaced.
     """
     is_zero = (points == 0).all(-1)
     has_person = (is_finite(points) & ~is_zero).any(1)

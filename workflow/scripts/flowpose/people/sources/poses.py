@@ -41,8 +41,8 @@ _log = logging.getLogger(__name__)
 def read_no_pose(timeline: Timeline) -> None:
     """Read no file: flowpose's lifting network predicts the 3D pose from the 2D keypoints.
 
-    This is the reader of `pose: {format: none}`. It returns None, and ignores the `timeline` that
-    every reader is given.
+    This placeholder is called instead of a file reader if the config has `pose: {format: none}`,
+    which means that the user has only 2D keypoints. It ignores its argument and returns None.
     """
 
 
@@ -54,10 +54,10 @@ def read_npz_estimates(file: File, timeline: Timeline, axes: PoseAxes | None = N
             `joints_2d` in px of the original video, shape (F, J, 2), and `joints_3d` in m, shape
             (F, J, 3), for F frames. `confidence`, shape (F, J), is optional. Missing joints are
             NaN.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
-        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
-            the person's "crop", or any fixed axes of the "world". None means "crop" for MediaPipe's
-            joints, and otherwise "camera".
+        timeline: Maps the frames in the file to the frames of the video.
+        axes: How the axes of the 3D joints are oriented: "camera" (as the real camera), "crop" (as
+            a virtual camera that points at the person), or "world" (any fixed orientation). None
+            means "crop" for MediaPipe's joints, and otherwise "camera".
 
     Returns:
         The person's joints in the frames that have any.
@@ -79,17 +79,17 @@ def read_npz_estimates(file: File, timeline: Timeline, axes: PoseAxes | None = N
 def convert_arrays(
     source: File, timeline: Timeline, skeleton: Skeleton, arrays: Arrays, axes: PoseAxes | None
 ) -> People:
-    """Convert per-frame arrays of one person's joints into a `People` table.
+    """Convert per-frame arrays of one person's joints into a table with one row per frame.
 
     Args:
-        source: The file or another name of the arrays, for messages.
-        timeline: The video to which the arrays belong, and the mapping of their F frames to it.
+        source: The name of the arrays' origin, such as a file, for error messages.
+        timeline: Maps the F frames of the arrays to the frames of the video.
         skeleton: The names of the J joints.
         arrays: Any of `joints_2d` in px of the original video, shape (F, J, 2), `confidence`, shape
             (F, J), and `joints_3d` in m, shape (F, J, 3).
-        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
-            the person's "crop", or any fixed axes of the "world". None means "crop" for MediaPipe's
-            joints, and otherwise "camera".
+        axes: How the axes of the 3D joints are oriented: "camera" (as the real camera), "crop" (as
+            a virtual camera that points at the person), or "world" (any fixed orientation). None
+            means "crop" for MediaPipe's joints, and otherwise "camera".
 
     Returns:
         The person's joints in the frames that have any.
@@ -108,16 +108,16 @@ def convert_arrays(
 
 
 def read_mediapipe(file: File, timeline: Timeline, camera: str) -> People:
-    """Read MediaPipe's 2D and 3D landmarks from an npz file like that of the demo.
+    """Read MediaPipe's 2D and 3D landmarks from an npz file with several camera views.
 
     Args:
         file: An npz file with one person's landmarks for several cameras, as
             resources/demo/README.md describes. MediaPipe's visibility is used as the confidence.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        timeline: Maps the frames in the file to the frames of the video.
         camera: The camera to read, as a name in the file's array `cameras`.
 
     Returns:
-        The person's 33 landmarks, in px of the original video and in m.
+        The person's 33 landmarks, in 2D (px of the original video) and in 3D (m).
 
     Raises:
         InputError: The camera or an array is missing, an array has a wrong shape, or the file does
@@ -147,12 +147,12 @@ def read_phalp(file: File, timeline: Timeline, axes: PoseAxes = "crop") -> Peopl
 
     Args:
         file: The joblib file with PHALP's results for each frame.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
-        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
-            the person's "crop", or any fixed axes of the "world".
+        timeline: Maps the frames in the file to the frames of the video.
+        axes: How the axes of the 3D joints are oriented: "camera" (as the real camera), "crop" (as
+            a virtual camera that points at the person), or "world" (any fixed orientation).
 
     Returns:
-        The 14 METRO_14 joints of all people, in px of the original video and in m.
+        14 body joints of each person, in 2D (px of the original video) and in 3D (m).
 
     Raises:
         InputError: The file is malformed, does not fit the video, or has no people.
@@ -196,9 +196,9 @@ def read_trc(file: File, timeline: Timeline, axes: PoseAxes = "world") -> People
 
     Args:
         file: A TRC file in m or mm, whose markers have names such as `LHip`.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
-        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
-            the person's "crop", or any fixed axes of the "world".
+        timeline: Maps the frames in the file to the frames of the video.
+        axes: How the axes of the 3D joints are oriented: "camera" (as the real camera), "crop" (as
+            a virtual camera that points at the person), or "world" (any fixed orientation).
 
     Returns:
         The markers in m, without 2D keypoints.

@@ -60,25 +60,31 @@ def _parse_id(value: object) -> str:
 
 
 def drop_false_ids(shot: People) -> ToolIds | None:
-    """Discard another tool's track IDs that do not follow one person through a shot.
+    """Discard the track IDs from another tool that do not consistently belong to one person.
 
-    An ID is discarded if it is often on two people in the same frame, or if it leaps to the
-    position that another ID had in the previous frame. The second happens if the IDs only count the
-    people of each frame, and both IDs are then discarded. If an ID is only rarely on two people,
-    just these detections lose it. A warning names the discarded IDs.
+    There are two tests. First, an ID must not be on two people in the same frame. If that happens
+    often, the ID is discarded everywhere; if rarely, only in those frames. Second, an ID must not
+    jump to where another ID was in the previous frame, as happens if the tool just numbers the
+    people of each frame. Both IDs are then discarded. A warning lists the IDs that were discarded
+    everywhere.
 
     Args:
-        shot: The detections of one shot, with one row for each person in each frame.
+        shot: The detections between two cuts of the video, with one row for each person in each
+            frame.
 
     Returns:
-        The ID of each detection, with "" where it was discarded. None if the source has no IDs.
+        The ID of each detection, with "" where it was discarded. None if the tool gave no IDs.
     """
     ids, keypoints, sizes = shot.tool_ids, shot.keypoints, box_size(shot.boxes)
     if ids is None or not any(ids):
         return ids
 
     def measure(row: int, other: int) -> float:
-        """Measure the median distance between two detections' keypoints, in sizes of a person."""
+        """Compute the median keypoint distance between two detections, relative to their box size.
+
+        The arguments are the indices of the detections. The result is NaN if they share no
+        keypoint.
+        """
         distances = norm(keypoints[row] - keypoints[other]) / max(sizes[row], sizes[other])
         known = distances[np.isfinite(distances)]
         return float(np.median(known)) if len(known) else np.nan

@@ -1,4 +1,4 @@
-"""flowpose's own source of people: it tracks everybody in a video with MediaPipe Pose."""
+"""Find and track all people in a video with MediaPipe Pose, flowpose's built-in estimator."""
 
 import logging
 from collections import deque
@@ -42,8 +42,9 @@ class TrackingPlan(NamedTuple):
 
     Attributes:
         header: The numbers and the times of all frames of the video, and the cuts between shots.
-        used: The numbers of the frames that the key `frames` selects.
-        shots: The numbers of the used frames in each shot that is long enough for a pose.
+        used: The numbers of the frames that the user has selected for processing.
+        shots: The `used` frames, grouped by shot (the video between two cuts). Shots that are too
+            short for pose estimation are left out.
         region: The part of each image that is searched.
     """
 
@@ -70,15 +71,17 @@ def find_people(
     Args:
         video: A video file, or a folder of images.
         networks: MediaPipe's person detector and landmark network.
-        settings: The keys `fps`, `crop`, `frames`, `cuts`, `person` and `detector` are used. If
-            `frames.count` is set, only the start of the video is searched, provided that the main
-            person is detected there with high confidence and in enough frames.
+        settings: The video settings, of which `fps`, `crop`, `frames`, `cuts`, `person` and
+            `detector` are used. If `frames.count` limits the number of frames, the start of the
+            video is searched first. The whole video is then searched only if person 1 was not found
+            reliably in that many frames.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
-        device: Where the detector runs, unless it is MediaPipe's: "cpu", "cuda" or "auto".
+        device: Where a person detector other than MediaPipe's runs: "cpu", "cuda" or "auto".
         progress: Shows the progress of the loops over the frames.
 
     Returns:
-        A row for each person in each frame. People are numbered from 1, the main person first.
+        A table with a row for each person in each frame. People are numbered from 1, with large,
+        central and moving people first.
 
     Raises:
         InputError: The video is damaged or shows nobody, or `crop` or `frames` lie outside it.
@@ -114,16 +117,20 @@ def plan_tracking(
     max_frames: int | None = None,
     progress: Progress = iter,
 ) -> TrackingPlan:
-    """Choose the frames and the image region to search, and split the frames into shots.
+    """Choose the frames and the image region in which the tracker will look for people.
+
+    The frames are grouped into shots, the parts of the video between two cuts. Shots with too few
+    frames are skipped, with a warning.
 
     Args:
         video: A video file, or a folder of images.
-        settings: The keys `fps`, `crop`, `frames` and `cuts` are used.
-        max_frames: Search at most this many frames. This number replaces `frames.count`.
+        settings: The video settings, of which `fps`, `crop`, `frames` and `cuts` are used.
+        max_frames: The maximum number of frames to choose, or None for no limit. The setting
+            `frames.count` is ignored.
         progress: Shows the progress of the search for cuts, if `cuts` is "auto".
 
     Returns:
-        The plan for `track_shots`. A warning says how many shots are too short for a pose.
+        The frame numbers of each shot and the image region, to be passed to `track_shots`.
 
     Raises:
         InputError: The video is damaged, or `crop` or `frames` lie outside it.
@@ -154,14 +161,14 @@ def track_shots(
     device: str = "cpu",
     progress: Progress = iter,
 ) -> Generator[People, None, None]:
-    """Track the people in each shot of a plan, one shot after the other.
+    """Track the people in a video, one shot (the part between two cuts) at a time.
 
     Args:
         video: A video file, or a folder of images.
         networks: MediaPipe's person detector and landmark network.
-        plan: The shots and the image region to search.
-        settings: The keys `fps` and `detector` are used.
-        device: Where the detector runs, unless it is MediaPipe's: "cpu", "cuda" or "auto".
+        plan: The frames of each shot and the image region to search, from `plan_tracking`.
+        settings: The video settings, of which `fps` and `detector` are used.
+        device: Where a person detector other than MediaPipe's runs: "cpu", "cuda" or "auto".
         progress: Shows one progress bar for the frames of all shots.
 
     Yields:
@@ -183,10 +190,11 @@ def track_shots(
 
 
 def _split_frames(bounds: list[int], step: int) -> list[range]:
-    """Split every `step`-th frame into shots, and drop the shots that are too short for a pose.
+    """Select every `step`-th frame of a video, and group these frames by shot (between two cuts).
 
-    `bounds` has the first frame, the first frame of each further shot, and the end (exclusive).
-    Each returned range has the numbers of the selected frames in one shot.
+    `bounds` has the first frame number of each shot, followed by the exclusive end of the last
+    shot. For example, [0, 50, 100] and the step 4 give the frames 0, 4, ..., 48 and 52, 56, ...,
+    96. Shots with too few frames for pose estimation are left out.
     """
     shots = (range(a + (bounds[0] - a) % step, b, step) for a, b in pairwise(bounds))
     return [shot for shot in shots if len(shot) >= MIN_FRAMES]
@@ -196,7 +204,8 @@ def log_people(people: People) -> None:
     """Log the frames in which each tracked person is visible, and warn of suspicious tracks.
 
     A warning is logged for a person who never moves, and for a track that ends because the person
-    can no longer be distinguished from another one. Spectators get no warning.
+    can no longer be distinguished from another one. Spectators (small people who hardly move) get
+    neither warning.
 
     Args:
         people: The result of flowpose's tracker.

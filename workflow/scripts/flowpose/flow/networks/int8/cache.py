@@ -1,8 +1,8 @@
-"""The disk cache of RAFT's conversions to int8, so that all jobs share one conversion.
+"""A disk cache for the flow network RAFT quantised to int8, so that it is converted only once.
 
-The conversion is not a Snakemake rule. Such a rule would have to run for jobs on a GPU too, which
-do not need it. Otherwise the inputs of a flow would depend on the device, and a change of device
-would make the flow outdated.
+Jobs fill this cache on demand. The conversion is not a separate Snakemake rule, because only jobs
+on a CPU need it. Such a rule would make a job's inputs depend on the device, so that switching
+between CPU and GPU would recompute all flows.
 """
 
 import logging
@@ -22,17 +22,17 @@ _log = logging.getLogger(__name__)
 def get_int8_raft(weights: Any, model: str, cache: Cache, encoders: str = "") -> Int8Raft:
     """Get RAFT in 8-bit integers from the disk cache, and convert it first if necessary.
 
-    If int8 cannot be used, a warning gives the reason, and the caller should run RAFT in PyTorch. A
-    verdict that int8 is too inaccurate or too slow is cached. An exception during the conversion is
-    not, because its cause, such as a lack of memory, may be temporary.
+    If int8 cannot be used, a warning gives the reason, and the caller should run RAFT in PyTorch.
+    If int8 proves too inaccurate or too slow, that outcome is cached too. If the conversion
+    crashes, for example for lack of memory, the next call tries again.
 
     Args:
         weights: A checkpoint file of RAFT, or the PyTorch module.
         model: The architecture, "raft_large" or "raft_small".
         cache: The location of the disk cache.
-        encoders: The result of `hash_encoders`, which is required if `weights` is a module. Any
-            cached conversion with these encoders is then returned, even if its other sub-networks
-            have different weights.
+        encoders: A hash of the weights of RAFT's encoders, from `hash_encoders`. It is required if
+            `weights` is a module, and then serves as the cache key. So only the encoders of the
+            result are sure to match `weights`.
 
     Returns:
         The converted RAFT. Its field `parts` is empty if int8 cannot be used.
@@ -59,11 +59,12 @@ def get_int8_raft(weights: Any, model: str, cache: Cache, encoders: str = "") ->
 
 
 def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
-    """Read RAFT's int8 conversion from the cache, or convert it and store the result there.
+    """Read the int8 version of the flow network RAFT from the disk cache, or create and cache it.
 
-    `digest` is the hash of the checkpoint file or of the encoders, by which the entry is found. A
-    new result is also stored under the hash of its encoders, so that finetuned networks with the
-    same encoders find it. A lock keeps parallel jobs from converting the same weights.
+    `digest` is the cache key: a hash of either the checkpoint file or the weights of RAFT's
+    encoders. A new entry is always stored under the encoders' hash as well, so that finetuned
+    networks with the same encoders can reuse it. A file lock stops parallel jobs from converting
+    the same weights twice.
     """
 
     def locate(digest: str) -> Path:

@@ -1,8 +1,8 @@
-"""RAFT's forward passes for finetuning.
+"""Two forward passes for finetuning the optical flow network RAFT: a full and a fast one.
 
-`ExactPass` trains the whole network, as the paper's authors do. `FastPass` freezes the encoders and
-runs a few iterations around the person. A "cell" is one position of RAFT's coarse grid, and covers
-8 x 8 pixels.
+`ExactPass` trains the whole network, as Arko et al. (2022) do. `FastPass` freezes the encoders and
+runs a few recurrent iterations in a window around the person. A "cell" is one position of RAFT's
+coarse grid, and covers 8 x 8 pixels.
 
 Changing the code of this module makes the workflow repeat all finetunings of RAFT.
 """
@@ -38,10 +38,10 @@ Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the nex
 
 
 class ExactPass(ForwardPass):
-    """The forward pass that runs and trains all of RAFT, as the code of the paper's authors does.
+    """The forward pass for finetuning all layers of RAFT, as Arko et al. (2022) do.
 
-    If memory is too short to store all activations, gradient checkpointing is used, which gives the
-    same gradients.
+    If the activations do not fit into memory, gradient checkpointing is used, which gives the same
+    gradients.
 
     Args:
         raft: The RAFT network, with its number of iterations and its precision.
@@ -83,12 +83,12 @@ class ExactPass(ForwardPass):
 
 
 class FastInputs(NamedTuple):
-    """The inputs of one training step of RAFT's fast finetuning, on the network's device.
+    """The input tensors of a training step that finetunes only the last layers of RAFT.
 
     Attributes:
         frame: The padded first frame, as 8-bit RGB of shape (1, h, w, 3).
         next_frame: The padded second frame, in the same format.
-        flow: The padded flow from which the iterations start, in pixels.
+        flow: The padded flow from which RAFT's recurrent iterations start, in pixels.
         window: The rows and columns in which to predict the flow, in cells of 8 x 8 pixels. None
             predicts the whole frame, without its padding.
     """
@@ -100,20 +100,19 @@ class FastInputs(NamedTuple):
 
 
 class FastPass(ForwardPass):
-    """The forward pass of RAFT's fast finetuning, which trains only the last layers.
+    """A cheap forward pass for finetuning the flow network RAFT, which trains only its last layers.
 
-    Each training step starts from the flow that RAFT gave before the training. It runs at most
-    three iterations, and only in a window around the pixels whose target differs from that flow.
-    Only the GRU, the flow head and the upsampling get gradients; the encoders are frozen. No state
-    but the weights passes from step to step, so memory use and checkpoints do not grow with the
-    video (docs/paper.md).
+    Each training step starts from the flow that RAFT estimated before the training, and runs at
+    most three recurrent iterations. It computes only a window around the pixels where the training
+    target differs from that flow. The GRU, the flow head and the upsampling are trained; the
+    encoders are frozen (docs/paper.md).
 
     Args:
         raft: The RAFT network, with its number of iterations and its precision.
         frames: The T RGB frames of the sequence, each of shape (H, W, 3).
         flows: The T-1 flow fields that RAFT gave before the training, each (H, W, 2), in pixels.
-        encoders: The object that encodes the frames, such as an int8 version. None runs RAFT's own
-            encoders.
+        encoders: A replacement for RAFT's feature and context encoders, such as an int8 version. If
+            None, RAFT's own encoders are used.
     """
 
     dtype = np.float32
@@ -129,22 +128,25 @@ class FastPass(ForwardPass):
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
 
     def load(self, t: int) -> FastInputs:
-        """Load the frames `t` and `t + 1` and their earlier flow, to predict the whole frame."""
+        """Load the frames `t` and `t + 1` as inputs for predicting the flow in the whole image.
+
+        The inputs include RAFT's flow from before the finetuning, from which the prediction starts.
+        """
         return self._load(t, self._flows[t])
 
     def load_step(self, t: int, target: Flow) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
-        """Load the inputs of a training step, restricted to the region where the target is new.
+        """Load the inputs of one finetuning step of RAFT, with a window around the person.
 
-        That region is the bounding box, with a margin, of the pixels in which the target differs
-        from RAFT's earlier flow. These are the pixels on which the skeleton was drawn.
+        The target flow is the flow that RAFT estimated before the training, with the skeleton's
+        motion drawn over it. The window is the bounding box of the drawn pixels, plus a margin.
 
         Args:
             t: The index of the first frame of the pair.
             target: The target flow of the whole frame in pixels, shape (H, W, 2).
 
         Returns:
-            The inputs for `predict`, and the target cut to the region. If no pixel differs, the
-            region is the whole frame.
+            The inputs for `predict`, and the target cropped to the window. If nothing was drawn,
+            the window is the whole frame.
         """
         flow = self._flows[t]
         is_drawn = np.any(pad(target != flow), axis=-1)
@@ -154,17 +156,17 @@ class FastPass(ForwardPass):
         return self._load(t, flow, window), pad(target)[in_px(window)]
 
     def predict(self, inputs: FastInputs) -> Float[Tensor, "1 2 H W"]:
-        """Predict the flow by running a few of RAFT's iterations from an earlier flow.
+        """Predict the optical flow with a few recurrent iterations of RAFT, from an initial flow.
 
-        Only the last iteration and the upsampling are differentiated. The correlation and the flow
-        stay in float32, even if the layers run in bfloat16.
+        Gradients are computed only for the last iteration and the upsampling. The correlation and
+        the flow stay in float32, even if the layers run in bfloat16.
 
         Args:
-            inputs: The two frames, the flow to start from, and the window to predict.
+            inputs: The two frames, the flow to start from, and optionally an image window.
 
         Returns:
-            The flow in pixels: in the window if there is one, and otherwise in the whole unpadded
-            frame.
+            The flow in pixels. It covers the window, or the whole unpadded frame if there is no
+            window.
         """
         model, block = self.model, self.model.update_block
         features, encoded, next_features = self._encode(inputs)
@@ -192,7 +194,12 @@ class FastPass(ForwardPass):
         return flow if inputs.window else flow[..., *locate_image(self._shape)]
 
     def _encode(self, inputs: FastInputs) -> tuple[FeatureMap, FeatureMap, FeatureMap]:
-        """Return the first frame's features and context, and the second frame's features."""
+        """Run RAFT's feature and context encoders on a pair of frames.
+
+        Returns:
+            The features of the first frame, the context of the first frame, and the features of the
+            second frame.
+        """
         threads, encoders = torch.get_num_threads(), self._encoders
         # The flow estimator encodes a small frame with one thread, and the thread count affects
         # the rounding. Training must do likewise, because both share the cache: otherwise the
@@ -209,7 +216,7 @@ class FastPass(ForwardPass):
             torch.set_num_threads(threads)
 
     def _load(self, t: int, flow: Flow, window: Window | None = None) -> FastInputs:
-        """Pad the frames `t` and `t + 1` and their starting flow, and copy them to the device."""
+        """Pad the frames `t` and `t + 1` and the initial `flow`, and copy them to the device."""
         frame, next_frame = (upload(pad(self._frames[n])[None], self._device) for n in (t, t + 1))
         return FastInputs(frame, next_frame, pad_image(flow, self._device).float(), window)
 
@@ -269,11 +276,11 @@ def _split_context(model: RAFT, encoded: FeatureMap) -> tuple[FeatureMap, Featur
 
 
 def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> FeatureMap:
-    """Sample RAFT's correlation pyramid around each position, rounding exactly as torchvision does.
+    """Sample RAFT's correlation pyramid around each position, bit for bit as torchvision does.
 
-    At each level, a square of side `2 * radius + 1` is read around the positions, which are in
-    cells of 8 x 8 pixels. The result equals that of torchvision's `index_pyramid`. The function
-    `look_up` is faster, but rounds differently.
+    At each level, a square of side `2 * radius + 1` is read around the positions, which are given
+    at 1/8 of the image resolution. The result equals that of torchvision's `index_pyramid`. The
+    function `look_up` is faster, but has different floating-point rounding errors.
     """
     # `index_pyramid` copies its offsets from the CPU, and so waits for a GPU in every iteration.
     _, _, rows, columns = positions.shape
