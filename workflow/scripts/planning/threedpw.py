@@ -32,7 +32,8 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
     folder = Path(threedpw["folder"], "sequenceFiles", threedpw["split"])
     files = {path.stem: path for path in sorted(folder.glob("[!.]*.pkl"))}
     remedy = "docs/benchmarks.md says how to get 3DPW's labels"
-    check(files, f"threedpw: {folder}", f"no .pkl files in {Path.cwd()}", remedy)
+    problem = f"no .pkl files in this folder; the working directory is {Path.cwd()}"
+    check(files, f"threedpw: {folder}", problem, remedy)
     unknown = [name for name in threedpw["videos"] or () if name not in files]
     problem = f"{folder} has no {', '.join(unknown)}; available: {', '.join(files)}"
     check(not unknown, "threedpw.videos", problem)

@@ -40,7 +40,7 @@ def load_function(name: str, where: str) -> Callable[..., Any]:
         InputError: The file does not exist, or has no such function.
     """
     file, _, function_name = name.rpartition(":")
-    check(Path(file).is_file(), where, "no such file")
+    check(Path(file).is_file(), where, "no such file", "check the path of the Python file")
     module = importlib.import_module(f"{_PACKAGE}.{Path(file).resolve().stem}")
     function: Any = getattr(module, function_name, None)
     check(callable(function), where, f"{file} has no function {function_name}")

@@ -50,7 +50,7 @@ def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
     """
     if missing := find_rotation(estimate):
         message = (
-            "person %d: this person seems to stand %s throughout. If the camera was turned, the "
+            "person %d: this person seems to stand %s throughout. If the video is rotated, the "
             "vertical, the ground and the lean angles are wrong (to rotate the video, %s)"
         )
         posture = "upside down" if missing == 180 else "sideways"

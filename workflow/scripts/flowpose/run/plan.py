@@ -61,7 +61,8 @@ class Plan:
             has_effect = key in list_used_inputs(keys)
             check(has_effect or key not in given, key, f"no effect unless you export {exports}")
         needs_flows = "rgb" in keys.exports and "denseflow" not in keys.exports
-        check(not needs_flows, "exports", "rgb writes the frames for denseflow", "export both")
+        problem = "rgb writes the frames for denseflow, so it cannot be exported without denseflow"
+        check(not needs_flows, "exports", problem, "export both")
         has_lists = "mmaction" in keys.exports
         check(has_lists or not keys.labels, "labels", "no effect unless you export mmaction")
 

@@ -67,7 +67,8 @@ def read_npz_estimates(file: File, timeline: Timeline, axes: PoseAxes | None = N
     """
     content = read_joints_npz(file)
     skeleton = find_skeleton(get_strings(content, file, "joints"), f"{file}: joints")
-    check({"joints_2d", "joints_3d"} & content.keys(), file, "expected joints_2d or joints_3d")
+    problem = "expected joints_2d or joints_3d among the arrays of the file, but found neither"
+    check({"joints_2d", "joints_3d"} & content.keys(), file, problem)
     arrays: Arrays = {}
     for name, shape in {"joints_2d": (2,), "joints_3d": (3,), "confidence": ()}.items():
         if name in content:
@@ -100,7 +101,8 @@ def convert_arrays(
     """
     if "confidence" in arrays and "joints_2d" in arrays:
         has_nan = np.isnan(arrays["confidence"][is_detected(arrays["joints_2d"])]).any()
-        check(not has_nan, f"{source}: confidence", "NaN although joints_2d are known", "use 0")
+        problem = "some values are NaN although joints_2d are known for these joints"
+        check(not has_nan, f"{source}: confidence", problem, "use 0 instead of NaN")
     (length,) = set(map(len, arrays.values()))
     frames = timeline.locate(source, np.arange(length), is_array=True)
     floats = {name: array.astype(float) for name, array in arrays.items()}
@@ -167,7 +169,8 @@ def read_phalp(file: File, timeline: Timeline, axes: PoseAxes = "crop") -> Peopl
             # The tracks of occluded people continue for some frames.
             if frames_since_detection == 0
         ]
-        check(rows, file, f"nobody was found in its {format_count(len(results), 'frame')}")
+        problem = f"nobody was found in its {format_count(len(results), 'frame')}"
+        check(rows, file, problem, "check that 4D-Humans ran on the right video")
         numbers, ids, sizes, joints_2d, joints_3d = map(np.array, zip(*rows, strict=True))
         joints_2d = joints_2d.reshape(len(rows), _N_PHALP_JOINTS, 2)[:, _METRO_IN_PHALP]
         joints_3d = joints_3d.reshape(len(rows), _N_PHALP_JOINTS, 3)[:, _METRO_IN_PHALP]
@@ -218,7 +221,7 @@ def read_trc(file: File, timeline: Timeline, axes: PoseAxes = "world") -> People
         rows = [line[start:end] for line in lines if any(cell.strip() for cell in line)]
         points = np.array([[float(cell.strip() or "nan") for cell in row] for row in rows])
         points = m_per_unit * points.reshape(len(rows), len(markers), 3)
-    check(rows, file, "the file contains no frames")
+    check(rows, file, "the file contains no frames", "export it again, with marker positions")
     # Some tools write missing markers as zeros.
     points[(points == 0).all(-1)] = np.nan
     # Sports2D gives each marker a constant z. A real marker's varies by at least its noise.
