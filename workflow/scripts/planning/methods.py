@@ -31,22 +31,22 @@ Output = str | Callable[[Mapping[str, Any]], Any]
 
 @dataclass(frozen=True)
 class Algorithm:
-    """The declaration of an algorithm: which presets it takes, and where its rules put results.
+    """The declaration of an algorithm for the Snakemake workflow: its options and its output paths.
 
-    Each algorithm's file of rules adds one instance to `ALGORITHMS`. A preset is a named group of
-    settings, such as `raft` under `flows`. Paths have the wildcard `{sequence}`, and a wildcard for
-    each kind of preset on which they depend.
+    Each algorithm's file of Snakemake rules adds one instance to `ALGORITHMS`. Most options select
+    a preset, which is a named group of settings, such as `flow: raft`. The paths contain the
+    wildcard `{sequence}` for the video's name, and a wildcard such as `{flow}` for each option on
+    which they depend.
 
     Attributes:
-        parts: The default for each choice that the algorithm offers: the preset for `estimator`
-            (required), `flow`, `crop_flow`, `finetuning` and `refinement`, and the number of
-            `cycles`.
-        pose: The path of the final pose, or a function that returns the path for a method's
-            `parts`.
+        parts: The algorithm's options with their defaults. `estimator` (the pose estimator) is
+            required. The other possible options are `flow`, `crop_flow`, `finetuning`, `refinement`
+            and `cycles`.
+        pose: The path of the final pose, or a function that maps the chosen options to this path.
         flow: The path of the final flow, or such a function. Required if `parts` has `flow`.
         refinement: The settings class of the algorithm's refinement presets. Required if `parts`
             has `refinement`.
-        losses: A function that lists the paths of the training losses for a method's `parts`.
+        losses: A function that maps the chosen options to the paths of the training losses.
     """
 
     parts: Mapping[str, Any]
@@ -86,46 +86,54 @@ class Method:
 
     @property
     def id(self) -> str:
-        """The algorithm and its presets joined by dots, such as `filter.mediapipe.gaussian`.
+        """The method's identifier: its algorithm and its chosen options, joined by dots.
 
-        The ID is used in the paths of results, so that renaming a method recomputes nothing.
+        For example, `filter.mediapipe.gaussian` is the algorithm `filter` with the pose estimator
+        `mediapipe` and the refinement `gaussian`. Paths of results contain the ID instead of the
+        display name, so that renaming a method recomputes nothing.
         """
         return ".".join([self.algorithm, *map(str, self.parts.values())])
 
     @property
     def folder(self) -> str:
-        """The name of the folder for the method's exports: `paper-1-cycle` for "paper, 1 cycle"."""
+        """The method's name in a form that is safe as the name of a folder for its exported files.
+
+        For example, "paper, 1 cycle" becomes `paper-1-cycle`.
+        """
         return re.sub(r"[^\w.+]+", "-", self.name).strip("-.")
 
     def has(self, part: str) -> bool:
-        """Tell whether the method uses a preset of the given kind, such as "finetuning".
+        """Tell whether the method has a processing step, such as "flow" or "finetuning".
 
-        The result is false if the algorithm takes no such preset, or if the method selects `none`.
+        The result is False if its algorithm has no such step, or if the config sets the step to
+        `none`.
         """
         return self.parts.get(part, NONE) != NONE
 
 
 class Study:
-    """All methods that a config compares, in the order of the rows of the results table.
+    """The methods that a config file asks to compare. Each is one row of the results table.
 
-    A method is an algorithm with a choice of presets, which are named groups of settings. A config
-    entry with lists is expanded into one method per combination, and a row is added for each
-    initial estimate from which a method starts. `study[id]` returns a method by its ID.
+    A method is an algorithm with a choice of presets (named groups of settings). A config entry
+    with lists, such as `flow: [dis, raft]`, gives one method per combination. The unrefined pose
+    and flow from which the methods start are added as methods too, called initial estimates.
+    `study[id]` returns a method by its ID.
 
     Args:
         config: The validated config.
-        algorithms: The algorithms that the rules have declared, by name.
+        algorithms: The algorithms that the Snakemake rule files have declared, by name.
 
     Attributes:
         methods: The added initial estimates, followed by the methods in the order of the config.
-        shown: The method whose page and exports go directly into the folder of each sequence.
+        shown: The method whose web page and exported files are put at the top level of each video's
+            output folder.
         by_folder: Each method by the subfolder of its exports, such as `methods/guided/`. The
             method `shown` is also listed under the empty string.
         refinements: The validated settings of each refinement preset that a method uses, by name.
 
     Raises:
-        InputError: A method names an unknown algorithm, preset or row, its presets are
-            incompatible, or its baseline is ambiguous.
+        InputError: A method refers to an unknown algorithm, preset or method, its presets are
+            incompatible, or its `compared_with` matches several methods.
     """
 
     def __init__(self, config: Config, algorithms: Mapping[str, Algorithm]) -> None:
@@ -147,36 +155,38 @@ class Study:
         return self._by_id[method_id]
 
     def list_main(self) -> list[Method]:
-        """List the main methods of the table, leaving out control experiments and ablations.
+        """List the methods to compare, without the ablations.
 
-        A method counts as a control or an ablation if it has `compared_with`. If only initial
-        estimates would remain, all methods are returned.
+        A method counts as an ablation if the config sets its `compared_with`. If this would leave
+        only the unrefined initial estimates, all methods are returned instead.
         """
         main = [method for method in self.methods if not method.compared_with]
         return main if any(method.algorithm != INITIAL for method in main) else self.methods
 
     def list_names(self, *parts: str) -> list[str]:
-        """List the names of the presets of some kinds that at least one method uses.
+        """List the distinct values, other than `none`, that the methods have for some options.
 
         Args:
-            *parts: The kinds of preset, such as "flow" and "crop_flow".
+            *parts: The names of the options, such as "flow" and "crop_flow".
 
         Returns:
-            The distinct names, such as `["raft", "dis"]`, in the order of the methods.
+            The values, such as `["raft", "dis"]` for the option "flow", in the order of the
+            methods.
         """
         names = (item.parts[part] for item in self.methods for part in parts if item.has(part))
         return list(dict.fromkeys(names))
 
     def get_initial_estimate(self, method: Method) -> Method:
-        """Find the table row of the unrefined pose and flow from which a method starts.
+        """Find the initial estimate of a method: the unrefined pose and flow from which it starts.
+
+        Initial estimates are rows of the results table too, and so are represented as methods.
 
         Args:
-            method: Any row of the table. An initial estimate is its own starting point.
+            method: Any method. If it is an initial estimate, it is returned itself.
 
         Returns:
-            The initial estimate with the method's pose estimator and flow. For a method without a
-            flow, this is the first initial estimate with the same estimator; all of these have the
-            same pose.
+            The initial estimate with the same pose estimator and flow estimator. If `method` uses
+            no flow, only the pose estimator has to match.
         """
         parts = ("estimator", "flow") if method.has("flow") else ("estimator",)
         return next(
@@ -186,15 +196,16 @@ class Study:
         )
 
     def locate(self, method: Method, result: str, sequence: str) -> Any:
-        """Return the path of a method's final result for one sequence.
+        """Return the path of the final pose, flow or training losses of one method on one video.
 
         Args:
             method: The method whose result is wanted.
-            result: "pose", "flow", or "losses" for the training losses of its finetunings.
-            sequence: The name of the sequence.
+            result: Which result to locate: "pose", "flow" or "losses".
+            sequence: The name of the video sequence.
 
         Returns:
-            The path of the HDF5 file. For "losses", a list with one path per finetuning cycle.
+            The path of the HDF5 file. For "losses", a list with one path for each time that the
+            flow network is finetuned.
         """
         output = getattr(self._algorithms[method.algorithm], result)
         paths = output(method.parts) if callable(output) else output
@@ -203,11 +214,12 @@ class Study:
         return [path.format(sequence=sequence, **method.parts) for path in paths]
 
     def list_settings(self, method: Method) -> dict[str, dict[str, Any]]:
-        """Collect the settings of the flow, finetuning and refinement presets of a method.
+        """Collect the settings of a method's flow estimators, finetuning and pose refinement.
 
         Returns:
-            All settings of each preset, by its kind, such as "flow". The pose estimator is left
-            out, because its settings can differ between sequences.
+            A dictionary of settings for each of the steps "flow", "crop_flow", "finetuning" and
+            "refinement" that the method has. The pose estimator is left out, because its settings
+            can differ between videos.
         """
         config = self._config
         sections = {
@@ -223,11 +235,12 @@ class Study:
         }
 
     def describe(self, method: Method) -> dict[str, Any]:
-        """Collect the facts about a method that the result tables show.
+        """Collect a method's name, options and settings in a dictionary, for the result tables.
 
         Returns:
-            The method's attributes and its `id`, the name of its baseline row under
-            `compared_with`, and its `settings` by dotted keys such as `flow.model`.
+            All fields of `method`, with `compared_with` set to the name of the method that it is
+            compared with, or None. Two entries are added: `id`, and `settings`, a flat dictionary
+            with keys such as `flow.model`.
         """
         baseline = self._baselines[method.name]
         return vars(method) | {
@@ -237,9 +250,11 @@ class Study:
         }
 
     def _expand(self, entry: MethodEntry, where: str) -> Iterator[Method]:
-        """Yield a validated method for each combination of the lists in one entry of `methods`.
+        """Yield the validated methods that one entry of the config's list `methods` describes.
 
-        `where` is the entry's config key, such as "methods.0", for error messages.
+        An entry with lists gives one method per combination. For example, `{flow: [dis, raft],
+        cycles: [1, 2]}` gives four. `where` is the entry's config key, such as "methods.0", for
+        error messages.
         """
         for part in entry.model_fields_set & {"finetuning", "crop_flow"}:
             remedy = "write none to skip this processing step"
@@ -263,10 +278,12 @@ class Study:
             yield method
 
     def _complete(self, parts: dict[str, Any]) -> dict[str, Any]:
-        """Fill in the choices of a method that follow from its other presets.
+        """Fill in the options of a method that depend on its other options, and return `parts`.
 
-        `crop_flow` defaults to `flow`, or to `none` if `flow` is a folder. A method that leaves the
-        flow unchanged gets a single cycle.
+        `crop_flow`, the flow estimator for crops of the person, defaults to the estimator `flow`.
+        If `flow` is a folder of precomputed flows, the default is `none` instead. If `finetuning`
+        or `crop_flow` is `none`, the flow is never improved, so `cycles` (the number of flow and
+        pose iterations) is set to 1.
         """
         if parts.get("crop_flow", NONE) is None:
             flow = self._config.flows.get(parts["flow"])
@@ -277,9 +294,14 @@ class Study:
         return parts
 
     def _check_parts(self, method: Method, where: str) -> None:
-        """Raise an InputError if a method selects a preset that is unknown or unsuitable.
+        """Check a method's choice of pose estimator, flow estimators and finetuning.
 
-        Only a neural network can be finetuned, and a folder of flows cannot be run on crops.
+        An InputError for the config key `where` is raised in three cases:
+
+        - A chosen name is not defined.
+        - The method finetunes a flow estimator that is not a neural network.
+        - `crop_flow`, the estimator to run on crops of the person, is a folder of precomputed
+          flows.
         """
         config, parts = self._config, method.parts
         known = {
@@ -299,10 +321,11 @@ class Study:
             check(not config.flows[parts["crop_flow"]].folder, f"{where}.crop_flow", problem)
 
     def _add_refinement(self, method: Method, where: str) -> None:
-        """Validate a method's refinement preset, and store its settings in `refinements`.
+        """Validate a method's pose refinement settings, and store them in `refinements`.
 
-        The allowed keys depend on the method's algorithm, so two algorithms cannot share a preset
-        unless they have the same settings class.
+        The method selects the settings by a name, such as "gaussian". Each algorithm accepts
+        different keys, so an InputError is raised if two algorithms read the same name as different
+        settings. `where` is the config key for error messages.
         """
         algorithm, name = self._algorithms[method.algorithm], method.parts["refinement"]
         default = algorithm.parts["refinement"]
@@ -319,11 +342,15 @@ class Study:
         check(is_same, where, f"another algorithm uses the preset {name}", "define one for each")
 
     def _find_baseline(self, method: Method) -> Method | None:
-        """Find the table row against which a method's paired differences are computed.
+        """Find the method with which a given method is compared in the results table.
 
-        By default, this is the method's initial estimate, and None for an initial estimate itself.
-        `compared_with` can give the exact name of another row, or a label that several rows share.
-        Exactly one of those rows must then have the method's pose estimator.
+        By default, this baseline is the unrefined estimate from which the method starts. An
+        unrefined estimate itself has no default baseline, which gives None.
+
+        The config key `compared_with` selects another baseline by its name. It may also give a
+        label that several methods share, such as "guided" for "guided, 1 cycle" and "guided, 2
+        cycles". Exactly one of them must then use the same pose estimator as `method`, and that one
+        is returned.
         """
         name, where = method.compared_with, f"{method.name}: compared_with"
         if not name:
@@ -343,7 +370,11 @@ class Study:
         return rows[0]
 
     def _find_shown(self, name: str) -> Method:
-        """Find the method that the config key `show` names, or raise an InputError."""
+        """Find the method called `name`, or raise an InputError that lists the valid names.
+
+        `name` is the value of the config key `show`, which selects the method whose exported files
+        are put at the top level of each video's output folder.
+        """
         rows = {row.name: row for row in self.methods}
         grid = [row for row in self.methods if row.label == name]
         problem = f"{name!r} stands for several rows" if grid else f"no row has the name {name!r}"
@@ -352,7 +383,10 @@ class Study:
 
 
 def _offer(rows: Iterable[Method]) -> str:
-    """Write the advice for an error message that lists the names of some rows to choose from."""
+    """Return the hint 'write one of these names: "a", "b"' with the names of the given methods.
+
+    It ends the error message for a method name in the config that is unknown or ambiguous.
+    """
     return "write one of these names: " + ", ".join(f'"{row.name}"' for row in rows)
 
 
@@ -362,9 +396,10 @@ def _check_name(name: str, known: Iterable[str], where: str) -> None:
 
 
 def _list_initial_estimates(methods: list[Method]) -> list[Method]:
-    """Create a table row for the unrefined pose and flow from which each method starts.
+    """Create a `Method` for each unrefined pose and flow from which the given methods start.
 
-    Initial estimates that are already among `methods` are left out. The result may have duplicates.
+    These initial estimates are added to the results table, to show what each method improves. Those
+    that are already among `methods` are left out. The result may have duplicates.
     """
     starts = [(method.parts["estimator"], method.parts.get("flow", NONE)) for method in methods]
     with_flow = {estimator for estimator, flow in starts if flow != NONE}
@@ -379,10 +414,11 @@ def _list_initial_estimates(methods: list[Method]) -> list[Method]:
 
 
 def _drop_repeats(methods: list[Method]) -> list[Method]:
-    """Remove duplicate methods, that is, those with the same label, algorithm and presets.
+    """Remove duplicate methods: those with the same label, algorithm and options as an earlier one.
 
     Raises:
-        InputError: Two duplicates have different baselines, so one comparison would be lost.
+        InputError: Two duplicates differ in `compared_with`, the method to compare them with.
+            Dropping one would lose a comparison.
     """
     rows: dict[tuple[str, str], Method] = {}
     for method in methods:
@@ -393,21 +429,26 @@ def _drop_repeats(methods: list[Method]) -> list[Method]:
 
 
 def _free_baseline_of_grid(method: Method, methods: list[Method]) -> Method:
-    """Clear `compared_with` of a method that is the baseline for the rest of its config entry.
+    """Return a method without its `compared_with` if that would compare the method with itself.
 
-    For example, `{cycles: [1, 2], compared_with: "guided, 1 cycle"}` would otherwise compare the
-    row with one cycle with itself. Any other method is returned unchanged.
+    For example, the config entry `{cycles: [1, 2], compared_with: "guided, 1 cycle"}` gives two
+    methods. "guided, 2 cycles" is compared with "guided, 1 cycle", whose own `compared_with` is
+    cleared. A method is returned unchanged unless another one with the same label is compared with
+    it.
     """
     grid = [row for row in methods if (row.label, row.compared_with) == (method.label, method.name)]
     return replace(method, compared_with=None) if method in grid and len(grid) > 1 else method
 
 
 def _name_methods(methods: list[Method]) -> list[Method]:
-    """Give each method a unique name: its label, and the presets that set it apart from others.
+    """Give each method a unique name for the results table.
+
+    Methods that share a label get the options in which they differ appended, as in "guided, 1
+    cycle" and "guided, 2 cycles". Each name also determines the name of the method's output folder.
 
     Raises:
-        InputError: A name is reserved, gives an empty folder name, or gives the same folder name as
-            another method's.
+        InputError: A name is "true flow", which is reserved. Or its folder name is empty, or equals
+            that of another method.
     """
     by_folder: dict[str, Method] = {}
     for method in methods:
@@ -428,10 +469,10 @@ def _name_methods(methods: list[Method]) -> list[Method]:
 
 
 def _list_words(method: Method) -> dict[str, str]:
-    """Spell out a method's algorithm and presets as they appear in row names, such as "2 cycles".
+    """Describe each option of a method by a short phrase, for its name in the results table.
 
-    The result has one phrase for each kind of preset. The phrase for `crop_flow` is empty if that
-    preset equals `flow`.
+    An example is `{"algorithm": "guided", "flow": "dis", "crop_flow": "raft on crops", "cycles": "2
+    cycles"}`. The phrase for `crop_flow` is empty if it is the same estimator as `flow`.
     """
     words = {"algorithm": method.algorithm}
     for part, value in method.parts.items():

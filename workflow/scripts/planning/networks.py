@@ -1,4 +1,8 @@
-"""Planning for optical flow networks: checks of their requirements, weights, and code hashes."""
+"""Prepare the optical flow networks for a Snakemake run, before any job starts.
+
+The functions check that a network's packages are installed, and locate its weights. They also hash
+its code, so that jobs are rerun when that code changes.
+"""
 
 import re
 from collections.abc import Mapping
@@ -51,18 +55,19 @@ def locate_weights(flow: FlowSettings) -> str | None:
 
 
 def digest_library_code(flow: FlowSettings, uses_conda: bool) -> dict[str, str]:
-    """Hash flowpose's modules that run a flow network, and look up the version of its package.
+    """Hash the source code that runs a flow network, so that Snakemake reruns jobs if it changes.
 
-    A job loads the network's class by name, so these modules are not among the imports of the job's
-    script, and have to be tracked separately.
+    The modules that a job's script imports are hashed elsewhere. But the network's class is
+    imported dynamically, so its modules have to be hashed here.
 
     Args:
         flow: The settings of the flow estimator.
         uses_conda: Whether the jobs run in conda environments, which then determine the version.
 
     Returns:
-        The hash of each module by its path, and an entry with the version of a package such as
-        ptlflow. Empty if the estimator is not a neural network.
+        The hash of each of these flowpose modules, by its path. If the network comes from a package
+        such as ptlflow, one more entry has that package's version. The dictionary is empty if the
+        estimator is not a neural network.
     """
     if not flow.is_network:
         return {}

@@ -130,7 +130,7 @@ class LogHandler(LogHandlerBase):
                     self._show()
 
     def _show(self) -> None:
-        """Print the jobs' new warnings, and redraw the bar with the rules that are running."""
+        """Print new warnings from Snakemake's jobs, and update the bar's list of running rules."""
         for warning in self.output.read_warnings():
             self.bar.write(warning, sys.stderr)
         steps = [
@@ -141,10 +141,11 @@ class LogHandler(LogHandlerBase):
         self.bar.update(0)
 
     def _explain_job(self, rule: str, logs: list[str]) -> None:
-        """Store an error message for a job that failed before its script could start logging.
+        """Store an error message for a Snakemake job that failed before its script began to log.
 
-        A script that has started its log records its own error there, and the workflow reports that
-        error. `logs` are the paths of the job's log files.
+        The message is printed when the run ends. Nothing is stored for a job that failed later,
+        because the workflow reports that error from the job's log. `logs` are the paths of the
+        job's log files.
         """
         self._show()
         texts = [Path(log).read_text(errors="replace") for log in logs[:1] if Path(log).is_file()]
@@ -154,7 +155,11 @@ class LogHandler(LogHandlerBase):
 
 
 def _describe_exit(message: str) -> str:
-    """Summarise Snakemake's message about a failed command as "failed", or as the fatal signal."""
+    """Shorten Snakemake's error message about a failed command to a few words.
+
+    The result is a text such as "ended by a signal (Killed)" if a signal ended the command, and
+    "failed" otherwise.
+    """
     found = re.search(r"exit status (\d+)|died with <Signals\.\w+: (\d+)>", message)
     number = int(found[2] or int(found[1]) - _SIGNAL_STATUS) if found else 0
     if number in signal.valid_signals():

@@ -21,8 +21,8 @@ class JobOutput:
     Snakemake's own `sys.stderr` still writes to the terminal.
 
     Attributes:
-        progress: The latest progress that a job has reported, such as "40%", by the name of its
-            rule.
+        progress: A dictionary from the name of a Snakemake rule to the latest progress that its job
+            has reported, such as "40%".
     """
 
     def __init__(self) -> None:
@@ -36,10 +36,10 @@ class JobOutput:
         os.environ["FLOWPOSE_PROGRESS"] = "1"
 
     def read_warnings(self) -> list[str]:
-        """Read what the jobs have written since the last call, and return flowpose's warnings.
+        """Read the new lines in the captured stderr of Snakemake's jobs, and return the warnings.
 
-        Lines from the jobs' progress bars update `progress`. The other lines are stored to explain
-        a later failure.
+        A warning is a line that starts with "Warning: ". Lines from the jobs' progress bars update
+        the attribute `progress`. All other lines are kept, to explain a failure later.
         """
         warnings = []
         for line in filter(str.strip, self._reader.read().splitlines()):

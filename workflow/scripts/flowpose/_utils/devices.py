@@ -203,9 +203,8 @@ def configure_torch(threads: int, *, tf32: bool = False, gpu: bool = True) -> It
 def _set_tf32(stack: ExitStack, is_allowed: bool) -> None:
     """Allow or forbid TF32 arithmetic on GPUs until the exit stack closes.
 
-    The previous state is restored whether the calling code has set it with `fp32_precision` or with
-    `allow_tf32`. Setting `allow_tf32` sets both, but reading it fails if `fp32_precision`
-    contradicts it.
+    PyTorch has two interfaces for this setting, `allow_tf32` and `fp32_precision`. The calling code
+    may have used either, so the previous state of both is restored.
     """
     cudnn: Any = torch.backends.cudnn
     _clear_fp32_precisions(stack, cudnn, cudnn.conv, cudnn.rnn, torch.backends.cuda.matmul)

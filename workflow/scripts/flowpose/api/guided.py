@@ -1,8 +1,9 @@
-"""The steps of the guided method for a `Clip`, and a smoothing baseline to compare it with.
+"""The Python functions of flowpose's default method, "guided", for a clip of one person.
 
-The guided method trains nothing. `estimate_flow` computes an initial optical flow, `refine_pose`
-fits the 3D pose to the keypoints and the flow, and `adapt_flow` uses that pose to improve the flow
-on the person. docs/method.md explains the method.
+The method improves the 3D pose and the optical flow without training a network (docs/method.md).
+`estimate_flow` computes an initial flow, `refine_pose` fits the pose to the 2D keypoints and the
+flow, and `adapt_flow` uses that pose to improve the flow on the person. `filter_pose` only smooths
+the pose over time, for comparison.
 """
 
 from numpy.typing import ArrayLike
@@ -34,18 +35,19 @@ def estimate_flow(
 ) -> OpticalFlow:
     """Estimate the dense optical flow from each frame of a clip to the next, without using a pose.
 
-    The result is the initial flow, which `adapt_flow` and the paper's finetuning then improve. For
-    the flow of a whole video instead of a clip, call `video_flow`.
+    The result can then be improved on the person with `adapt_flow`. For the flow of a whole video
+    instead of a clip, call `video_flow`.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/own-network.md). The module replaces the keys `model` and `weights` of
-            `flow`. A copy of it is run, and never in int8, which needs weights from a file.
+            their flow (docs/own-network.md). It is used instead of the model and the weights that
+            `flow` specifies. It is never quantised to int8.
         flow: The flow estimator: "dis" (OpenCV's dense inverse search, which needs no PyTorch),
             "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and faster on a CPU),
-            "raft-exact" (run as by the paper's authors), or a dictionary or `FlowSettings`.
+            "raft-exact" (RAFT without shortcuts, as in Arko et al. 2022), or a dictionary or
+            `FlowSettings`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
@@ -72,15 +74,17 @@ def run_flow(
     device: Device,
     cached_frames: Frames | None = None,
 ) -> OpticalFlow:
-    """Compute the initial optical flow of a clip, or read it from files, with validated settings.
+    """Estimate the optical flow between a clip's consecutive frames, or read it from files.
+
+    This does the work of `estimate_flow`, once the user's arguments have been validated.
 
     Args:
         clip: The T frames of one person.
         flow: The flow estimator, or the folder of flow files that another program has written.
         network: The user's flow network, which replaces the weights that `flow` names, or None.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
-        cached_frames: The frames whose RAFT features are cached on disk, so that a later finetuning
-            need not compute them again. With None, the fast inference caches nothing.
+        cached_frames: The clip's frames, to cache RAFT's features of them on disk for a later
+            finetuning. None caches nothing. If `flow.inference` is "exact", this is ignored.
 
     Returns:
         The T-1 flows between consecutive frames of the clip, in pixels of its cropped and scaled
@@ -108,10 +112,10 @@ def refine_pose(
 ) -> Pose:
     """Refine a clip's 3D pose by fitting it to the 2D keypoints and the optical flow.
 
-    This is the pose step of the guided method (docs/method.md). It first repairs left/right swaps,
-    lost limbs and outliers. It then minimises an energy that keeps the joints close to the initial
-    estimate, to the keypoints and to the flow, with smooth motion and constant bone lengths. If the
-    clip has a `height`, the pose is scaled to that height.
+    The function first repairs gross errors: left/right swaps, limbs that the keypoint detector has
+    lost, and outliers. It then minimises an energy that keeps the joints close to the initial
+    estimate, to the keypoints and to the flow, with smooth motion and constant bone lengths
+    (docs/method.md). If the clip has a `height`, the pose is scaled to that height.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
@@ -120,8 +124,9 @@ def refine_pose(
             `adapt_flow`: an `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either
             the original video or the clip's frames. With None, the clip's own sparse flow at the
             keypoints is used, which gives an equally good pose.
-        refinement: The settings of the refinement: "guided", "guided-without-flow" (a control
-            without the repairs and the flow term), or a dictionary or `PoseSettings`.
+        refinement: The settings of the refinement: a dictionary, `PoseSettings`, or the name of
+            built-in settings. "guided" is the full refinement. "guided-without-flow" skips the
+            repairs and ignores the flow, for comparison.
 
     Returns:
         The refined pose in the T frames. `Person(clip, pose)` provides its joint angles and
@@ -161,9 +166,9 @@ def adapt_flow(
 ) -> OpticalFlow:
     """Improve the optical flow on a person, with the person's pose as a guide.
 
-    This is the flow step of the guided method (docs/method.md). The flow is estimated again on
-    enlarged crops of the person, and is then fused with the given flow and with the motion of the
-    pose's limbs. The crops are cut from the original video, which is therefore read again.
+    The flow is estimated again on enlarged crops of the person, and is then fused with the given
+    flow and with the motion of the pose's limbs (docs/method.md). The crops are cut from the
+    original video, which is therefore read again.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
@@ -172,9 +177,9 @@ def adapt_flow(
             array of shape (T-1, H, W, 2) in pixels of either the original video or the clip's
             frames.
         pose: The pose that guides the flow, such as the result of `refine_pose`.
-        network: Your own flow network for the crops, as a `torch.nn.Module` that takes two images
-            and returns their flow (docs/own-network.md). The module replaces the keys `model` and
-            `weights` of `crop_flow`.
+        network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
+            their flow (docs/own-network.md). It is used instead of the model and the weights that
+            `crop_flow` specifies.
         crop_flow: The flow estimator for the crops: "dis" (OpenCV's dense inverse search), "raft",
             "raft-int8", "raft-exact", or a dictionary or `FlowSettings`. Its key `crop_area_px`
             sets the size of the crops. With `use_pose_motion` set to False, the pose only locates

@@ -31,9 +31,9 @@ from flowpose.viz.summary import summarise_people
 class VideoPoses(dict[int, Person]):
     """The people of a video with their 3D poses, as a dictionary from their numbers to `Person`s.
 
-    `video_poses` returns this class. The numbers start at 1, which is the main person. To leave a
-    person out of the saved files and of `video_flow`, delete the entry, as in `del people[2]`. A
-    Jupyter notebook shows a few frames with the skeletons.
+    `video_poses` returns this class. The people are numbered from 1, and person 1 is the most
+    prominent one. To leave a person out of the saved files and of `video_flow`, delete the entry,
+    as in `del people[2]`. A Jupyter notebook shows a few frames with the skeletons.
 
     Attributes:
         shots: A pandas table with a row for each shot (uninterrupted take) of the video. The
@@ -42,7 +42,8 @@ class VideoPoses(dict[int, Person]):
         video: The opened video, with a hash that tells whether the file has changed since.
         settings: The validated arguments that describe the video, such as `frames` and `cuts`.
         span: The numbers of all frames between the chosen start and end, including skipped ones.
-        header: The numbers and the times of the frames that were processed, and the cuts.
+        header: The frame numbers and timestamps of the processed frames, and the frames at which a
+            new shot begins.
 
     Examples:
         >>> people = flowpose.video_poses(video, person=1, frames={"end": 0.1})
@@ -128,10 +129,11 @@ class VideoPoses(dict[int, Person]):
                 write_overlay(path, images, self, self.header, title=title, flows=panels)
 
     def _open_panels(self, flows: OpticalFlow, stack: ExitStack) -> FlowPanels:
-        """Check that flows cover the frames of these people, and prepare the flows for drawing.
+        """Prepare optical flows for being drawn into an exported video or web page.
 
-        The drawing reads some flows twice. Flows that are computed on demand are therefore written
-        to a temporary file first, which is deleted when `stack` is closed.
+        An InputError is raised unless the flows come from the same video as the poses, and cover
+        the same frames. Flows that are computed on demand are first written to a temporary file,
+        because the drawing reads some of them twice. That file is deleted when `stack` is closed.
         """
         source, pairs, index = flows.source, flows.pairs, self.header.index
         check(pairs and pairs.step > 0, "flows", "the slice is empty, or in reverse order")

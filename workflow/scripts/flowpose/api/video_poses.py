@@ -49,9 +49,10 @@ def video_poses(
         video: The path of a video file or of a folder of images, or the frames as an array or a
             tensor. Frames have the shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey. Their
             values are from 0 to 255, or are floats from 0 to 1.
-        people: The maximum number of people per frame who get a pose, beginning with the main
-            person. A person's track is taken whole, so more people may overlap for a while. The
-            default is five, and also leaves out spectators, who are small and hardly move.
+        people: The maximum number of people per frame who get a pose. The most prominent people are
+            chosen first. A chosen person is followed for as long as they are visible, so the limit
+            may be exceeded for a while. By default, the limit is five, and spectators (small people
+            who hardly move) are left out.
         person: Estimate the pose of only the person with this number, counted from 1.
         heights: The body heights of person 1, person 2 and so on, in m. They give the poses their
             true scale. With `person`, give only that person's height.
@@ -81,13 +82,14 @@ def video_poses(
             pose_landmark_heavy.tflite. The default is the network of medium size,
             pose_landmark_full.tflite.
         estimator: The source of the initial 2D keypoints and 3D poses. "mediapipe" runs MediaPipe
-            Pose. A dictionary or `EstimateSettings` names the files of another tool
-            (docs/own-estimates.md) or your own pose model (docs/own-model.md), whose key `model`
-            may also be the loaded model as a callable.
-        refinement: The settings of the pose refinement: "guided-sparse" (which uses the optical
-            flow at the keypoints), "guided-without-flow" (a control without the repairs and the
-            flow term), or a dictionary or `PoseSettings`.
-        device: Where a pose model or a detector runs that is given by its name: "cpu", "cuda", or
+            Pose. A dictionary or `EstimateSettings` specifies the files of another tool
+            (docs/own-estimates.md), or your own pose model (docs/own-model.md). An already loaded
+            model can be passed as a callable under the key `model`.
+        refinement: The settings of the pose refinement: a dictionary, `PoseSettings`, or the name
+            of built-in settings. "guided-sparse" uses the optical flow at the keypoints.
+            "guided-without-flow" is for comparison: it ignores the flow, and does not repair errors
+            such as left/right swaps.
+        device: Where a pose model or a detector runs, if it is given by name: "cpu", "cuda", or
             "auto" for a GPU if there is one. MediaPipe always runs on the CPU.
 
     Returns:

@@ -43,9 +43,10 @@ def uniform_frames(header: FramesHeader) -> Indices:
 
 
 def uniform_times(header: FramesHeader) -> Values:
-    """Return the evenly spaced timestamps in s at which BVH, TRC and C3D files sample the pose.
+    """Return the evenly spaced times, in s, at which a pose is exported to BVH, TRC and C3D.
 
-    They are whole multiples of the frame interval, because C3D can only begin at a whole frame.
+    There is one time for each video frame from the first processed frame to the last. Each time is
+    a whole multiple of 1 / fps, because a C3D file cannot begin between two frames.
     """
     return uniform_frames(header) / measure_fps(header)
 

@@ -1,10 +1,10 @@
-"""The finetuning of a flow network on the motion of a pose, in the paper's method.
+"""Finetune an optical flow network on the motion of a person's pose (Arko et al. 2022).
 
-This step begins each cycle. It draws the training targets with `targets`, and runs the loop in
-`training` (docs/paper.md, sections 7 and 8).
+That method alternates between this finetuning and a refinement of the pose. The module `targets`
+makes the target flows, and `training` has the training loop (docs/paper.md, sections 7 and 8).
 
-Changing the code of this module makes the workflow repeat all finetunings. Docstrings, comments and
-the texts of messages do not count.
+Changing the code of this module makes the Snakemake workflow repeat all finetunings. Editing only
+docstrings, comments or messages does not.
 """
 
 import io
@@ -29,10 +29,10 @@ from flowpose.types.pose import Pose
 
 
 def configure_for_training(flow: FlowSettings, settings: FinetuningSettings) -> FlowSettings:
-    """Adapt the settings of a flow network so that it is loaded for finetuning.
+    """Return a copy of a flow network's settings, for loading the network to finetune it.
 
-    The network's `inference` mode is replaced by the mode of the finetuning. That mode then decides
-    what `precision: auto` means: float32 for an exact finetuning, and bfloat16 for a fast one if
+    The copy's `inference` is set to `settings.mode`, "exact" or "fast". This determines the
+    precision if that is set to "auto". The exact mode uses float32. The fast mode uses bfloat16 if
     the hardware supports it.
 
     Args:

@@ -1,8 +1,8 @@
-"""Lookup of the optical flow at the joints, for the flow term of the paper's energy.
+"""Interpolate the optical flow at the joints, for the pose optimisation of Arko et al. (2022).
 
-`FlowSampler` interpolates the flow with the same quirks as the authors' code (docs/paper.md, bugs
-B6 and B7). The flow is in pixels of the cropped and scaled frames, but the energy is in pixels of
-the original video, and `VideoPixels` converts between the two.
+`FlowSampler` interpolates with the same quirks as the authors' code (docs/paper.md, bugs B6 and
+B7). The flow is in pixels of the cropped and scaled frames, but the optimisation works in pixels of
+the original video. `VideoPixels` converts between the two.
 """
 
 from typing import NamedTuple, Self
@@ -22,10 +22,10 @@ _MARGINS_PER_SIDE = 40
 class VideoPixels(NamedTuple):
     """A conversion between pixels of the cropped and scaled frames and of the original video.
 
-    The paper's energy is defined in pixels of the video, so that its weights do not depend on how
-    the frames were cropped or scaled. If the video's pixels are not square, its coordinates are
-    stretched to the aspect ratio at which it is displayed. For frames that are neither cropped nor
-    scaled, the conversion leaves all values exactly as they are.
+    The pose optimisation of Arko et al. (2022) works in pixels of the video, so that the weights of
+    its terms do not depend on how the frames were cropped or scaled. If the video's pixels are not
+    square, its coordinates are stretched to the aspect ratio at which it is displayed. For frames
+    that are neither cropped nor scaled, the conversion leaves all values exactly as they are.
 
     Attributes:
         scale: Frame pixels per video pixel in x and y, for each frame, shape (T, 1, 2).
@@ -38,7 +38,10 @@ class VideoPixels(NamedTuple):
 
     @classmethod
     def from_header(cls, header: FramesHeader) -> Self:
-        """Create the pixel conversion from the crop and scale that the frames' header records."""
+        """Create the conversion between pixels of the original video and of the processed frames.
+
+        `header` describes how each frame was cropped and scaled from the video.
+        """
         stretch = np.maximum(1, [header.video.aspect, 1 / header.video.aspect])
         scale = header.scales[:, None] / stretch
         return cls(scale, header.crop.to_frame(np.zeros_like(scale)))
@@ -119,12 +122,13 @@ class FlowSampler:
         self._top_left = np.full((len(flows), n_points, 2), -2 * self._side)
 
     def __call__(self, points: Points2D) -> Points2D:
-        """Interpolate each flow field bilinearly at its points, exactly as the paper's code does.
+        """Interpolate each flow field bilinearly at the given points.
 
-        That code has two quirks. It clips the pixel indices before it computes the interpolation
-        weights, so a point outside the image, or in the last row or column, gets the flow 0.
-        However, if both coordinates of a point are integers below the width and height, that pixel
-        is read directly, and negative integers count from the opposite border.
+        Two quirks of the code of Arko et al. (2022) are reproduced on purpose:
+
+        - A point outside the image, or in its last row or column, gets the flow 0.
+        - As an exception, a point with integer coordinates reads its pixel directly, if x < width
+          and y < height. Negative integers wrap around, as in NumPy's indexing.
 
         Args:
             points: x and y in the first frame of each frame pair, in pixels, shape (T-1, J, 2).

@@ -31,14 +31,15 @@ def extract_frames(
 
     Args:
         video: A video file, a folder of images, or images in memory.
-        keypoints: The 2D keypoints of all people. They are needed for `only_with_person` and for
-            `crop: person`, and may otherwise be None. If they come from flowpose's tracker, its
-            cuts are reused.
-        settings: The keys `fps`, `frames`, `cuts`, `crop` and `person` are used.
+        keypoints: The 2D keypoints of all people. They may be None, unless `only_with_person` is
+            true or `settings.crop` is "person" (a crop around the person). If flowpose's tracker
+            has made them, the scene cuts that it found are reused.
+        settings: The video's settings, of which `fps`, `frames`, `cuts`, `crop` and `person` are
+            used.
         only_with_person: Whether to leave out the frames before the selected person enters and
             after they leave.
         threads: The number of threads that decode the video.
-        progress: Shows the progress of the loops over the frames.
+        progress: A wrapper such as `tqdm` that shows the progress of the loops over the frames.
 
     Returns:
         The cropped and scaled RGB frames, with their numbers and timestamps. The frames are decoded
@@ -61,7 +62,11 @@ def extract_frames(
 
 
 def _warn_of_cuts(video: VideoInput, header: FramesHeader) -> None:
-    """Warn if the selected frames span a cut, or cover only one of the video's several shots."""
+    """Warn if the video has scene cuts that affect the frames selected for processing.
+
+    If the frames span a cut, the flow and the pose will be wrong there. If all cuts lie outside the
+    frames, the warning says that only a part of the video is processed.
+    """
     remedy = "choose a shot with frames.start and frames.end, or set cuts to [] if there is no cut"
     if header.is_cut.any():
         message = "%s: this sequence has %d shots, and the second begins at %.2f s. The flow and "

@@ -23,11 +23,11 @@ def choose_frames(
     No image is decoded.
 
     Args:
-        video: The video, which error messages name.
+        video: The video. It is used only for its name in error messages.
         whole: The size of the video and the timestamps of all its frames.
-        keypoints: The 2D keypoints of all people. They are needed for `only_with_person` and for
-            `crop: person`, and may otherwise be None.
-        settings: The keys `frames`, `crop` and `person` are used.
+        keypoints: The 2D keypoints of all people. They may be None, unless `only_with_person` is
+            true or `settings.crop` is "person" (a crop around the person).
+        settings: The video's settings, of which `frames`, `crop` and `person` are used.
         only_with_person: Whether to leave out the frames before the selected person enters and
             after they leave.
 

@@ -66,11 +66,11 @@ class Person:
         camera_to_world: The rigid transform from `joints_camera` to `joints_world`, shape (4, 4).
         carried: Which joints the detector has lost, so that they were tracked by optical flow
             instead, shape (T, J).
-        pose: The `Pose` that was passed in, which also guides the optical flow. Unlike
-            `joints_camera`, it is never rescaled to stand on the same ground as other people.
-        header: The numbers, the timestamps and the crop of the T frames.
-        track: The identity of the person within the video. `track.person` is their number, and
-            `track.tool_id` is their ID in another tool's keypoints, as text.
+        pose: The `Pose` that was passed in. Its scale can differ from that of `joints_camera`,
+            which may be rescaled so that all people in a video stand on one ground plane.
+        header: The frame numbers and timestamps of the T frames, and how they were cropped.
+        track: The identity of the person within the video. `track.person` is their number. If the
+            keypoints come from another tool, `track.tool_id` is that tool's ID for the person.
         is_refined: Whether `pose` is the result of a refinement, and not the initial estimate.
         is_lifted: Whether the depth of the joints comes only from MediaPipe or from flowpose's
             2D-to-3D lifting network, and not from another 3D estimator.
@@ -145,15 +145,19 @@ class Person:
 
     @property
     def is_cut_off(self) -> FrameMask:
-        """The mask of the frames that seem to show the legs but not the shoulders, shape (T,)."""
+        """Whether the image's edge seems to cut off the upper body in each frame, shape (T,).
+
+        In such frames, the legs are visible but the shoulders are not. MediaPipe then often reports
+        a wrong trunk inside the image.
+        """
         return find_cut_off_trunks(self.joints_2d, self.track.scores, self.header.video.size)
 
     @cached_property
     def expected_errors(self) -> dict[str, Float[np.ndarray, "T J"]]:
         """The expected error of every joint angle, in degrees.
 
-        The dictionary has an array of shape (T, J) for each kind of angle in `ANGLES`, such as
-        "flexion".
+        The dictionary maps each kind of angle, such as "flexion" or "elevation", to an array for
+        the T frames and J joints.
         """
         joints, residual, seen = self.joints_camera, self.pose.residual, self.seen.copy()
         if self.pose.feet is not None:
@@ -267,13 +271,17 @@ class Person:
 
     @property
     def observable(self) -> JointMask:
-        """Which joints are inside the image and in an estimated frame, shape (T, J)."""
+        """The mask of the joints that could have been observed in each frame, shape (T, J).
+
+        It is True if the joint lies inside the image, and the frame's pose was estimated rather
+        than interpolated.
+        """
         return self.in_image & self.estimated[:, None]
 
     def place(self, camera_to_world: Transform, scale: float = 1) -> "Person":
         """Copy the person with another world coordinate system, and optionally another body size.
 
-        This is used to put several people on a common ground.
+        This is used to make all people in a video stand on the same ground plane.
 
         Args:
             camera_to_world: The new rigid transform from camera to world coordinates, shape (4, 4).
@@ -281,7 +289,8 @@ class Person:
                 person becomes larger and more distant, so the 2D joints do not change.
 
         Returns:
-            The copy. Its attribute `pose` is not scaled.
+            The copy. Only `joints_camera`, `initial_joints_camera` and the world joints are scaled,
+            and not the attribute `pose`.
         """
         placed = copy(self)
         placed.camera_to_world = camera_to_world
@@ -298,10 +307,10 @@ class Person:
             joints: Either `joints_camera` or `initial_joints_camera`, in m, shape (T, J, 3).
 
         Returns:
-            For each kind of angle in `ANGLES`, such as "flexion", the values in degrees, shape (T,
-            J). They are unwrapped over time, so they do not jump by 360 degrees. An angle is NaN if
-            its joint is outside the image, if the frame has no estimate, or if the angle needs a
-            joint that is never detected.
+            A dictionary from each kind of angle, such as "flexion", to its values in degrees, shape
+            (T, J). The values are unwrapped over time, so they do not jump by 360 degrees. An angle
+            is NaN if its joint is outside the image, if the frame has no estimated pose, or if the
+            angle depends on a joint that is never detected.
         """
         is_given, is_known = self.observable, (self.confidence != 0).any(0)
         # One visible hip is enough, because it shows where the other hip is.
@@ -318,11 +327,11 @@ class Person:
         return {name: np.apply_along_axis(unwrap_degrees, 0, angles[name]) for name in ANGLES}
 
     def find_uncertain_angles(self) -> dict[str, JointMask]:
-        """Find the joint angles that have a value, but whose expected error is too large to trust.
+        """Find the joint angles whose expected error is too large to trust them.
 
         Returns:
-            For each kind of angle in `ANGLES`, such as "flexion", a mask of shape (T, J). The mask
-            is False where the angle is NaN.
+            A dictionary from each kind of angle, such as "flexion", to a mask of shape (T, J) that
+            is True for uncertain angles. Missing angles (NaN) are not marked.
         """
         angles, errors = self.compute_angles(self.joints_camera), self.expected_errors
         return {
@@ -363,9 +372,10 @@ def read_person(before: File, keypoints: File, after: File) -> Person:
 
 
 def _to_single_precision(pose: Pose) -> Pose:
-    """Convert a pose's large arrays to float32 and drop its `fused_2d`, to save memory.
+    """Return a copy of a pose with its large arrays in float32, to save memory.
 
-    The 3D joints stay accurate to about a micrometre.
+    The 3D joints stay accurate to about a micrometre. The optional array `fused_2d` (projected
+    joints blended with detected keypoints) is dropped.
     """
     names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
     arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}

@@ -46,7 +46,8 @@ class BackwardTracker:
         networks: MediaPipe's person detector and landmark network.
         header: The frame numbers and timestamps of the whole video, and its image size.
         transform: The crop of each image in which people are searched.
-        tracked: The numbers of the frames that the tracker processes in this shot.
+        tracked: The numbers of the frames that the tracker processes. They all lie in one shot,
+            that is, between two scene cuts.
         rate: The frame rate of the `tracked` frames, Hz.
         used: The numbers of the frames for which results are wanted, a subset of `tracked`.
         camera: The motion of the background in the `used` frames.
@@ -63,18 +64,21 @@ class BackwardTracker:
     camera: CameraMotion
 
     def extend_tracks(self, tracks: dict[int, Track]) -> dict[int, Track]:
-        """Drop the tracks with low pose scores, and extend the most prominent ones backward.
+        """Extend people's tracks backward in time, to the frames before their first detection.
 
-        At most 16 tracks are extended, each by at most 10 s. Spectators (small people who hardly
-        move) are not extended. Neither are brief tracks that end before the shot does, except for
-        the most prominent one.
+        Tracks with very low confidence are dropped first. The others are ranked by confidence, and
+        by how large, central and active the person is. Up to 16 tracks are then extended, each by
+        at most 10 s. Two kinds of track are not extended:
+
+        - Small people who hardly move, such as spectators.
+        - Very short tracks that end before the last frame, unless the track is the top-ranked one.
 
         Args:
-            tracks: The tracks from the forward pass over one shot, by their IDs.
+            tracks: The tracks that were found by tracking forward in time, by their IDs.
 
         Returns:
-            The remaining tracks by their IDs. Where two tracks cover the same person, the
-            lower-ranked track has lost these frames.
+            The remaining tracks by their IDs. If two tracks show the same person in some frames,
+            these frames are removed from the lower-ranked track.
         """
         tracks, searched_s = dict(tracks), float(np.ptp(self.header.time[self.used]))
         tracklets = [track.to_tracklet(i, self.header, self.camera) for i, track in tracks.items()]
@@ -134,7 +138,7 @@ class BackwardTracker:
         yield from tracker.flush()
 
     def _has_person(self, track: Track, frame: int, person: Observation) -> bool:
-        """Check whether a track already covers the person with the given pose in a given frame."""
+        """Check whether a track, in the given frame, lies on the same body as the pose `person`."""
         poses = track.select_rows(track.frames == frame).keypoints
         return any(is_on_body(person.main_joints, self.transform.to_frame(pose)) for pose in poses)
 

@@ -42,10 +42,11 @@ class Column:
 
 
 def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
-    """Format one metric's means as a table column, with the best value in bold.
+    """Format each method's mean of one metric as a table column, with the best value in bold.
 
-    A mean that lacks sequences, frames or joints of another row gets a dagger (†). Nothing is then
-    bold, because the means are not comparable. The row of the ground-truth flow is never bold.
+    A mean gets a dagger (†) if it lacks videos, frames or joints that another method was evaluated
+    on. The means are then not comparable, so nothing is bold. The ground-truth flow may be listed
+    as a reference, but is never bold.
 
     Args:
         summary: A table with one row per method, as `build_summary` returns it.
@@ -96,14 +97,14 @@ def list_counts(columns: Iterable[Column]) -> set[int]:
 
 
 def name_sequences(columns: Sequence[Column]) -> str:
-    """Write the number of sequences that a table's means cover, for its caption.
+    """Return a phrase for a table's caption that says how many video sequences were averaged.
 
     Args:
         columns: The formatted numeric columns of the table.
 
     Returns:
-        A phrase such as "3 sequences". If the counts differ, it is literally "n sequences", because
-        the headings and cells then state their own n.
+        A phrase such as "3 sequences". If the number differs between cells, the result is the
+        literal text "n sequences", and the table's headings and cells give the value of n.
     """
     counts = list_counts(columns)
     return "n sequences" if len(counts) > 1 else format_count(max(counts, default=0), "sequence")
@@ -128,14 +129,17 @@ def _state_fewer(n: int, most: int) -> str:
 
 
 def mark_mean(mean: pd.Series, most: int) -> str:
-    """Return the suffix, such as "† (n = 2)", that marks an incomplete mean in a figure.
+    """Return a suffix such as "† (n = 2)" for a method's mean score in a chart.
+
+    The suffix warns that this method was evaluated on less data than another method.
 
     Args:
-        mean: One method's row of `average_sequences`, with the fields `partial` and `n_sequences`.
+        mean: One method's mean over the video sequences, from `average_sequences`. Its fields
+            `partial` and `n_sequences` are used.
         most: The largest number of sequences in any mean of the chart.
 
     Returns:
-        A dagger if the mean lacks data that another method has, and its number of sequences if that
-        is below `most`. For a complete mean, the suffix is empty.
+        A dagger if the mean lacks sequences, frames or joints that another method has. The number
+        of sequences follows if it is below `most`. For a complete mean, the suffix is empty.
     """
     return PARTIAL * bool(mean["partial"]) + _state_fewer(int(mean["n_sequences"]), most)

@@ -89,9 +89,10 @@ class Network(ABC):
 
     @abstractmethod
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
-        """Create a forward pass that runs the whole network on a sequence, for finetuning.
+        """Create the forward pass for finetuning the whole network on the frames of one video.
 
-        "Exact" refers to the recipe of the paper's authors, in which all weights are trained.
+        "Exact" means that all weights are trained, as in Arko et al. (2022). `make_fast_pass` is
+        the cheaper alternative.
 
         Args:
             frames: The T RGB frames of the sequence, each of shape (H, W, 3).
@@ -102,10 +103,10 @@ class Network(ABC):
         """
 
     def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
-        """Create the forward pass for a finetuning in the fast mode, which may take shortcuts.
+        """Create the forward pass for a fast, approximate finetuning of the network on one video.
 
-        By default there are no shortcuts, and the whole network runs in each training step. RAFT
-        overrides this method.
+        A subclass can override this method to save computation, as RAFT does. This default
+        implementation runs the whole network in each training step, like `make_exact_pass`.
 
         Args:
             frames: The T RGB frames of the sequence, each of shape (H, W, 3).
@@ -118,9 +119,10 @@ class Network(ABC):
         return self.make_exact_pass(frames)
 
     def estimate_exactly(self, frames: Frames) -> Iterator[Flow]:
-        """Estimate the flow between consecutive frames without shortcuts, as the paper's code does.
+        """Estimate the optical flow between consecutive frames, without any shortcuts for speed.
 
-        The whole network runs on every frame pair, with all of its iterations.
+        The whole network runs on every frame pair, with all of its iterations, as in the code of
+        Arko et al. (2022).
 
         Args:
             frames: The T RGB frames of the sequence, each of shape (H, W, 3).
@@ -233,11 +235,11 @@ def open_network(
 
 
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:
-    """Translate the setting `flow.precision` into a precision to request from PyTorch.
+    """Choose the floating-point precision to request from PyTorch for a flow network.
 
-    PyTorch does not run int8, so "int8" is treated like "auto". Both become "float32" for an exact
-    inference. Otherwise they become "auto", which is resolved once the device is known. All other
-    values are returned unchanged.
+    Usually, this is `settings.precision`. The values "auto" and "int8" (which PyTorch does not run)
+    are exceptions. They give "float32" if `settings.inference` is "exact". For any other inference
+    mode, they give "auto", which leaves the choice until the device is known.
     """
     if settings.precision == "auto" or settings.precision == "int8":
         return "float32" if settings.inference == "exact" else "auto"

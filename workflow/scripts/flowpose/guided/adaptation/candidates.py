@@ -1,7 +1,8 @@
-"""Compute candidate optical flows, among which the fusion network chooses at each pixel.
+"""Compute several alternative estimates ("candidates") of the optical flow between two images.
 
-Each function makes another guess: a local search, block matching, the motion of the camera, and so
-on. A flow may have any resolution, and its vectors are always in pixels of that resolution.
+The candidates come from a local search, block matching, the motion of the camera, and so on. In
+`person_fusion`, a small neural network then chooses among them at each pixel. A flow may have any
+resolution, and its vectors are always in pixels of that resolution.
 """
 
 import cv2
@@ -168,9 +169,9 @@ def fit_camera_motion(image: GreyImage, flow: Flow, background: Mask, still: Flo
             images are cut out by a moving crop.
 
     Returns:
-        The flow of the homography in pixels, shape (H, W, 2). For a background without texture, the
-        result is `still`, because any estimated motion there has bled from the foreground. If the
-        background is too small or no homography fits, the result is `flow` itself.
+        The flow of the homography in pixels, shape (H, W, 2). If the background has no texture, its
+        flow cannot be measured, and `still` is returned. If the background is too small or no
+        homography fits, `flow` is returned.
     """
     pixels, grid = np.flatnonzero(background), pixel_grid(background.shape)
     if len(pixels) < _N_BACKGROUND_POINTS:

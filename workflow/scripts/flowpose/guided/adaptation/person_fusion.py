@@ -1,7 +1,8 @@
 """Improve the optical flow on the zoomed crop of one person, with their pose as a guide.
 
-The motion of the pose's limbs is one of several candidate flows, and the fusion network chooses
-among them at each pixel. So a wrong pose does little harm where the images contradict it.
+Several candidate flows are computed, and the motion of the pose's limbs is only one of them. A
+small neural network chooses among the candidates at each pixel. So a wrong pose does little harm
+where the images contradict it.
 """
 
 from functools import partial
@@ -37,11 +38,12 @@ BODY_REACH_M = 0.15
 class PersonFusion:
     """Improves the optical flow between two zoomed crops of a person, guided by their pose.
 
-    A small network chooses each pixel's flow among candidates, such as the old flow, the motion of
-    the nearest limb and the motion of the camera. The constructor makes a first such choice,
-    `start`. Pass that to a flow estimator as its initial flow, and pass the estimator's result to
-    `fuse`. The last choice is made at half the size of the crops, and the earlier ones at a
-    quarter.
+    A small neural network fuses several candidate flows by weighting them at each pixel. The
+    candidates include the old flow, the motion of the nearest limb and the motion of the camera.
+
+    The class is used in three steps. Construct it, which fuses a first flow, `start`. Run a flow
+    estimator on the crops, with `start` as its initial flow. Then pass the estimator's result to
+    `fuse`, which returns the final flow.
 
     Args:
         images: The two RGB crops. Their sides must be multiples of 8 pixels, and at least 64.
@@ -49,15 +51,15 @@ class PersonFusion:
         old_flow: The flow to improve, in pixels of the crops, shape (H, W, 2).
         still_flow: The flow that the movement of the crop alone causes, in the same form.
         choose: The network that weights the candidates: a `FusionNetwork`, or one in training.
-        is_network: Whether the estimator is a flow network, and not dense inverse search. A
-            network's flows are better, so each choice then starts from one of them, and block
-            matching is skipped.
-        use_pose_motion: If false, the pose only says where the limbs are, and they move with the
-            old flow. This is a control experiment for the benefit of the pose's motion.
+        is_network: True if the flow estimator is a neural network, and False if it is dense inverse
+            search (DIS). A network's flow is more accurate, so the fusion then starts from that
+            flow, and skips block matching.
+        use_pose_motion: If False, the pose only locates the limbs, and their motion is taken from
+            the old flow. This ablation measures the benefit of the pose's motion.
 
     Attributes:
         limbs: The drawn limbs, as given.
-        start: The result of the first choice, in pixels of the crops, shape (H, W, 2).
+        start: The first fused flow, in pixels of the crops, shape (H, W, 2).
         distance_m: Each pixel's distance from the limbs in metres, shape (H / 2, W / 2).
 
     Raises:
@@ -110,12 +112,17 @@ class PersonFusion:
         self.start = resize_flow(self._first_result, old_flow.shape[:2])
 
     def fuse(self, estimated: Flow, *, coarse_rounds: int = 1) -> Flow:
-        """Compute the final flow of the crops, with a flow estimator's result as a candidate.
+        """Compute the final flow between two crops of a person, by fusing several candidate flows.
+
+        The candidates are `estimated` and the flows that the constructor has prepared, such as the
+        motion of the limbs and of the camera. A small neural network weights them at each pixel.
 
         Args:
-            estimated: The estimator's flow between the two crops in their pixels, shape (H, W, 2).
-            coarse_rounds: How many times the fusion network runs at a quarter of the crops' size
-                before its last run at half the size. This is ignored if the estimator is a network.
+            estimated: A flow estimator's result for the two crops, in their pixels, shape (H, W,
+                2).
+            coarse_rounds: How many times the fusion is run at a quarter of the crops' resolution,
+                before a last run at half their resolution. If `estimated` comes from a flow
+                network, only the last run is made.
 
         Returns:
             The fused flow in pixels of the crops, shape (H, W, 2).
@@ -135,10 +142,11 @@ class PersonFusion:
         return resize_flow(flow, estimated.shape[:2])
 
     def compute_fb_error(self, flow: Flow) -> Float[np.ndarray, "h w"]:
-        """Compute the forward-backward error of a flow between the two crops.
+        """Compute the forward-backward consistency error of a flow between two crops of a person.
 
-        The backward flow is approximated, by inverting the given flow and refining the inverse on
-        the images. So the error can miss a flow that is far off.
+        The backward flow is not estimated independently. It is the inverse of the given flow,
+        refined by a local search on the images. So a flow that is far off can still get a small
+        error.
 
         Args:
             flow: The forward flow in pixels of the crops, shape (H, W, 2).
@@ -151,18 +159,20 @@ class PersonFusion:
         return 2 * forward_backward_error(forward, backward)
 
     def _add_fine_search(self, flow: Flow) -> list[SmallFlow]:
-        """Make two candidates from a flow: the flow itself, and a copy refined at full size.
+        """Return a flow and a refined copy of it, as two candidates for the per-pixel flow fusion.
 
-        Both are returned at half the size of the crops.
+        The copy is refined by a local search on the person's crops at their full resolution. Both
+        flows are then resized to half that resolution.
         """
         refined = self._search(self._half.fine_grey, flow)
         return [resize_flow(item, self._half.shape) for item in (flow, refined)]
 
 
 def _check_finite(flow: Flow, key: str) -> None:
-    """Raise an `InputError` if a flow has NaN or infinity, naming the config key of its source.
+    """Raise an `InputError` if a flow field contains NaN or infinity.
 
-    The fusion would otherwise spread a single bad value over the whole crop.
+    Later filtering would spread a single such value over the whole field. `key` is the setting that
+    selects the flow's estimator, such as "crop_flow", and appears in the message.
     """
     problem = "the estimated flow has values that are not finite"
     check(np.isfinite(flow).all(), key, problem, "check the weights of the flow network")

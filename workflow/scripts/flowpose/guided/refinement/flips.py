@@ -1,10 +1,11 @@
-"""Detecting front/back flips of an estimated pose: turns that are too sudden for a real body.
+"""Detect front/back flips of an estimated pose, which are too sudden for a real body.
 
-The image of a small or dark person hardly shows which way they face. So an estimator may suddenly
-mirror the depth, or swap left and right in the whole body. `undo_depth_flips` repairs a mirrored
-depth before the pose is refined. `find_flipped_frames` finds the frames in which the trunk of the
-refined pose still flips, or in which only the hips or only the shoulders do. The joints of these
-frames are then reported as not visible.
+The image of a small or dark person hardly shows which way they face. So a pose estimator may
+suddenly mirror the depth, or swap left and right in the whole body.
+
+`undo_depth_flips` repairs a mirrored depth before the pose is refined. After the refinement,
+`find_flipped_frames` finds any remaining flips of the trunk, the hips or the shoulders. The joints
+in those frames are then reported as not visible.
 """
 
 import logging
@@ -51,12 +52,12 @@ _log = logging.getLogger(__name__)
 
 
 def undo_depth_flips(joints: Joints3D, time: Times, estimated: FrameMask) -> Joints3D:
-    """Repair the frames in which an estimator has suddenly mirrored the depth of a 3D pose.
+    """Repair the frames in which a pose estimator has suddenly mirrored the depth of a 3D pose.
 
-    A flip is an almost complete reversal of the joints' depths within 0.25 s that a mirror image
-    explains better than a real half turn or a left/right swap does. The flips divide the frames
-    into two classes, and the smaller class is taken to be the mirrored one. Its runs of frames are
-    mirrored back if they last at most 2 s.
+    The function looks for flips, in which the joints' depths reverse almost completely within 0.25
+    s. A flip is ignored if a real half turn or a left/right swap explains it better than mirroring
+    does. Each remaining flip switches between a correct and a mirrored state. The state with fewer
+    frames is taken to be the mirrored one. Mirrored stretches of at most 2 s are repaired.
 
     Args:
         joints: The joints relative to the root, in metres and in the camera's axes, shape (T, 14,
@@ -140,46 +141,49 @@ class _Turns:
         self._after, _ = self._measure_turns(_FLIP_S)
 
     def find_flips(self, min_turn_deg: float) -> Iterator[_Flip]:
-        """Find turns of more than `min_turn_deg` within 0.25 s that start or stop abruptly.
+        """Find flips: large, abrupt rotations of a vector, such as the trunk's left-to-right axis.
 
-        A turn is abrupt if the vector turns by less than 30 degrees in the 0.25 s before it or
-        after it. An end of the video or a gap in the estimate does not count as such a rest.
+        A flip is a rotation by more than `min_turn_deg` within 0.25 s. The vector must also be
+        nearly at rest (rotate by less than 30 degrees) during the 0.25 s before or the 0.25 s
+        after. Time without data, such as beyond the end of the video, does not count as rest.
 
         Args:
-            min_turn_deg: The angle that a turn must exceed to count as a flip, in degrees.
+            min_turn_deg: The angle that a rotation must exceed to count as a flip, in degrees.
 
         Returns:
-            An iterator with three frame indices for each flip: its start, the first frame past its
-            middle, and its end.
+            An iterator with three frame indices for each flip: its start, the first frame past half
+            of the rotation, and its end.
         """
         turn, later = self._measure_turns(_FLIP_S)
         rests = (self._before < _MAX_REST_DEG) | (self._after[later] < _MAX_REST_DEG)
         return self._locate_flips(turn, later, min_turn_deg, rests)
 
     def find_slow_flips(self) -> Iterator[_Flip]:
-        """Find half turns within 0.31 s that have hardly any rotation just before or after them.
+        """Find isolated half turns of a body axis, which are probably errors of the pose estimator.
 
-        A real half turn can be as fast, but then the body is seen to gain its angular speed, or to
-        lose it.
+        Such a flip is a rotation by more than 150 degrees within 0.31 s, with less than 45 degrees
+        of rotation both in the 0.25 s before and in the 0.25 s after. A real body can turn as fast,
+        but is then seen to speed up or to slow down.
 
         Returns:
-            An iterator with three frame indices for each flip: its start, the first frame past its
-            middle, and its end.
+            An iterator with three frame indices for each flip: its start, the first frame past half
+            of the rotation, and its end.
         """
         turn, later = self._measure_turns(_SLOW_FLIP_S)
         is_isolated = np.fmax(self._before, self._after[later]) < _MAX_WAVER_DEG
         return self._locate_flips(turn, later, _MIN_SLOW_FLIP_DEG, is_isolated)
 
     def _measure_turns(self, seconds: float) -> tuple[Values, Indices]:
-        """Measure by how much the vector turns between each frame and the one `seconds` later.
+        """Measure the angle between each frame's direction vector and the one `seconds` later.
 
-        A negative `seconds` looks back in time. Of the valid frames within that time, the farthest
-        one is compared.
+        Only valid frames, which have an estimated vector, are used. Each is compared with the
+        farthest valid frame that is at most `seconds` away. A negative `seconds` looks back in
+        time.
 
         Returns:
-            The angle in degrees for each valid frame, and the index of the compared frame among the
-            valid ones. The angle is NaN if it is small and the two frames are too close in time to
-            prove that.
+            Two arrays over the valid frames: the angle in degrees, and the index of the compared
+            frame in these arrays. A small angle (up to 45 degrees) is replaced by NaN if the two
+            frames are at most 0.125 s apart, which is too short to show that the vector is at rest.
         """
         time = self._time
         if seconds < 0:
@@ -194,19 +198,21 @@ class _Turns:
     def _locate_flips(
         self, turn: Values, later: Indices, min_turn_deg: float, is_sudden: Bool[np.ndarray, "_"]
     ) -> Iterator[_Flip]:
-        """Yield one flip for each run of consecutive frames at which a large turn starts.
+        """Merge overlapping detections of a large rotation of a vector into single flips.
 
-        A run counts only if one of its turns is sudden. The flip is then the run's largest turn.
+        A rotation is measured from every valid frame (one with an estimated vector), so one flip is
+        detected in several consecutive frames. Each such run of frames yields its largest rotation.
+        A run is skipped if none of its rotations is sudden.
 
         Args:
-            turn: The angle of the turn that starts at each valid frame, in degrees.
-            later: The index of the valid frame at which each of these turns ends.
-            min_turn_deg: The angle above which a turn is large.
-            is_sudden: Whether each turn starts or stops too abruptly to be real.
+            turn: The angle of the rotation that starts at each valid frame, in degrees.
+            later: The index of the valid frame at which each rotation ends.
+            min_turn_deg: The angle above which a rotation is large.
+            is_sudden: Whether each rotation starts or stops too abruptly to be real.
 
         Yields:
-            The flip's start, the first frame past its middle, and its end, as indices into all
-            frames.
+            The flip's start, the first frame past half of the rotation, and its end. These are
+            indices into all frames, not only the valid ones.
         """
         frames, vectors = self._frames, self._vectors
         for run in find_runs(turn > min_turn_deg):

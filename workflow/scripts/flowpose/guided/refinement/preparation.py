@@ -1,8 +1,9 @@
-"""The repair step of the guided method, which prepares the inputs of the pose refinement.
+"""Repair gross errors in a 3D pose and its 2D keypoints, before the pose is refined.
 
-A least-squares fit corrects small errors, but not gross ones such as swapped legs.
-`repair_estimate` therefore removes those first, with the detectors in `repair`, `lost_limbs` and
-`flips`. `compute_prior_weights` then lowers the weight of the estimate where it needed a repair.
+The refinement is a least-squares fit, which corrects small errors, but not gross ones such as
+swapped legs. `repair_estimate` therefore removes those first, using the modules `repair`,
+`lost_limbs` and `flips`. `compute_prior_weights` then makes the fit trust the initial pose less
+where it needed a repair.
 """
 
 import logging
@@ -43,10 +44,13 @@ def repair_estimate(
 ) -> tuple[Pose, Observations, Repairs | None]:
     """Repair gross errors in an estimated 3D pose and its 2D keypoints, before the pose is refined.
 
-    The function undoes left/right swaps in the keypoints and in the pose, moves low-confidence
-    keypoints to positions that were tracked from neighbouring frames, and undoes sudden flips of
-    the pose's depth. If the pose is neither from MediaPipe nor lifted from the keypoints, keypoints
-    that briefly jump off their flow track are dropped, too.
+    The repairs are:
+
+    - Left/right swaps are undone, in both the keypoints and the pose.
+    - Low-confidence keypoints are replaced by positions tracked from neighbouring frames.
+    - Sudden mirrorings of the pose's depth are undone.
+    - Keypoints that briefly jump away from where the optical flow predicts them are dropped. This
+      is skipped if the pose comes from MediaPipe, or was lifted from the 2D keypoints.
 
     Args:
         estimate: The estimated 3D pose in T frames, in metres and camera coordinates.
@@ -58,9 +62,9 @@ def repair_estimate(
             of the results.
 
     Returns:
-        A tuple of the repaired pose, with its root at the midpoint of the hips; the repaired
-        keypoints with their flow and its weights, still without foot contacts; and a record of the
-        repairs, which is None if `repair` is false.
+        Three values. The first is the repaired pose, with its root at the midpoint of the hips. The
+        second has the repaired keypoints, their flow and the flow's weights. The third lists what
+        was repaired, and is None if `repair` is false.
     """
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
     joints, root = estimate.joints_3d - hips[:, None], estimate.root_translation + hips
@@ -126,14 +130,14 @@ def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
 def _repair_keypoints(
     observations: Observations, joints: Joints3D, flow: JointFlow, camera: PinholeCamera
 ) -> tuple[Observations, Repairs]:
-    """Undo left/right swaps in the keypoints, and recover the keypoints of lost limbs by tracking.
+    """Undo left/right swaps in the 2D keypoints, and recover lost limbs by optical flow tracking.
 
-    The 3D `joints` (relative to the root, in metres) only help to detect the swaps. Swaps in the 3D
-    pose are recorded, but the caller has to undo them.
+    The 3D `joints` (relative to the root, in metres) only help to detect the swaps. Swaps that are
+    found in the 3D joints are reported, but not undone.
 
     Returns:
-        The observations with the repaired keypoints, and the record of the repairs, in which no
-        outliers are marked yet.
+        A copy of `observations` with the repaired keypoints, and masks of the swapped and of the
+        recovered joints. The mask of outliers is left all False, for the caller to fill in.
     """
     keypoints, time = observations.keypoints, observations.time
     swapped, pose_swapped = detect_swaps(joints, keypoints, flow.tracks, camera, time)

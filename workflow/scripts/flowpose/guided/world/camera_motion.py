@@ -102,9 +102,9 @@ class _CameraMotion:
     """Fits the model of a purely rotating camera to the optical flow of a video's background.
 
     The flow is sampled at nine points in each frame. To estimate the focal length and to detect a
-    translation, it is summed over time windows of about 1.5 s, in which noise cancels. The methods
-    express a focal length as `zoom`: a multiple of the focal length that was given, or else of the
-    default one.
+    translation, the flow is summed over time windows of about 1.5 s, which reduces its noise. Many
+    methods take a factor `zoom`. The assumed focal length is `zoom` times the nominal one (the
+    user's value, or a default).
 
     Args:
         background: The homography of the background from the previous frame into each of the T
@@ -175,7 +175,8 @@ class _CameraMotion:
         gaps, the camera is assumed not to rotate.
 
         Args:
-            zoom: The focal length, as a multiple of the given or default one.
+            zoom: The focal length, as a multiple of the nominal one (the user's value, or a
+                default).
 
         Returns:
             The rotations from the axes of each frame's camera to those of the first frame's, shape
@@ -197,10 +198,11 @@ class _CameraMotion:
 
     @in_batches
     def _fit_angles(self, points: _Field, flow: _Field, zoom: float) -> _Angles:
-        """Fit three small rotation angles, in radians, to the background's flow in each frame.
+        """Fit the camera's three rotation angles (radians) to each frame's background flow.
 
-        The points and their flow are in pixels of the video. `zoom` is the focal length as a
-        multiple of the given or default one.
+        `points` are nine positions on the background of each frame, and `flow` is their
+        displacement, both in pixels of the video. The assumed focal length is `zoom` times the
+        nominal one (the user's value, or a default).
         """
         return _fit_rotation(*self._normalise(points, flow, zoom))[0]
 
@@ -217,28 +219,30 @@ class _CameraMotion:
     def _normalise(self, points: _Field, flow: _Field, zoom: float) -> tuple[_Field, _Field]:
         """Convert points and their flow from pixels to normalised image coordinates.
 
-        The points are centred on the principal point. Points and flow are divided by the focal
-        length, which is `zoom` times the given or default one.
+        The principal point is subtracted from the points. Points and flow are then divided by the
+        focal length. The assumed focal length is `zoom` times the nominal one (the user's value, or
+        a default).
         """
         return (points - self._centre) / (zoom * self._focal), flow / (zoom * self._focal)
 
     def _compute_misfit(self, zoom: float) -> Values:
-        """Compute how much background flow a pure camera rotation leaves unexplained.
+        """Compute how much of the background's optical flow a pure camera rotation cannot explain.
 
-        The result is the RMS residual in pixels for each time window, if the focal length is `zoom`
-        times the given or default one.
+        The result is the RMS residual in pixels, for each time window of about 1.5 s. The assumed
+        focal length is `zoom` times the nominal one (the user's value, or a default).
         """
         _, residuals = _fit_rotation(*self._normalise(self._window_points, self._window_flow, zoom))
         return np.sqrt((norm(residuals * zoom * self._focal) ** 2).mean(1))
 
     def travels(self, zoom: float) -> Bool[np.ndarray, "windows"]:
-        """Detect the time windows in which the camera translates or zooms.
+        """Detect the time windows of a video in which the camera translates or zooms.
 
-        In such a window, a pure rotation leaves more flow unexplained than the sway of a hand and
-        the distortion of a lens can account for.
+        A pure camera rotation is fitted to the background's optical flow in each window. The window
+        is marked if the residual is too large to be due to hand shake or lens distortion.
 
         Args:
-            zoom: The focal length, as a multiple of the given or default one.
+            zoom: The focal length, as a multiple of the nominal one (the user's value, or a
+                default).
 
         Returns:
             A mask with one element for each time window of about 1.5 s.
@@ -250,10 +254,10 @@ class _CameraMotion:
 
 @in_batches
 def _sample_flow(homography: Float[np.ndarray, "n 3 3"], points: _Field) -> _Field:
-    """Compute the displacement in pixels that each frame's homography causes at the given points.
+    """Compute the displacement in pixels that each frame's homography H causes at the given points.
 
-    The displacement is a central difference, half of the forward minus the backward mapping, which
-    suits the small-angle model of the camera's rotation.
+    The result is the central difference (H(p) - H⁻¹(p)) / 2. It matches the linearised model of a
+    camera rotation better than H(p) - p does.
     """
     forward = homography.astype(float)
     ends = (apply_homography(step, points) for step in (forward, np.linalg.inv(forward)))
@@ -274,15 +278,15 @@ def _fit_rotation(points: _Field, flow: _Field) -> tuple[_Angles, _Field]:
 
 
 def _find_false_rotation(points: _Field, flow: _Field) -> _Angles:
-    """Estimate how much of the fitted camera rotation is really caused by a camera translation.
+    """Estimate the apparent camera rotation that is really caused by a camera translation.
 
-    A horizontal translation past a plane shifts, scales and shears the image. But it hardly causes
-    flow that is quadratic in the image position, or vertical flow that grows with x. These
-    components therefore reveal the true rotation, though with much noise. So the true rotation is
-    clipped to lie between 0 and the rotation that is fitted without any translation.
+    A sideways translation shifts the background much as a pan does. So two models are fitted to the
+    background's flow: a pure rotation, and a rotation plus the shift, scaling and shear that a
+    translation causes. The second model's rotation is taken to be the true one. As it is noisy, it
+    is clipped to lie between 0 and the first model's rotation.
 
-    The points and the flow are in normalised image coordinates. The result is the angles about x, y
-    and z in radians that should be subtracted from the fitted rotation.
+    The points and their flow are in normalised image coordinates. The result is the first rotation
+    minus the second, as angles about x, y and z in radians.
     """
     x, y = np.moveaxis(points, -1, 0)
     zero, one = np.zeros_like(x), np.ones_like(x)
@@ -296,7 +300,10 @@ def _find_false_rotation(points: _Field, flow: _Field) -> _Angles:
 def _fit_fields(
     fields: list[tuple[np.ndarray, np.ndarray]], flow: _Field
 ) -> tuple[Float[np.ndarray, "n fields"], _Field]:
-    """Fit a linear combination of basis flow fields to a flow at nine points, by least squares.
+    """Fit a linear combination of basis flow fields to a measured flow, by least squares.
+
+    The flow is given at nine points of the image's background. A basis field is, for example, the
+    flow that a rotation of the camera about one axis causes.
 
     Args:
         fields: The components (u, v) of each basis field, each of shape (n, 9).

@@ -98,7 +98,8 @@ def open_frames(path: File) -> Iterator[Frames]:
 def decode_jpeg(jpeg: bytes) -> Frame:
     """Decode the bytes of a JPEG image into an RGB array of shape (H, W, 3).
 
-    This uses Pillow, so that the pixel values equal those in the code of the paper's authors.
+    This uses Pillow, so that the pixel values equal those in the code of Arko et al. (2022), whose
+    method flowpose reproduces.
     """
     # Imported only when needed, because most jobs read only the metadata of the frames.
     from PIL import Image
@@ -125,10 +126,10 @@ def _read_video_info(h5: h5py.Group) -> VideoInfo:
 
 
 def _read_crop(h5: h5py.Group) -> CropTransform | TrackingCrop:
-    """Read the crop and scale that turn the video's images into frames from an HDF5 result file.
+    """Read from an HDF5 result file how the video's images were cropped and scaled.
 
-    A crop that follows the person is stored as a dataset with one box per frame, and a fixed crop
-    as an attribute.
+    A crop that follows the person is stored as an HDF5 dataset with one box per frame. A fixed crop
+    is stored as an HDF5 attribute.
     """
     if "crop_px" in h5:
         return TrackingCrop(hdf5.read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))

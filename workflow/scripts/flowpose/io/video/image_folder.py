@@ -61,7 +61,11 @@ class ImageFolder:
         return FramesHeader.for_all_frames(self.info, self.times)
 
     def skip_to(self, index: int) -> None:
-        """Do nothing. A video file seeks here, but image files can be opened in any order."""
+        """Do nothing, as a folder of images needs no seeking.
+
+        The method exists only so that this class has the same interface as the reader of video
+        files.
+        """
 
     def read_images(
         self, indices: Iterable[int], size: Size | None = None

@@ -1,4 +1,4 @@
-"""Monitoring of a running finetuning.
+"""Monitor the loss and the gradients while an optical flow network is being finetuned.
 
 `LossLog` reports the loss on the progress bar and in a CSV file, and stops a training that has
 diverged. `check_gradients` stops a training whose gradients do not reach the network's weights.

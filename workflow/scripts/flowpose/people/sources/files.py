@@ -30,10 +30,9 @@ def read_files(
     Args:
         sources: The config's entries under "keypoints", "pose" or both. Each has a `format` and the
             keys of that format, such as `{"format": "coco", "file": "walk.json"}`.
-        header: The frames selected for processing. People are numbered within each shot of these
-            frames.
-        video: The video. If given, the camera's motion is taken into account when several people in
-            the keypoints are numbered.
+        header: The frames selected for processing, and the video's scene cuts.
+        video: The video, or None. If it is given, the camera's motion is taken into account when
+            the people in the keypoint file get their numbers (person 1, person 2 and so on).
 
     Returns:
         The people in each file, under the same keys as in `sources`. The format `none` gives no
@@ -110,10 +109,11 @@ def read_model_keypoints(file: File, timeline: Timeline) -> People:
 
 
 def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
-    """Read all `People` tables in one of flowpose's HDF5 files, if it was made from this video.
+    """Read the saved keypoints and poses of all people from an HDF5 file that flowpose has written.
 
-    The file must have a group called `name`: "tracks", "pose" or "keypoints". Its length, its image
-    size and its fingerprint are compared with the video's.
+    The result has one entry per HDF5 group. The group `name` ("tracks", "pose" or "keypoints") must
+    exist. The file must also have been made from the video that `timeline` describes. This is
+    checked by the number of frames, the image size and a fingerprint of the video's content.
     """
     groups, video = read_groups(file, name), timeline.header.video
     check_row_count(str(file), groups[name].header.video.n_frames, video.n_frames)
@@ -125,21 +125,22 @@ def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
 def select_output(
     outputs: Mapping[str, People], kind: str, header: FramesHeader, axes: PoseAxes | None = None
 ) -> People:
-    """Take the poses or the keypoints from a user's model's output, and number the people in it.
+    """Take the 3D poses or the 2D keypoints from the output of a user's pose model.
 
-    If the model ran in the tracker's bounding boxes, the people keep the tracker's numbers. This
-    step is separate from `run_pose_model`, so that selecting other frames or axes does not run the
-    model again.
+    Each detection is assigned to a person, numbered from 1. Detections that already have such
+    numbers from flowpose's tracker keep them. This step is separate from running the model, so that
+    the model need not run again if `header` or `axes` changes.
 
     Args:
         outputs: The model's raw detections under "pose", "keypoints" or both, from
             `run_pose_model`.
         kind: Which output to take: "pose" or "keypoints".
         header: The frames selected for processing.
-        axes: The axes of the poses, if the user has stated them: "camera", "crop" or "world".
+        axes: The coordinate axes of the poses: "camera", "crop" (a virtual camera that points at
+            the person) or "world". None keeps the axes stored in `outputs`.
 
     Returns:
-        The numbered people, without empty detections.
+        The detections with their person numbers. Empty detections are left out.
     """
     rows = replace(outputs[kind], axes=axes or outputs[kind].axes)
     if not rows.numbers.all():

@@ -60,8 +60,9 @@ def select_labelled_rows(people: People, recording: Recording, person_id: int) -
     """Find the tracker's detections that show one labelled person of a 3DPW sequence.
 
     A detection matches if it is near this person's labelled 2D joints, and nearer to them than to
-    any other labelled person. The decision is smoothed along each track by a majority vote over
-    about a second, so that single bad estimates are not excluded from the evaluation.
+    any other labelled person. The matches are then smoothed along each track by a majority vote
+    over about a second. Without this vote, single bad estimates would fail to match, and would
+    escape the evaluation.
 
     Args:
         people: The tracker's detections, with one row for each person in each frame.
