@@ -143,7 +143,7 @@ def refine_pose(
     settings = parse_part("refinement", refinement, PoseSettings)
     if "flow" in settings.model_fields_set:
         problem = f"{settings.flow} has no effect {'without' if flows is None else 'with'} flows"
-        check((settings.flow == "sparse") == (flows is None), "refinement.flow", problem)
+        check((settings.flow == "sparse") == (flows is None), "refinement.flow", problem, "omit it")
     dense = [] if flows is None else parse_flows(clip, flows)
     return refine_pose_stage(
         clip,
@@ -198,7 +198,8 @@ def adapt_flow(
         True
     """
     flow = parse_flow("crop_flow", crop_flow, network)
-    check(not flow.folder, "crop_flow", "a folder of flows cannot provide the flow of new crops")
+    problem = "a folder of flows cannot provide the flow of new crops"
+    check(not flow.folder, "crop_flow", problem, "use a flow estimator, such as dis or raft")
     clip.check_owns(pose)
     clip.video.check_unchanged()
     earlier = parse_flows(clip, flows)

@@ -142,8 +142,9 @@ class VideoPoses(dict[int, Person]):
         covers = frames[0] <= index[0] and index[-1] < frames[-1] + frames.step
         is_same = source.video.digest == self.video.digest
         problem = "the flows were computed with another value of rotate than the poses"
-        check(source.video.rotate == self.video.rotate, "flows", problem)
-        check(covers and is_same, "flows", "the flows do not cover the frames of these poses")
+        check(source.video.rotate == self.video.rotate, "flows", problem, "use the same value")
+        problem = "the flows do not cover the frames of these poses"
+        check(covers and is_same, "flows", problem, "call video_flow on the same video and frames")
         if not callable(results := source.results):
             stored: Flows = LazyStream(lambda t: results[t].flow, pairs)
         else:

@@ -46,7 +46,8 @@ class ImageFolder:
         self._rotate = rotate
         entries = frozenset(entry.name for entry in os.scandir(folder))
         self._files = _list_images(Path(folder), entries)
-        check(bool(self._files), folder, f"a folder without images ({', '.join(IMAGE_SUFFIXES)})")
+        problem = f"a folder without images ({', '.join(IMAGE_SUFFIXES)}) cannot be read as a video"
+        check(bool(self._files), folder, problem)
         self.size = rotate_image(_read_image(self._files[0]), rotate).shape[1::-1]
         names = tuple(path.name for path in self._files)
         with Image.open(self._files[0]) as first:
@@ -119,4 +120,4 @@ def _read_image(path: Path) -> RgbImage:
             return np.asarray(ImageOps.exif_transpose(image).convert("RGB"))
     except (OSError, SyntaxError, ValueError) as error:
         check_readable(path)
-        raise DecodingError(f"{path}: not a readable image ({error})") from error
+        raise DecodingError(f"{path}: not a readable image ({error}); replace it") from error

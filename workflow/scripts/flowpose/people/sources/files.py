@@ -53,7 +53,8 @@ def read_files(
         if people := results[call]:
             points = people.joints_3d if kind == "pose" else people.joints_2d
             problem = f"the file has no joints_{points.shape[2]}d, so it cannot give the {kind}"
-            check(is_finite(points).any() or not len(people.frames), people.source, problem)
+            remedy = f"set {kind} to a file with {points.shape[2]}D joints"
+            check(is_finite(points).any() or not len(people.frames), people.source, problem, remedy)
             found[kind] = people
     return found
 
@@ -117,7 +118,8 @@ def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
     """
     groups, video = read_groups(file, name), timeline.header.video
     check_row_count(str(file), groups[name].header.video.n_frames, video.n_frames)
-    check(groups[name].header.video.size == video.size, file, "made from a video of another size")
+    problem = "the file was made from a video of another size"
+    check(groups[name].header.video.size == video.size, file, problem, "use this video's own file")
     timeline.check_fingerprint(file, groups[name].header.video.fingerprint)
     return groups
 
