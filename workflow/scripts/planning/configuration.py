@@ -155,30 +155,33 @@ class Human36m(Model):
     """Folder of [Human3.6M](../docs/reproduce.md)'s videos."""
 
     labels_3d: FilePath = "data/h36m/data_3d_h36m.npz"
-    """VideoPose3D's 3D labels."""
+    """The 3D ground truth, in the npz format of the project VideoPose3D."""
 
     labels_2d: FilePath = "data/h36m/data_2d_h36m_gt.npz"
-    """VideoPose3D's 2D labels."""
+    """The 2D ground truth, in the npz format of the project VideoPose3D."""
 
     raw: dict[str, FilePath] = {}
-    """For each subject, the folder or `.tgz` of the original `D3_Positions`. If set, the 3D and 2D
-    label files are generated from these.
+    """For each subject, the folder or `.tgz` archive with Human3.6M's original ground truth,
+    `D3_Positions`. If this key is set, the 3D and 2D ground truth is generated from these files,
+    and `labels_3d` and `labels_2d` are not used.
     """
 
     joints_2d: Literal[17, 32] = 17
-    """Joints in the 2D labels made from `raw`: 17 or 32."""
+    """Number of joints in the 2D ground truth that is generated from `raw`: 17 or 32."""
 
     subjects: Annotated[list[Subject], Field(min_length=1)] = ["S9", "S11"]
     """Subjects to use."""
 
     actions: Annotated[list[Action], Field(min_length=1)] | None = None
-    """Actions to use; all by default. `Walking` selects every take, `Walking 1` one."""
+    """Actions to use; all by default. `Walking` selects every recording of that action, and
+    `Walking 1` selects a single recording.
+    """
 
     cameras: Annotated[list[Camera], Field(min_length=1)] = ["60457274"]
     """IDs of the cameras."""
 
     without_shifted: bool = False
-    """`true` leaves out three recordings of S9 whose labels are shifted."""
+    """`true` leaves out three recordings of the subject S9 whose ground truth is misplaced."""
 
     def locate_raw(self) -> dict[str, str]:
         """Find the folder or archive with Human3.6M's original 3D joint positions for each subject.
@@ -200,7 +203,7 @@ class ThreeDpw(Model):
     """`train`, `validation` or `test`."""
 
     videos: Annotated[list[Text], Field(min_length=1)] | None = None
-    """Videos to use, if not all, such as `[flat_guitar_01]`."""
+    """Videos to use, such as `[flat_guitar_01]`; by default, all videos of the split."""
 
 
 class SequenceSettings(VideoSettings):
@@ -215,9 +218,9 @@ class SequenceSettings(VideoSettings):
     """Named presets of [pose estimators](#estimators), for methods to select."""
 
     follow: PartName | None = None
-    """The estimator whose keypoints place the moving crop of `crop: person`, for all methods;
-    `mediapipe` by default. If this estimator is flowpose's own tracker, the sequence is also
-    trimmed to begin and end with the tracked person.
+    """With `crop: person`, the crop follows the keypoints of this estimator, so that all methods
+    get the same crop. The default is `mediapipe`. If the estimator uses flowpose's own tracker, as
+    `mediapipe` does, the frames before the person appears and after the person leaves are dropped.
     """
 
 
@@ -235,7 +238,7 @@ class SequenceEntry(SequenceSettings):
     """Ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)."""
 
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files")] | None = None
-    """Ground-truth optical flow, given like `truth`."""
+    """Ground-truth optical flow. Like `truth`, it names a format and the path of the data."""
 
     subject: Text | None = None
     """The subject's name, for tables and for `{subject}` in paths."""
@@ -268,38 +271,43 @@ class MethodEntry(Model):
     """
 
     algorithm: Names
-    """`guided`, `paper`, the controls `filter` and `drawn`, or `initial` (no refinement)."""
+    """`guided`, `paper`, `filter`, `drawn`, or `initial` (no refinement)."""
 
     estimator: Names | None = None
     """The preset that provides the initial pose and keypoints."""
 
     flow: Names | None = None
-    """The preset that estimates the initial flow; `paper` finetunes it."""
+    """The preset that estimates the initial flow. `paper` finetunes this preset's network."""
 
     crop_flow: Names | None = None
-    """The flow preset that `guided` runs on zoomed crops of the person; by default the same as
-    `flow`. `none` leaves the initial flow unchanged, and is the default for a folder of flows.
+    """The flow preset with which `guided` estimates the flow again, on enlarged crops of the
+    person. The default is the preset in `flow`. `none` skips this step, so the initial flow stays
+    unchanged. If the initial flow is read from a folder of files, the default is `none`.
     """
 
     finetuning: Names | None = None
-    """The preset for `paper`'s training; `none` skips it."""
+    """The preset with which `paper` trains the flow network. `none` skips the training."""
 
     refinement: Names | None = None
     """The preset with the settings of the pose refinement."""
 
     cycles: Counts | None = None
-    """How often the pose and the flow improve each other in turn. The last of several cycles of
-    `paper` changes only the flow. A method that leaves the flow unchanged has one cycle.
+    """The number of cycles. A cycle updates the flow once and the pose once. With two or more
+    cycles, `paper` skips the last update of the pose, as the paper does: `cycles: 2` updates the
+    flow, the pose, and the flow again. With `finetuning: none` or `crop_flow: none`, the flow never
+    changes, so only one cycle is run.
     """
 
     name: Text | None = None
-    """The method's name in the table; by default, that of the algorithm. If several rows have the
-    same name, the presets in which they differ are appended.
+    """The method's name in the table of errors; by default, the algorithm's name. If several rows
+    have the same name, each gets the names of its differing presets as a suffix, as in "guided,
+    dis" and "guided, raft".
     """
 
     compared_with: Text | None = None
-    """The name of the baseline row for the paired differences; by default, the method's initial
-    estimate. A name that several rows share selects the one row with this method's estimator.
+    """The name of the row with which this method's errors are compared. By default, a method is
+    compared with its initial estimate. If several rows have the given name, the row with the same
+    estimator as this method is used.
     """
 
 
@@ -319,8 +327,9 @@ class Config(SequenceSettings):
 
     # The path of a table is replaced by the table's sequences before the validation.
     sequences: dict[SequenceName, SequenceEntry] = {}
-    """The name and [keys](#keys-of-a-sequence) of each sequence (one person in one video), or the
-    path of a table of them. With `videos`, this adds keys to single videos of that folder.
+    """The sequences by name, each with [its own keys](#keys-of-a-sequence), or the path of a table
+    that lists them. A sequence is one person in one video. If `videos` is set too, an entry adds
+    settings to the video of that name.
     """
 
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview", is_for_all=True)] | None = None
@@ -352,8 +361,9 @@ class Config(SequenceSettings):
     """The [methods](#methods) to run, as rows of the results table."""
 
     show: Text | None = None
-    """The name of the method whose page and exports go directly into each sequence's folder. The
-    default is the last method without `compared_with`.
+    """The name of the method whose web page and exported files go directly into each sequence's
+    folder. Each method also has a subfolder under `methods/`. The default is the last listed method
+    that has no key `compared_with`.
     """
 
     device: Literal["auto", "cpu", "cuda"] = "auto"
@@ -379,12 +389,14 @@ class Config(SequenceSettings):
     """[Files to download](#downloads)."""
 
     extract: dict[str, Any] | None = None
-    """Settings of the rule `extract`, which processes [a whole data
-    set](../docs/data-set.md#on-a-cluster).
+    """Settings of the Snakemake rule `extract`, which computes poses and flow for [a whole data
+    set](../docs/data-set.md#on-a-cluster) instead of comparing methods.
     """
 
     custom: dict[str, Any] = {}
-    """Any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own)."""
+    """Keys of your choice, for [Snakemake rules that you
+    add](../workflow/rules/README.md#a-rule-of-your-own).
+    """
 
     human36m: Human36m | None = None
     threedpw: ThreeDpw | None = None

@@ -184,18 +184,21 @@ class EstimateSettings(Model):
     """
 
     pose: Annotated[dict[str, Any], SourceOf("pose")] | None = None
-    """The 3D pose: [a model](../docs/own-model.md), or a file in one of [these
+    """The source of the 3D pose: [your own model](../docs/own-model.md), or a file in one of [these
     formats](../docs/own-estimates.md#formats). Paths may have
     [placeholders](#estimates-of-many-sequences), such as `{sequence}`.
     """
 
     keypoints: Annotated[dict[str, Any], SourceOf("keypoints")] | None = None
-    """The 2D keypoints, given like `pose`. MediaPipe provides whichever is `null`."""
+    """The source of the 2D keypoints: a model or a file, as for `pose`. If `pose` or `keypoints` is
+    `null`, MediaPipe provides that part.
+    """
 
     error_mm: PoseError | None = None
-    """The [typical MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose in mm. The
-    smaller the error, the less the guided method changes another tool's pose. The default is 60, or
-    110 for MediaPipe's pose and for a pose lifted from keypoints alone.
+    """The estimator's [typical error](../docs/own-estimates.md#the-error-of-your-pose) in mm, as
+    the mean per-joint position error (MPJPE). The smaller the value, the less the guided method
+    changes the pose. The default is 60 for another tool's 3D pose. It is 110 for MediaPipe's pose,
+    and for a pose that flowpose predicts from 2D keypoints alone.
     """
 
     @model_validator(mode="before")

@@ -34,9 +34,10 @@ class FlowSettings(Model):
     """
 
     model: FlowModel = "raft_large"
-    """The flow estimator: `raft_large`, `raft_small`, or `dis` (dense inverse search, much faster
-    and nearly as good for the pose). For [other sources](../docs/own-network.md), write
-    `ptlflow:MODEL`, `FILE.py:FUNCTION` or `folder:PATH`.
+    """The flow estimator: `raft_large`, `raft_small`, or `dis`. `dis` is dense inverse search,
+    which is much faster than RAFT, and gives nearly as good a refined pose. For [other
+    sources](../docs/own-network.md), write `ptlflow:MODEL` (a network of the library ptlflow),
+    `FILE.py:FUNCTION` (your own network) or `folder:PATH` (saved flow files).
     """
 
     weights: FilePath | None = f"{DOWNLOADS}/raft-sintel/raft-sintel.pth"
@@ -55,33 +56,37 @@ class FlowSettings(Model):
     """
 
     inference: Mode = "fast"
-    """The [mode](../docs/paper.md#the-fast-finetuning) of inference. `exact` runs the network as
-    the paper's authors do, and saves the flow near the person without rounding. With `fast`, RAFT
-    stops iterating once the flow has converged.
+    """How the network is run, in the [fast or the exact
+    mode](../docs/paper.md#the-fast-finetuning). `exact` runs the network as the paper's authors do,
+    and saves the flow near the person without rounding. With `fast`, RAFT stops iterating once the
+    flow has converged.
     """
 
     precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = "auto"
-    """The network's number format: `float32`, `tf32`, or for RAFT also `bfloat16` or `int8`. `tf32`
-    is [faster on a GPU](../docs/cluster.md#gpus), and means float32 on a CPU. `auto` is bfloat16 in
-    the fast mode if the hardware supports it, and otherwise float32. On a CPU,
-    [`int8`](../docs/method.md#raft-in-int8) applies to the pretrained network and to the frozen
-    encoders of a fast finetuning; everything else runs as with `auto`.
+    """The network's number format: `auto`, `float32`, `tf32`, or for RAFT also `bfloat16` or
+    `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
+    float32. `tf32` is [faster than float32 on a GPU](../docs/cluster.md#gpus), and means float32 on
+    a CPU. [`int8`](../docs/method.md#raft-in-int8) applies only on a CPU, and only to the
+    pretrained network and to the encoders that a fast finetuning does not train. Everything else
+    runs as with `auto`.
     """
 
     crop_area_px: Count | None = None
-    """Only for the guided method's `crop_flow`: the number of pixels to which [the person's
-    crop](../docs/method.md#adapting-the-flow) is zoomed; more take longer. `null` is the area of a
-    cropped frame, or 36 % of a whole one, but at most 110,000.
+    """Only for the guided method's `crop_flow`: the area in pixels to which [the crop around the
+    person](../docs/method.md#adapting-the-flow) is scaled. A larger area takes longer. By default,
+    the area is 36 % of a processed frame, or 100 % if the key `crop` has already cropped the
+    frames. The default never exceeds 110,000.
     """
 
     use_pose_motion: bool = True
-    """Only for the guided method's `crop_flow`: `false` is a control experiment, in which the pose
-    only locates the person, and the motion of its joints is not used.
+    """Only for the guided method's `crop_flow`: whether the motion of the joints guides the flow.
+    `false` is a control experiment, in which the pose only locates the person.
     """
 
     fusion: Literal["full", "preview"] = "full"
-    """Only for the guided method's `crop_flow`: `preview` is faster than `full`, as it skips the
-    rounds of [merging candidate flows](../docs/fusion.md) whose gain is hardly visible.
+    """Only for the guided method's `crop_flow`, which [merges several candidate
+    flows](../docs/fusion.md) in rounds. `full` runs all rounds. `preview` is faster, because it
+    skips the rounds that make hardly any visible difference.
     """
 
     @model_validator(mode="before")
@@ -189,7 +194,9 @@ class FinetuningSettings(Model):
     """
 
     epochs: Count = 3
-    """Passes over all frame pairs, with a step per pair; 8 in exact mode."""
+    """Number of passes over all pairs of consecutive frames, with one optimiser step for each pair.
+    In exact mode, the default is 8.
+    """
 
     max_steps: Index | None = 160
     """Maximum number of optimiser steps, however long the video is. `null` means no limit, and is
@@ -197,14 +204,15 @@ class FinetuningSettings(Model):
     """
 
     learning_rate: Positive | None = None
-    """Adam's peak learning rate. `null` means `2.5e-4` for RAFT, of which only some layers are
-    trained, and `6e-5` for other networks. In exact mode, the rate is a constant `1e-5`.
+    """The peak learning rate of the optimiser Adam. In fast mode, the default is `2.5e-4` for RAFT,
+    of which only some layers are trained, and `6e-5` for other networks. In exact mode, the rate is
+    constant, and its default is `1e-5`.
     """
 
     batch_norm: Literal["frozen", "train"] = "frozen"
-    """`frozen` keeps BatchNorm's pretrained statistics. `train`, the default in exact mode, uses
-    those of each single image, which [can raise the
-    error](../docs/paper.md#against-the-exact-mode).
+    """The statistics that the BatchNorm layers use in training. `frozen` keeps the pretrained
+    statistics. `train` computes them from each single image, which [can raise the
+    error](../docs/paper.md#against-the-exact-mode). In exact mode, the default is `train`.
     """
 
     loss: Literal["smooth_l1", "l1", "l2"] = "smooth_l1"

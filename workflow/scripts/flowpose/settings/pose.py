@@ -26,9 +26,9 @@ class EnergySettings(Model):
     """
 
     sigma_prior_m: Positive = 0.05
-    """Expected distance in m of a joint from the initial estimate, at the default `error_mm`. Each
-    sigma divides one term of [the energy](../docs/method.md#refining-the-pose), so a smaller sigma
-    makes that term stronger. Speeds are in m per 0.1 s.
+    """Expected distance in m of a joint from its initial estimate. Like every sigma, it divides one
+    term of [the energy](../docs/method.md#refining-the-pose). If the estimator's `error_mm` differs
+    from its default, this sigma is scaled in proportion.
     """
 
     sigma_keypoint_m: Positive = 0.03
@@ -38,7 +38,9 @@ class EnergySettings(Model):
     """Expected gap between a joint's 2D motion and the flow."""
 
     sigma_flow_per_speed: Positive = 0.2
-    """Fraction of a joint's speed added to `sigma_flow_m`, as fast flow is less accurate."""
+    """This fraction of a joint's speed is added to `sigma_flow_m`, because the flow of a fast joint
+    is less accurate.
+    """
 
     sigma_bone_m: Positive = 0.01
     """Expected rate of change of a bone's length."""
@@ -47,27 +49,32 @@ class EnergySettings(Model):
     """Expected rate of change of the hip-shoulder distance, as the back can bend."""
 
     sigma_contact_m: Positive = 0.02
-    """Expected speed of an ankle during ground contact."""
+    """Expected speed of an ankle while its foot touches the ground briefly."""
 
     sigma_stance_m: Positive = 0.004
-    """Expected ankle speed in a ground contact of 0.5 s."""
+    """Expected speed of an ankle whose foot stays on the ground for about 0.5 s or longer."""
 
     sigma_acceleration_m: Positive = 0.05
     """Expected acceleration of a slow joint relative to the root, in m per (0.1 s)²."""
 
     sigma_acceleration_per_speed: Positive = 0.3
-    """Fraction of a joint's speed that is added to `sigma_acceleration_m`."""
+    """This fraction of a joint's speed is added to `sigma_acceleration_m`, so that a fast joint is
+    smoothed less.
+    """
 
     sigma_root_xy_m: Positive = 0.1
     """Expected root acceleration parallel to the image plane."""
 
     sigma_root_z_m: Positive = 0.004
     """Expected root acceleration in depth. The default is small, because errors in the person's
-    scale look like motion in depth. In a jump, it rises up to `sigma_root_xy_m`.
+    apparent size look like motion in depth. Where the root really accelerates, as in a jump, this
+    sigma is raised automatically, at most to `sigma_root_xy_m`.
     """
 
     sigma_rotation_deg: Positive = 24.0
-    """Expected error of the initial pose's global orientation, at an `error_mm` of 60."""
+    """Expected error in degrees of the whole body's orientation in the initial pose. The value
+    holds for an estimator whose `error_mm` is 60, and grows with `error_mm`.
+    """
 
 
 class PoseSettings(EnergySettings):
@@ -78,20 +85,25 @@ class PoseSettings(EnergySettings):
     """
 
     flow: Literal["dense", "sparse"] = "dense"
-    """The flow against which the first cycle refines the pose: `dense` is the method's initial
-    flow; `sparse` is computed only at the keypoints, so that the pose needs no dense flow.
+    """The flow to which the first cycle fits the pose. `dense` is the method's initial flow, which
+    covers every pixel. `sparse` is a flow that is computed only at the keypoints, so the pose can
+    be refined without computing the dense flow.
     """
 
     network: Annotated[bool | FilePath, expects("true, false, or the path of weights")] = True
     """Whether flowpose's [2D-to-3D lifting network](../docs/lifter.md) corrects the depth of the
-    joints. The path of a file runs that network with other weights.
+    joints. To run that network with other weights, give the path of their file instead of `true`.
     """
 
     repair: bool = True
-    """Whether left/right swaps, lost limbs and outliers are repaired."""
+    """Whether to repair wrong keypoints: left/right swaps, limbs that the detector has lost, and
+    outliers.
+    """
 
     follow_flow: bool = True
-    """`false` uses the flow only for `repair` and foot contacts."""
+    """Whether the joints' motion is fitted to the flow. With `false`, the flow serves only to
+    repair keypoints and to detect when a foot is on the ground.
+    """
 
 
 class FilterSettings(Model):
@@ -112,7 +124,7 @@ class PaperWeights(Model):
     """
 
     prior: NonNegative = 400.0
-    """Weight of staying near the initial pose in [the paper's
+    """Weight of the distance from the initial pose, in [the paper's
     energy](../docs/paper.md#5-pose-optimisation).
     """
 

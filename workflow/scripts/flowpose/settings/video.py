@@ -58,17 +58,21 @@ class FrameSettings(Model):
     """
 
     first: Index = 1
-    """Index of the first frame to process, counted from 0 at `start`."""
+    """Index of the first frame to process. Index 0 is the video's first frame, or the frame at the
+    time `start` if that key is set.
+    """
 
     step: Count | None = None
-    """Process every n-th frame; 5 unless `rate` is set."""
+    """Process every n-th frame. The default is 5, unless `rate` is set."""
 
     rate: Positive | None = None
-    """Frames to process per second, roughly; replaces `step`."""
+    """Roughly how many frames to process from each second of video. Set either this key or `step`.
+    """
 
     count: Annotated[int, Field(ge=3), expects("an integer of at least 3")] | None = None
-    """Maximum number of frames to process. With this limit, `person: largest` selects the largest
-    person at the start of the video, if MediaPipe finds a person there.
+    """Maximum number of frames to process. If this key is set, `person: largest` chooses among the
+    people at the start of the video. The rest of the video is searched only if nobody is found
+    reliably at the start.
     """
 
     start: NonNegative | None = None
@@ -81,7 +85,9 @@ class FrameSettings(Model):
     """Width in px to which the cropped frames are scaled."""
 
     max_side: Side | None = None
-    """Scale the cropped frames down to this longer side in px; replaces `width`."""
+    """Maximum length in px of the longer side of the cropped frames; larger frames are scaled down.
+    Set either this key or `width`.
+    """
 
     jpeg: bool = False
     """`true` compresses a video file's scaled frames as JPEG, as the paper's authors do."""
@@ -105,8 +111,9 @@ class VideoSettings(Model):
     """
 
     fps: Positive | None = None
-    """True frame rate of the recording in Hz, for a folder of images or a slow-motion video. The
-    times and the rate in `frames` then refer to real time.
+    """True frame rate of the recording in Hz, for a folder of images or a slow-motion video.
+    `frames.start`, `frames.end` and `frames.rate` then refer to real time, and not to the time of
+    playback.
     """
 
     rotate: Rotation = 0
@@ -115,8 +122,9 @@ class VideoSettings(Model):
     """
 
     focal_length: FocalLength | None = None
-    """Focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm equivalent).
-    By default, the file's metadata is used, or 0.85 times the longer side.
+    """Focal length with its unit, such as `1500 px` (in pixels of the original video) or `26 mm`
+    (35 mm equivalent). By default, the focal length is read from the video's metadata. Without such
+    metadata, it is taken to be 0.85 times the image's longer side.
     """
 
     intrinsics: Intrinsics | None = None
@@ -125,7 +133,9 @@ class VideoSettings(Model):
     """
 
     height: Height | None = None
-    """The person's height in m; the guided method scales the joints and trajectory to it."""
+    """The person's height in m. The guided method scales the 3D pose and the person's path through
+    space to match this height.
+    """
 
     crop: CropField | None = None
     """The region to process: `[x, y, width, height]` in px of the original video, `person` for a
@@ -133,24 +143,27 @@ class VideoSettings(Model):
     """
 
     person: PersonField = "largest"
-    """The person to process: a number from `people.png`, or `largest` for the one who is largest,
-    most central and moves most. People in another tool's keypoints are numbered by the same
-    ranking.
+    """The person to process: `largest`, or a person's number. flowpose numbers the people by how
+    large and central they are and how much they move, and `largest` is the first of them. The image
+    `people.png` in the results shows the numbers. People in another tool's files are numbered by
+    the same rules.
     """
 
     detector: DetectorField = "mediapipe"
-    """The [person detector](../docs/detectors.md) of flowpose's tracker: `mediapipe`, your own
-    function such as `my.py:build`, or the name of a model on Hugging Face.
+    """The [person detector](../docs/detectors.md) with which flowpose finds the people to track:
+    `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging Face.
     """
 
     landmarks: FilePath | None = None
-    """The file of [another landmark network](../docs/detectors.md#the-landmark-network) of
-    MediaPipe, such as `pose_landmark_heavy.tflite`.
+    """The file of [another landmark network](../docs/detectors.md#the-landmark-network), such as
+    `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints of a
+    detected person.
     """
 
     cuts: Cuts = "auto"
-    """The first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted from
-    0. `auto` detects the cuts, and `[]` treats the video as one continuous shot.
+    """A list of the frames at which an edited video cuts to a new
+    [shot](../docs/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]` treats the
+    video as one continuous shot.
     """
 
     frames: FrameSettings = Field(default_factory=FrameSettings)
