@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from flowpose._utils.messages import name_some
 from flowpose.arrays import File, Indices
 from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
@@ -178,9 +179,10 @@ def _parse_numbers(names: Sequence[str], source: File) -> Indices:
     """
     matches = [re.search(r"\d+$", name) for name in names]
     numbers = np.array([int(match[0]) for match in matches if match], int)
-    problem = f"file names must end in a frame number, found {names[0]}"
+    unnumbered = [name for name, match in zip(names, matches, strict=True) if not match]
+    problem = f"file names must end in a frame number, found {name_some(unnumbered)}"
     remedy = "if the video is a folder of images, the names may instead be those of the images"
-    check(len(numbers) == len(names), source, problem, remedy)
+    check(not unnumbered, source, problem, remedy)
     are_unique = len(set(numbers)) == len(names)
     problem = "several file names end in the same frame number"
     check(are_unique, source, problem, "are videos mixed up?")
