@@ -14,8 +14,10 @@ from textured_man import JOINTS, draw_frames, project
 from video_files import write_video
 
 import flowpose
+from flowpose._utils.loading import keep_networks
 from flowpose.api.arrays import parse_frames
 from flowpose.api.flows import FlowPair
+from flowpose.api.networks import load_estimator
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.geometry.vectors import norm
@@ -241,3 +243,13 @@ def test_a_preview_keeps_a_noisy_wall_still_and_finds_a_thing_that_moves(rng):
     # If the camera moves, the whole image is fused.
     moving = tuple(pan(2)), FusionNetwork()
     np.testing.assert_array_equal(preview_image(*moving), fuse_image(*moving))
+
+
+def test_a_worker_shares_one_estimator_between_the_flow_and_its_preview():
+    preview = DIS.model_copy(update={"crop_area_px": 20_000, "fusion": "preview"})
+    keep_networks("a worker")
+    try:
+        with load_estimator(DIS, None, "cpu") as one, load_estimator(preview, None, "cpu") as other:
+            assert one is other
+    finally:
+        keep_networks(None)

@@ -1,5 +1,6 @@
 """The key `detector`, and what a box that persists is good for."""
 
+from contextlib import nullcontext
 from unittest.mock import Mock
 
 import cv2
@@ -143,3 +144,17 @@ def test_a_name_of_no_detector_gets_one_line(name):
     message = f"^detector: {name}: .{{10,300}}facebook/detr-resnet-50.{{0,30}}$"
     with pytest.raises(InputError, match=message), open_detector(name, "cpu"):
         pass
+
+
+def test_a_detector_is_built_once_although_a_count_of_frames_needs_two_searches(monkeypatch):
+    built = []
+
+    def open_counted(*_):
+        built.append(lambda image: [])
+        return nullcontext(built[-1])
+
+    monkeypatch.setattr("flowpose.people.sources.tracker.open_detector", open_counted)
+    video = ImageArray(list(np.zeros((40, 64, 64, 3), np.uint8)), 10.0)
+    settings = VideoSettings.parse({"frames": {"count": 3}})
+    people = find_people(video, FakeMediaPipe(), settings, allow_nobody=True)
+    assert len(people.searched) > 33 and len(built) == 1

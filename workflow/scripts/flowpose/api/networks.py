@@ -88,9 +88,9 @@ def load_estimator(
     weights = _choose_weights(flow, network)
     threads = count_cores() if is_lazy else count_threads()
     opening = open_estimator(flow, weights, device, threads, _get_cache(flow, frames), is_lazy)
-    # The preview flow for the web page differs only in the size of its crops, so it can share the
-    # loaded network.
-    return open_once(flow.model_dump_json(exclude={"crop_area_px"}), opening)
+    # The preview flow for the web page differs only in settings that the network does not read, so
+    # it can share the loaded network.
+    return open_once(flow.model_dump_json(exclude={"crop_area_px", "fusion"}), opening)
 
 
 def locate_file(path: str) -> File:

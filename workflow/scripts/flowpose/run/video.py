@@ -61,6 +61,7 @@ from flowpose.run.clip_folder import (
 from flowpose.run.inputs import MADE_FROM, Digest, Task, list_results
 from flowpose.run.plan import VERSION, Plan, read_version
 from flowpose.settings import ExtractionSettings, VideoSettings
+from flowpose.tracking.detectors import open_detector
 from flowpose.tracking.shot_tracking import join_tracks
 from flowpose.types.people import People
 from flowpose.viz.overview import draw_people
@@ -291,10 +292,11 @@ class Extraction:
         networks, plan = load_mediapipe(settings.landmarks), plan_tracking(video, settings)
         files = {shot: folder / f"{shot.start}.h5" for shot in plan.shots}
         missing = plan._replace(shots=[shot for shot in files if not files[shot].exists()])
-        device, bar = self._keys.device, make_progress_bar("Tracking")
-        tracked = track_shots(video, networks, missing, settings, device=device, progress=bar)
-        with closing(tracked):
-            for people in tracked:
+        bar = make_progress_bar("Tracking")
+        with open_detector(settings.detector, self._keys.device) as detector:
+            for people in track_shots(
+                video, networks, detector, missing, settings.fps, progress=bar
+            ):
                 self._video.check_unchanged(people.searched)
                 self._check_unchanged()
                 write_people(files[people.searched], {"tracks": people}, _NO_PROVENANCE)

@@ -2,7 +2,7 @@
 
 import logging
 from collections import deque
-from collections.abc import Generator
+from collections.abc import Iterator
 from itertools import islice, pairwise
 from pathlib import Path
 from typing import NamedTuple
@@ -22,7 +22,7 @@ from flowpose.io.video.frame_selection import (
 )
 from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import VideoSettings
-from flowpose.tracking.detectors import open_detector
+from flowpose.tracking.detectors import Detector, open_detector
 from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.tracking.shot_tracking import join_tracks, track_shot
 from flowpose.types.people import People
@@ -90,18 +90,18 @@ def find_people(
     if settings.detector != "mediapipe" and isinstance(video, str | Path):
         video = Path(video).absolute()
 
-    def search(max_frames: int | None) -> People:
+    def search(detector: Detector | None, max_frames: int | None) -> People:
         plan = plan_tracking(video, settings, max_frames=max_frames, progress=progress)
-        shots = list(track_shots(video, networks, plan, settings, device=device, progress=progress))
+        shots = list(track_shots(video, networks, detector, plan, settings.fps, progress=progress))
         return join_tracks(shots, plan.header, plan.used, networks.name, str(video))
 
-    with sum_up_warnings():
+    with open_detector(settings.detector, device) as detector, sum_up_warnings():
         people, count = None, settings.frames.count or 0
         if count and settings.person == "largest":
-            people = search(count + _MARGIN_FRAMES)
+            people = search(detector, count + _MARGIN_FRAMES)
         # Frames are counted from where the main person enters, which may be later.
         if people is None or 1 in people.doubts or (people.numbers == 1).sum() < count:
-            people = search(None)
+            people = search(detector, None)
         log_people(people)
     remedy = "try another value of the key detector, or set crop"
     remedy = _REMEDY_FOR_NOBODY if settings.detector == "mediapipe" else remedy
@@ -155,38 +155,38 @@ def plan_tracking(
 def track_shots(
     video: VideoInput,
     networks: MediaPipe,
+    detector: Detector | None,
     plan: TrackingPlan,
-    settings: VideoSettings,
+    fps: float | None,
     *,
-    device: str = "cpu",
     progress: Progress = iter,
-) -> Generator[People, None, None]:
+) -> Iterator[People]:
     """Track the people in a video, one shot (the part between two cuts) at a time.
 
     Args:
         video: A video file, or a folder of images.
         networks: MediaPipe's person detector and landmark network.
+        detector: A function from an image to the bounding boxes of its people, which replaces
+            MediaPipe's person detector. With None, MediaPipe's detector is used.
         plan: The frames of each shot and the image region to search, from `plan_tracking`.
-        settings: The video settings, of which `fps` and `detector` are used.
-        device: Where a person detector other than MediaPipe's runs: "cpu", "cuda" or "auto".
+        fps: The frame rate in Hz, or None for the rate that the video file states.
         progress: Shows one progress bar for the frames of all shots.
 
     Yields:
         The people of one shot. `join_tracks` combines the people of all shots.
 
     Raises:
-        InputError: The video is damaged, or the detector cannot be loaded.
+        InputError: The video is damaged, or the detector returns invalid boxes.
     """
     _log.info(networks.name)
-    with open_detector(settings.detector, device) as detector:
-        bar = iter(progress(range(sum(map(len, plan.shots)))))
-        for shot in plan.shots:
-            ticks = islice(bar, len(shot))
-            yield track_shot(
-                video, networks, shot, plan.region, detector=detector, fps=settings.fps, ticks=ticks
-            )
-        # The bar closes only when its iterator is exhausted.
-        deque(bar, maxlen=0)
+    bar = iter(progress(range(sum(map(len, plan.shots)))))
+    for shot in plan.shots:
+        ticks = islice(bar, len(shot))
+        yield track_shot(
+            video, networks, shot, plan.region, detector=detector, fps=fps, ticks=ticks
+        )
+    # The bar closes only when its iterator is exhausted.
+    deque(bar, maxlen=0)
 
 
 def _split_frames(bounds: list[int], step: int) -> list[range]:
