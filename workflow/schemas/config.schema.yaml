@@ -428,7 +428,8 @@ $defs:
             type: object
           - type: 'null'
           default: null
-          description: 'The 3D pose: [a model](../docs/own-model.md), or a file in one of [these
+          description: 'The source of the 3D pose: [your own model](../docs/own-model.md), or a file in
+            one of [these
 
             formats](../docs/own-estimates.md#formats). Paths may have
 
@@ -878,7 +879,10 @@ $defs:
             type: object
           - type: 'null'
           default: null
-          description: The 2D keypoints, given like `pose`. MediaPipe provides whichever is `null`.
+          description: 'The source of the 2D keypoints: a model or a file, as for `pose`. If `pose` or
+            `keypoints` is
+
+            `null`, MediaPipe provides that part.'
         error_mm:
           anyOf:
           - maximum: 500
@@ -886,13 +890,15 @@ $defs:
             type: number
           - type: 'null'
           default: null
-          description: 'The [typical MPJPE](../docs/own-estimates.md#the-error-of-your-pose) of the pose
-            in mm. The
+          description: 'The estimator''s [typical error](../docs/own-estimates.md#the-error-of-your-pose)
+            in mm, as
 
-            smaller the error, the less the guided method changes another tool''s pose. The default is
-            60, or
+            the mean per-joint position error (MPJPE). The smaller the value, the less the guided method
 
-            110 for MediaPipe''s pose and for a pose lifted from keypoints alone.'
+            changes the pose. The default is 60 for another tool''s 3D pose. It is 110 for MediaPipe''s
+            pose,
+
+            and for a pose that flowpose predicts from 2D keypoints alone.'
       type: object
     - required:
       - file
@@ -922,7 +928,10 @@ $defs:
         type: string
       epochs:
         default: 3
-        description: Passes over all frame pairs, with a step per pair; 8 in exact mode.
+        description: 'Number of passes over all pairs of consecutive frames, with one optimiser step for
+          each pair.
+
+          In exact mode, the default is 8.'
         minimum: 1
         type: integer
       max_steps:
@@ -941,18 +950,20 @@ $defs:
           type: number
         - type: 'null'
         default: null
-        description: 'Adam''s peak learning rate. `null` means `2.5e-4` for RAFT, of which only some layers
-          are
+        description: 'The peak learning rate of the optimiser Adam. In fast mode, the default is `2.5e-4`
+          for RAFT,
 
-          trained, and `6e-5` for other networks. In exact mode, the rate is a constant `1e-5`.'
+          of which only some layers are trained, and `6e-5` for other networks. In exact mode, the rate
+          is
+
+          constant, and its default is `1e-5`.'
       batch_norm:
         default: frozen
-        description: '`frozen` keeps BatchNorm''s pretrained statistics. `train`, the default in exact
-          mode, uses
+        description: 'The statistics that the BatchNorm layers use in training. `frozen` keeps the pretrained
 
-          those of each single image, which [can raise the
+          statistics. `train` computes them from each single image, which [can raise the
 
-          error](../docs/paper.md#against-the-exact-mode).'
+          error](../docs/paper.md#against-the-exact-mode). In exact mode, the default is `train`.'
         enum:
         - frozen
         - train
@@ -987,12 +998,14 @@ $defs:
     properties:
       model:
         default: raft_large
-        description: 'The flow estimator: `raft_large`, `raft_small`, or `dis` (dense inverse search,
-          much faster
+        description: 'The flow estimator: `raft_large`, `raft_small`, or `dis`. `dis` is dense inverse
+          search,
 
-          and nearly as good for the pose). For [other sources](../docs/own-network.md), write
+          which is much faster than RAFT, and gives nearly as good a refined pose. For [other
 
-          `ptlflow:MODEL`, `FILE.py:FUNCTION` or `folder:PATH`.'
+          sources](../docs/own-network.md), write `ptlflow:MODEL` (a network of the library ptlflow),
+
+          `FILE.py:FUNCTION` (your own network) or `folder:PATH` (saved flow files).'
         pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
         type: string
       weights:
@@ -1027,29 +1040,34 @@ $defs:
           default unless this key is set.'
       inference:
         default: fast
-        description: 'The [mode](../docs/paper.md#the-fast-finetuning) of inference. `exact` runs the
-          network as
+        description: 'How the network is run, in the [fast or the exact
 
-          the paper''s authors do, and saves the flow near the person without rounding. With `fast`, RAFT
+          mode](../docs/paper.md#the-fast-finetuning). `exact` runs the network as the paper''s authors
+          do,
 
-          stops iterating once the flow has converged.'
+          and saves the flow near the person without rounding. With `fast`, RAFT stops iterating once
+          the
+
+          flow has converged.'
         enum:
         - fast
         - exact
         type: string
       precision:
         default: auto
-        description: 'The network''s number format: `float32`, `tf32`, or for RAFT also `bfloat16` or
-          `int8`. `tf32`
+        description: 'The network''s number format: `auto`, `float32`, `tf32`, or for RAFT also `bfloat16`
+          or
 
-          is [faster on a GPU](../docs/cluster.md#gpus), and means float32 on a CPU. `auto` is bfloat16
-          in
+          `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
 
-          the fast mode if the hardware supports it, and otherwise float32. On a CPU,
+          float32. `tf32` is [faster than float32 on a GPU](../docs/cluster.md#gpus), and means float32
+          on
 
-          [`int8`](../docs/method.md#raft-in-int8) applies to the pretrained network and to the frozen
+          a CPU. [`int8`](../docs/method.md#raft-in-int8) applies only on a CPU, and only to the
 
-          encoders of a fast finetuning; everything else runs as with `auto`.'
+          pretrained network and to the encoders that a fast finetuning does not train. Everything else
+
+          runs as with `auto`.'
         enum:
         - auto
         - float32
@@ -1063,25 +1081,28 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: 'Only for the guided method''s `crop_flow`: the number of pixels to which [the person''s
+        description: 'Only for the guided method''s `crop_flow`: the area in pixels to which [the crop
+          around the
 
-          crop](../docs/method.md#adapting-the-flow) is zoomed; more take longer. `null` is the area of
-          a
+          person](../docs/method.md#adapting-the-flow) is scaled. A larger area takes longer. By default,
 
-          cropped frame, or 36 % of a whole one, but at most 110,000.'
+          the area is 36 % of a processed frame, or 100 % if the key `crop` has already cropped the
+
+          frames. The default never exceeds 110,000.'
       use_pose_motion:
         default: true
-        description: 'Only for the guided method''s `crop_flow`: `false` is a control experiment, in which
-          the pose
+        description: 'Only for the guided method''s `crop_flow`: whether the motion of the joints guides
+          the flow.
 
-          only locates the person, and the motion of its joints is not used.'
+          `false` is a control experiment, in which the pose only locates the person.'
         type: boolean
       fusion:
         default: full
-        description: 'Only for the guided method''s `crop_flow`: `preview` is faster than `full`, as it
-          skips the
+        description: 'Only for the guided method''s `crop_flow`, which [merges several candidate
 
-          rounds of [merging candidate flows](../docs/fusion.md) whose gain is hardly visible.'
+          flows](../docs/fusion.md) in rounds. `full` runs all rounds. `preview` is faster, because it
+
+          skips the rounds that make hardly any visible difference.'
         enum:
         - full
         - preview
@@ -1099,7 +1120,10 @@ $defs:
     properties:
       first:
         default: 1
-        description: Index of the first frame to process, counted from 0 at `start`.
+        description: 'Index of the first frame to process. Index 0 is the video''s first frame, or the
+          frame at the
+
+          time `start` if that key is set.'
         minimum: 0
         type: integer
       step:
@@ -1108,24 +1132,27 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: Process every n-th frame; 5 unless `rate` is set.
+        description: Process every n-th frame. The default is 5, unless `rate` is set.
       rate:
         anyOf:
         - exclusiveMinimum: 0
           type: number
         - type: 'null'
         default: null
-        description: Frames to process per second, roughly; replaces `step`.
+        description: "Roughly how many frames to process from each second of video. Set either this key\
+          \ or `step`.\n    "
       count:
         anyOf:
         - minimum: 3
           type: integer
         - type: 'null'
         default: null
-        description: 'Maximum number of frames to process. With this limit, `person: largest` selects
-          the largest
+        description: 'Maximum number of frames to process. If this key is set, `person: largest` chooses
+          among the
 
-          person at the start of the video, if MediaPipe finds a person there.'
+          people at the start of the video. The rest of the video is searched only if nobody is found
+
+          reliably at the start.'
       start:
         anyOf:
         - minimum: 0
@@ -1153,7 +1180,10 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: Scale the cropped frames down to this longer side in px; replaces `width`.
+        description: 'Maximum length in px of the longer side of the cropped frames; larger frames are
+          scaled down.
+
+          Set either this key or `width`.'
       jpeg:
         default: false
         description: '`true` compresses a video file''s scaled frames as JPEG, as the paper''s authors
@@ -1171,12 +1201,12 @@ $defs:
         type: string
       labels_3d:
         default: data/h36m/data_3d_h36m.npz
-        description: VideoPose3D's 3D labels.
+        description: The 3D ground truth, in the npz format of the project VideoPose3D.
         pattern: ^[^{}]+$
         type: string
       labels_2d:
         default: data/h36m/data_2d_h36m_gt.npz
-        description: VideoPose3D's 2D labels.
+        description: The 2D ground truth, in the npz format of the project VideoPose3D.
         pattern: ^[^{}]+$
         type: string
       raw:
@@ -1184,14 +1214,16 @@ $defs:
           pattern: ^[^{}]+$
           type: string
         default: {}
-        description: 'For each subject, the folder or `.tgz` of the original `D3_Positions`. If set, the
-          3D and 2D
+        description: 'For each subject, the folder or `.tgz` archive with Human3.6M''s original ground
+          truth,
 
-          label files are generated from these.'
+          `D3_Positions`. If this key is set, the 3D and 2D ground truth is generated from these files,
+
+          and `labels_3d` and `labels_2d` are not used.'
         type: object
       joints_2d:
         default: 17
-        description: 'Joints in the 2D labels made from `raw`: 17 or 32.'
+        description: 'Number of joints in the 2D ground truth that is generated from `raw`: 17 or 32.'
         enum:
         - 17
         - 32
@@ -1223,7 +1255,10 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: Actions to use; all by default. `Walking` selects every take, `Walking 1` one.
+        description: 'Actions to use; all by default. `Walking` selects every recording of that action,
+          and
+
+          `Walking 1` selects a single recording.'
       cameras:
         default:
         - '60457274'
@@ -1239,17 +1274,19 @@ $defs:
         type: array
       without_shifted:
         default: false
-        description: '`true` leaves out three recordings of S9 whose labels are shifted.'
+        description: '`true` leaves out three recordings of the subject S9 whose ground truth is misplaced.'
         type: boolean
     type: object
   MethodEntry:
     additionalProperties: false
-    description: 'One entry under the config key `methods`: an algorithm, and the presets that it uses.
+    description: 'One item of the config''s list `methods`: an algorithm to run, and its settings.
 
 
-      A preset is a named group of settings, such as `raft` under `flows`. If keys have lists as
+      The settings are selected by name. For example, `flow: raft` selects the group of settings (the
 
-      values, the entry stands for a grid, with one method for each combination of the values.'
+      preset) that the config defines under `flows.raft`. A list of values gives one method for each
+
+      value, and several lists give all combinations.'
     properties:
       algorithm:
         anyOf:
@@ -1260,7 +1297,7 @@ $defs:
             type: string
           minItems: 1
           type: array
-        description: '`guided`, `paper`, the controls `filter` and `drawn`, or `initial` (no refinement).'
+        description: '`guided`, `paper`, `filter`, `drawn`, or `initial` (no refinement).'
       estimator:
         anyOf:
         - minLength: 1
@@ -1284,7 +1321,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: The preset that estimates the initial flow; `paper` finetunes it.
+        description: The preset that estimates the initial flow. `paper` finetunes this preset's network.
       crop_flow:
         anyOf:
         - minLength: 1
@@ -1296,10 +1333,12 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: 'The flow preset that `guided` runs on zoomed crops of the person; by default the
-          same as
+        description: 'The flow preset with which `guided` estimates the flow again, on enlarged crops
+          of the
 
-          `flow`. `none` leaves the initial flow unchanged, and is the default for a folder of flows.'
+          person. The default is the preset in `flow`. `none` skips this step, so the initial flow stays
+
+          unchanged. If the initial flow is read from a folder of files, the default is `none`.'
       finetuning:
         anyOf:
         - minLength: 1
@@ -1311,7 +1350,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: The preset for `paper`'s training; `none` skips it.
+        description: The preset with which `paper` trains the flow network. `none` skips the training.
       refinement:
         anyOf:
         - minLength: 1
@@ -1335,39 +1374,50 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: 'How often the pose and the flow improve each other in turn. The last of several
-          cycles of
+        description: 'The number of cycles. A cycle updates the flow once and the pose once. With two
+          or more
 
-          `paper` changes only the flow. A method that leaves the flow unchanged has one cycle.'
+          cycles, `paper` skips the last update of the pose, as the paper does: `cycles: 2` updates the
+
+          flow, the pose, and the flow again. With `finetuning: none` or `crop_flow: none`, the flow never
+
+          changes, so only one cycle is run.'
       name:
         anyOf:
         - minLength: 1
           type: string
         - type: 'null'
         default: null
-        description: 'The method''s name in the table; by default, that of the algorithm. If several rows
-          have the
+        description: 'The method''s name in the table of errors; by default, the algorithm''s name. If
+          several rows
 
-          same name, the presets in which they differ are appended.'
+          have the same name, each gets the names of its differing presets as a suffix, as in "guided,
+
+          dis" and "guided, raft".'
       compared_with:
         anyOf:
         - minLength: 1
           type: string
         - type: 'null'
         default: null
-        description: 'The name of the baseline row for the paired differences; by default, the method''s
-          initial
+        description: 'The name of the row with which this method''s errors are compared. By default, a
+          method is
 
-          estimate. A name that several rows share selects the one row with this method''s estimator.'
+          compared with its initial estimate. If several rows have the given name, the row with the same
+
+          estimator as this method is used.'
     required:
     - algorithm
     type: object
   SequenceEntry:
     additionalProperties: false
-    description: 'One entry under the config key `sequences`: a video, its ground truth and its own settings.
+    description: 'The config''s entry for one person in one video: the video''s path, ground truth and
+      settings.
 
 
-      Any setting that the entry has overrides the value at the top level of the config.'
+      These entries are in the section `sequences`. A setting in an entry overrides the config''s
+
+      global value, for this entry only.'
     properties:
       fps:
         anyOf:
@@ -1376,9 +1426,12 @@ $defs:
         - type: 'null'
         default: null
         description: 'True frame rate of the recording in Hz, for a folder of images or a slow-motion
-          video. The
+          video.
 
-          times and the rate in `frames` then refer to real time.'
+          `frames.start`, `frames.end` and `frames.rate` then refer to real time, and not to the time
+          of
+
+          playback.'
       rotate:
         default: 0
         description: '[Rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180
@@ -1395,9 +1448,13 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: 'Focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm equivalent).
+        description: 'Focal length with its unit, such as `1500 px` (in pixels of the original video)
+          or `26 mm`
 
-          By default, the file''s metadata is used, or 0.85 times the longer side.'
+          (35 mm equivalent). By default, the focal length is read from the video''s metadata. Without
+          such
+
+          metadata, it is taken to be 0.85 times the image''s longer side.'
       intrinsics:
         anyOf:
         - maxItems: 4
@@ -1425,7 +1482,10 @@ $defs:
           type: number
         - type: 'null'
         default: null
-        description: The person's height in m; the guided method scales the joints and trajectory to it.
+        description: 'The person''s height in m. The guided method scales the 3D pose and the person''s
+          path through
+
+          space to match this height.'
       crop:
         anyOf:
         - maxItems: 4
@@ -1455,18 +1515,21 @@ $defs:
         - const: largest
           type: string
         default: largest
-        description: 'The person to process: a number from `people.png`, or `largest` for the one who
-          is largest,
+        description: 'The person to process: `largest`, or a person''s number. flowpose numbers the people
+          by how
 
-          most central and moves most. People in another tool''s keypoints are numbered by the same
+          large and central they are and how much they move, and `largest` is the first of them. The image
 
-          ranking.'
+          `people.png` in the results shows the numbers. People in another tool''s files are numbered
+          by
+
+          the same rules.'
       detector:
         default: mediapipe
-        description: 'The [person detector](../docs/detectors.md) of flowpose''s tracker: `mediapipe`,
-          your own
+        description: 'The [person detector](../docs/detectors.md) with which flowpose finds the people
+          to track:
 
-          function such as `my.py:build`, or the name of a model on Hugging Face.'
+          `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging Face.'
         pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
         type: string
       landmarks:
@@ -1475,10 +1538,12 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: 'The file of [another landmark network](../docs/detectors.md#the-landmark-network)
-          of
+        description: 'The file of [another landmark network](../docs/detectors.md#the-landmark-network),
+          such as
 
-          MediaPipe, such as `pose_landmark_heavy.tflite`.'
+          `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints of a
+
+          detected person.'
       cuts:
         anyOf:
         - items:
@@ -1488,10 +1553,12 @@ $defs:
         - const: auto
           type: string
         default: auto
-        description: 'The first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted
-          from
+        description: 'A list of the frames at which an edited video cuts to a new
 
-          0. `auto` detects the cuts, and `[]` treats the video as one continuous shot.'
+          [shot](../docs/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]` treats
+          the
+
+          video as one continuous shot.'
       frames:
         $ref: '#/$defs/FrameSettings'
       estimators:
@@ -1507,11 +1574,13 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: 'The estimator whose keypoints place the moving crop of `crop: person`, for all methods;
+        description: 'With `crop: person`, the crop follows the keypoints of this estimator, so that all
+          methods
 
-          `mediapipe` by default. If this estimator is flowpose''s own tracker, the sequence is also
+          get the same crop. The default is `mediapipe`. If the estimator uses flowpose''s own tracker,
+          as
 
-          trimmed to begin and end with the tracked person.'
+          `mediapipe` does, the frames before the person appears and after the person leaves are dropped.'
       video:
         description: A video, or a folder of numbered images.
         pattern: ^[^{}]+$
@@ -1649,7 +1718,7 @@ $defs:
           type: object
         - type: 'null'
         default: null
-        description: Ground-truth optical flow, given like `truth`.
+        description: Ground-truth optical flow. Like `truth`, it names a format and the path of the data.
       subject:
         anyOf:
         - minLength: 1
@@ -1693,19 +1762,20 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: Videos to use, if not all, such as `[flat_guitar_01]`.
+        description: Videos to use, such as `[flat_guitar_01]`; by default, all videos of the split.
     type: object
   PaperWeights:
     additionalProperties: false
-    description: 'The weights of the terms in the energy that the paper''s method minimises to refine
-      a pose.
+    description: 'The weights of the loss terms with which a pose is refined against the optical flow.
 
 
-      The defaults are the values of the paper''s authors.'
+      The terms and the default weights are those of the paper "Bootstrapping Human Optical Flow and
+
+      Pose".'
     properties:
       prior:
         default: 400.0
-        description: 'Weight of staying near the initial pose in [the paper''s
+        description: 'Weight of the distance from the initial pose, in [the paper''s
 
           energy](../docs/paper.md#5-pose-optimisation).'
         minimum: 0
@@ -1738,10 +1808,12 @@ $defs:
     type: object
   TermSettings:
     additionalProperties: false
-    description: 'Settings of an additional, user-defined term in the energy of the paper''s pose refinement.
+    description: 'Settings of a loss term that the user adds to the objective of the pose refinement.
 
 
-      The user writes a Python function that computes the term''s residual; see docs/extend.md.'
+      The user writes a Python function that computes the term''s residual; see docs/extend.md. Only
+
+      the refinement from the paper "Bootstrapping Human Optical Flow and Pose" takes such terms.'
     properties:
       function:
         description: The function that computes the residual, such as `my_terms.py:acceleration`.
@@ -1779,9 +1851,10 @@ properties:
     - type: 'null'
     default: null
     description: 'True frame rate of the recording in Hz, for a folder of images or a slow-motion video.
-      The
 
-      times and the rate in `frames` then refer to real time.'
+      `frames.start`, `frames.end` and `frames.rate` then refer to real time, and not to the time of
+
+      playback.'
   rotate:
     default: 0
     description: '[Rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or
@@ -1798,9 +1871,12 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'Focal length with its unit: `1500 px` of the original video, or `26 mm` (35 mm equivalent).
+    description: 'Focal length with its unit, such as `1500 px` (in pixels of the original video) or `26
+      mm`
 
-      By default, the file''s metadata is used, or 0.85 times the longer side.'
+      (35 mm equivalent). By default, the focal length is read from the video''s metadata. Without such
+
+      metadata, it is taken to be 0.85 times the image''s longer side.'
   intrinsics:
     anyOf:
     - maxItems: 4
@@ -1828,7 +1904,10 @@ properties:
       type: number
     - type: 'null'
     default: null
-    description: The person's height in m; the guided method scales the joints and trajectory to it.
+    description: 'The person''s height in m. The guided method scales the 3D pose and the person''s path
+      through
+
+      space to match this height.'
   crop:
     anyOf:
     - maxItems: 4
@@ -1858,17 +1937,20 @@ properties:
     - const: largest
       type: string
     default: largest
-    description: 'The person to process: a number from `people.png`, or `largest` for the one who is largest,
+    description: 'The person to process: `largest`, or a person''s number. flowpose numbers the people
+      by how
 
-      most central and moves most. People in another tool''s keypoints are numbered by the same
+      large and central they are and how much they move, and `largest` is the first of them. The image
 
-      ranking.'
+      `people.png` in the results shows the numbers. People in another tool''s files are numbered by
+
+      the same rules.'
   detector:
     default: mediapipe
-    description: 'The [person detector](../docs/detectors.md) of flowpose''s tracker: `mediapipe`, your
-      own
+    description: 'The [person detector](../docs/detectors.md) with which flowpose finds the people to
+      track:
 
-      function such as `my.py:build`, or the name of a model on Hugging Face.'
+      `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging Face.'
     pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
     type: string
   landmarks:
@@ -1877,9 +1959,12 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'The file of [another landmark network](../docs/detectors.md#the-landmark-network) of
+    description: 'The file of [another landmark network](../docs/detectors.md#the-landmark-network), such
+      as
 
-      MediaPipe, such as `pose_landmark_heavy.tflite`.'
+      `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints of a
+
+      detected person.'
   cuts:
     anyOf:
     - items:
@@ -1889,10 +1974,11 @@ properties:
     - const: auto
       type: string
     default: auto
-    description: 'The first frame of each [shot](../docs/own-video.md#shots) of an edited video, counted
-      from
+    description: 'A list of the frames at which an edited video cuts to a new
 
-      0. `auto` detects the cuts, and `[]` treats the video as one continuous shot.'
+      [shot](../docs/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]` treats the
+
+      video as one continuous shot.'
   frames:
     $ref: '#/$defs/FrameSettings'
   estimators:
@@ -1908,11 +1994,11 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'The estimator whose keypoints place the moving crop of `crop: person`, for all methods;
+    description: 'With `crop: person`, the crop follows the keypoints of this estimator, so that all methods
 
-      `mediapipe` by default. If this estimator is flowpose''s own tracker, the sequence is also
+      get the same crop. The default is `mediapipe`. If the estimator uses flowpose''s own tracker, as
 
-      trimmed to begin and end with the tracked person.'
+      `mediapipe` does, the frames before the person appears and after the person leaves are dropped.'
   dataset:
     description: Name of the dataset; results are in `results/<dataset>/`.
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
@@ -1927,10 +2013,12 @@ properties:
   sequences:
     anyOf:
     - default: {}
-      description: 'The name and [keys](#keys-of-a-sequence) of each sequence (one person in one video),
-        or the
+      description: 'The sequences by name, each with [its own keys](#keys-of-a-sequence), or the path
+        of a table
 
-        path of a table of them. With `videos`, this adds keys to single videos of that folder.'
+        that lists them. A sequence is one person in one video. If `videos` is set too, an entry adds
+
+        settings to the video of that name.'
       patternProperties:
         ^\w[\w. +-]*$:
           $ref: '#/$defs/SequenceEntry'
@@ -2100,10 +2188,12 @@ properties:
       ^[\w-]+$:
         anyOf:
         - additionalProperties: false
-          description: 'Settings of the paper''s pose refinement, which minimises an energy with Adam.
+          description: 'Settings for refining a pose as in "Bootstrapping Human Optical Flow and Pose".
 
 
-            The defaults are the values of the paper''s authors.'
+            This refinement minimises an energy (a weighted sum of losses) with the Adam optimiser. The
+
+            defaults are the values of the paper''s authors.'
           properties:
             steps:
               default: 1500
@@ -2126,24 +2216,24 @@ properties:
               type: object
           type: object
         - additionalProperties: false
-          description: 'Settings of the guided method''s pose refinement, which fits a pose to keypoints
+          description: 'Settings of flowpose''s own pose refinement, which fits a 3D pose to keypoints
             and flow.
 
 
-            In addition to the inherited weights of the energy, these settings choose the flow that is
-            used,
+            The weights of the objective''s terms are inherited. The settings added here choose between
+            dense
 
-            and switch single processing steps on or off.'
+            and sparse optical flow, and switch individual processing steps on or off.'
           properties:
             sigma_prior_m:
               default: 0.05
-              description: 'Expected distance in m of a joint from the initial estimate, at the default
-                `error_mm`. Each
+              description: 'Expected distance in m of a joint from its initial estimate. Like every sigma,
+                it divides one
 
-                sigma divides one term of [the energy](../docs/method.md#refining-the-pose), so a smaller
-                sigma
+                term of [the energy](../docs/method.md#refining-the-pose). If the estimator''s `error_mm`
+                differs
 
-                makes that term stronger. Speeds are in m per 0.1 s.'
+                from its default, this sigma is scaled in proportion.'
               exclusiveMinimum: 0
               type: number
             sigma_keypoint_m:
@@ -2158,7 +2248,10 @@ properties:
               type: number
             sigma_flow_per_speed:
               default: 0.2
-              description: Fraction of a joint's speed added to `sigma_flow_m`, as fast flow is less accurate.
+              description: 'This fraction of a joint''s speed is added to `sigma_flow_m`, because the
+                flow of a fast joint
+
+                is less accurate.'
               exclusiveMinimum: 0
               type: number
             sigma_bone_m:
@@ -2173,12 +2266,13 @@ properties:
               type: number
             sigma_contact_m:
               default: 0.02
-              description: Expected speed of an ankle during ground contact.
+              description: Expected speed of an ankle while its foot touches the ground briefly.
               exclusiveMinimum: 0
               type: number
             sigma_stance_m:
               default: 0.004
-              description: Expected ankle speed in a ground contact of 0.5 s.
+              description: Expected speed of an ankle whose foot stays on the ground for about 0.5 s or
+                longer.
               exclusiveMinimum: 0
               type: number
             sigma_acceleration_m:
@@ -2189,7 +2283,10 @@ properties:
               type: number
             sigma_acceleration_per_speed:
               default: 0.3
-              description: Fraction of a joint's speed that is added to `sigma_acceleration_m`.
+              description: 'This fraction of a joint''s speed is added to `sigma_acceleration_m`, so that
+                a fast joint is
+
+                smoothed less.'
               exclusiveMinimum: 0
               type: number
             sigma_root_xy_m:
@@ -2202,21 +2299,29 @@ properties:
               description: 'Expected root acceleration in depth. The default is small, because errors
                 in the person''s
 
-                scale look like motion in depth. In a jump, it rises up to `sigma_root_xy_m`.'
+                apparent size look like motion in depth. Where the root really accelerates, as in a jump,
+                this
+
+                sigma is raised automatically, at most to `sigma_root_xy_m`.'
               exclusiveMinimum: 0
               type: number
             sigma_rotation_deg:
               default: 24.0
-              description: Expected error of the initial pose's global orientation, at an `error_mm` of
-                60.
+              description: 'Expected error in degrees of the whole body''s orientation in the initial
+                pose. The value
+
+                holds for an estimator whose `error_mm` is 60, and grows with `error_mm`.'
               exclusiveMinimum: 0
               type: number
             flow:
               default: dense
-              description: 'The flow against which the first cycle refines the pose: `dense` is the method''s
-                initial
+              description: 'The flow to which the first cycle fits the pose. `dense` is the method''s
+                initial flow, which
 
-                flow; `sparse` is computed only at the keypoints, so that the pose needs no dense flow.'
+                covers every pixel. `sparse` is a flow that is computed only at the keypoints, so the
+                pose can
+
+                be refined without computing the dense flow.'
               enum:
               - dense
               - sparse
@@ -2230,18 +2335,29 @@ properties:
               description: 'Whether flowpose''s [2D-to-3D lifting network](../docs/lifter.md) corrects
                 the depth of the
 
-                joints. The path of a file runs that network with other weights.'
+                joints. To run that network with other weights, give the path of their file instead of
+                `true`.'
             repair:
               default: true
-              description: Whether left/right swaps, lost limbs and outliers are repaired.
+              description: 'Whether to repair wrong keypoints: left/right swaps, limbs that the detector
+                has lost, and
+
+                outliers.'
               type: boolean
             follow_flow:
               default: true
-              description: '`false` uses the flow only for `repair` and foot contacts.'
+              description: 'Whether the joints'' motion is fitted to the flow. With `false`, the flow
+                serves only to
+
+                repair keypoints and to detect when a foot is on the ground.'
               type: boolean
           type: object
         - additionalProperties: false
-          description: Settings of the baseline algorithm `filter`, which only smooths the pose over time.
+          description: 'Settings for smoothing a 3D pose over time with a plain filter, without optical
+            flow.
+
+
+            This algorithm, `filter`, is a baseline with which the other pose refinements are compared.'
           properties:
             filter:
               default: gaussian
@@ -2266,10 +2382,11 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'The name of the method whose page and exports go directly into each sequence''s folder.
-      The
+    description: 'The name of the method whose web page and exported files go directly into each sequence''s
 
-      default is the last method without `compared_with`.'
+      folder. Each method also has a subfolder under `methods/`. The default is the last listed method
+
+      that has no key `compared_with`.'
   device:
     default: auto
     description: '`cpu`, `cuda`, or `auto` for a GPU if there is one.'
@@ -2338,13 +2455,16 @@ properties:
       type: object
     - type: 'null'
     default: null
-    description: 'Settings of the rule `extract`, which processes [a whole data
+    description: 'Settings of the Snakemake rule `extract`, which computes poses and flow for [a whole
+      data
 
-      set](../docs/data-set.md#on-a-cluster).'
+      set](../docs/data-set.md#on-a-cluster) instead of comparing methods.'
   custom:
     additionalProperties: true
     default: {}
-    description: Any keys for [rules that you add](../workflow/rules/README.md#a-rule-of-your-own).
+    description: 'Keys of your choice, for [Snakemake rules that you
+
+      add](../workflow/rules/README.md#a-rule-of-your-own).'
     type: object
   human36m:
     anyOf:
