@@ -1,7 +1,8 @@
-"""Snakemake script: estimate the optical flow with a finetuned network (the paper's method).
+"""Snakemake script: estimate a video's optical flow with a network that was finetuned on it.
 
-The script reads a sequence's frames, the finetuned weights, the flow from before the finetuning,
-and the initial pose and keypoints, which locate the person. It writes the new flow.
+This is a step of the method of Arko et al. (2022). The script reads the frames, the finetuned
+weights, and the flow from before the finetuning. It also reads the initial 3D pose and 2D
+keypoints, to know where the person is. It writes the new flow.
 """
 
 from flowpose.flow.networks.network import open_network

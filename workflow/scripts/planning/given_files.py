@@ -43,8 +43,9 @@ def exit_on_input_error() -> Iterator[None]:
 def _describe_state(path: Path | str) -> str:
     """Summarise the metadata of a file or folder as a string that changes with every edit.
 
-    The metadata include the inode's change time (ctime), which no program can set back. The string
-    begins with the latest such time in ns, and is empty if the path cannot be read.
+    The string is used to tell whether a cached hash of the content is still valid. It has the form
+    `<ctime>-<hash of the metadata>`, where ctime is the latest inode change time in ns. It is empty
+    if the path cannot be read.
     """
     try:
         states = [
@@ -86,11 +87,11 @@ def digest_file(path: Path | str) -> str | None:
 
 
 def digest_user_code(functions: Mapping[str, Sequence[str]]) -> dict[str, str]:
-    """Hash the source files of a user's functions, and the local modules that they import.
+    """Hash a user's Python files, their local imports and their data files, to detect changes.
 
     Args:
-        functions: For each function, named as in `my.py:build`, the further files and folders that
-            the function reads. These files are hashed, too.
+        functions: A dictionary from a function's name, such as `my.py:build`, to the data files and
+            folders that this function reads.
 
     Returns:
         The hash of each file, by its path.

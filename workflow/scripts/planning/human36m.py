@@ -43,13 +43,13 @@ def human36m_sequences(
 
     Args:
         human36m: The config section `human36m`, with the paths, subjects, actions and cameras.
-        labels: The folder of the label files that the workflow converts from the raw data set. It
-            is used only if `human36m.raw` is set.
+        labels: The folder for the ground-truth files that the workflow creates from Human3.6M's
+            original files. It is used only if the config names these originals in `human36m.raw`.
 
     Returns:
         Two dictionaries, keyed by names such as "S9 Walking 1". The first has the video path,
         camera intrinsics and ground-truth files of each usable video. The second says why each
-        other video was left out: its labels are missing or misaligned.
+        other video was left out: its ground truth is missing, or is misaligned with the video.
     """
     labels_3d, labels_2d = human36m["labels_3d"], human36m["labels_2d"]
     if human36m["raw"]:
@@ -112,10 +112,10 @@ def find_unknown_actions(human36m: Mapping[str, Any], found: Collection[str]) ->
 def compare_with_test_set(
     human36m: Mapping[str, Any], frames: FrameSettings, n_sequences: int
 ) -> str:
-    """Describe how the selected Human3.6M data differ from the standard test set, if they do.
+    """Describe how the Human3.6M videos selected in the config differ from the standard test set.
 
-    The errors published for the pose estimator METRO are only comparable on that test set. It has
-    every fifth frame of the 59 videos of subjects S9 and S11 from camera 60457274.
+    Results can be compared with the published errors of the pose estimator METRO only on that test
+    set. It has every fifth frame of the 59 videos of subjects S9 and S11 from camera 60457274.
 
     Args:
         human36m: The config section `human36m`.
@@ -138,14 +138,15 @@ def locate_paper_estimates(downloads: Collection[str]) -> dict[str, Any]:
     """Find the pose estimates for Human3.6M that Arko et al. (2022) have published.
 
     These are 3D poses from METRO and 2D keypoints from DCPose. Their folders are looked for in the
-    working directory. If a folder is not there and can be downloaded, the download's path is used.
+    working directory. For a missing folder that the workflow can download, the result has the path
+    at which the downloaded copy will be stored.
 
     Args:
-        downloads: The names of the files that the workflow can download, such as "metro".
+        downloads: The names of the data that the workflow can download, such as "metro".
 
     Returns:
-        The settings of the estimator `metro`: the format and the path pattern of the files under
-        `pose` and `keypoints`, and METRO's typical joint error under `error_mm`.
+        A config section that loads these estimates. Its keys `pose` and `keypoints` give the format
+        and the path pattern of the files, and `error_mm` is METRO's typical joint error.
     """
     # METRO's MPJPE on Human3.6M, as published by Lin et al. (CVPR 2021).
     estimator: dict[str, Any] = {"error_mm": 54}
@@ -176,11 +177,11 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
 def locate_raw_positions(path: str) -> str:
     """Find the subfolder with the 3D joint positions in the folder of a Human3.6M subject.
 
-    The job that converts the labels depends only on this subfolder, so the subject's videos do not
-    count as its inputs.
+    The workflow declares only this subfolder as the input of the ground-truth conversion. That way,
+    a change to the subject's videos does not make Snakemake repeat the conversion.
 
     Args:
-        path: The subject's folder or archive, as given under `human36m.raw`.
+        path: The subject's folder or archive, from the setting `human36m.raw`.
 
     Returns:
         The subfolder, or `path` itself if there is no such subfolder.

@@ -1,4 +1,4 @@
-"""Matching of sequences to their ground-truth files, if one path pattern names all the files."""
+"""Find each video's ground-truth file from a path pattern such as `labels/{sequence}.npz`."""
 
 import os
 from collections.abc import Mapping
@@ -15,14 +15,16 @@ from planning.placeholders import fill_placeholders
 def match_truth_files(
     kind: str, pattern: SourceKeys, entries: Mapping[str, Mapping[str, Any]]
 ) -> dict[str, SourceKeys]:
-    """Find each sequence's ground-truth file by filling in a path pattern from the config.
+    """Find each video's ground-truth file by filling in a path pattern from the config.
 
-    A sequence for which no such file exists is left without ground truth.
+    The config calls a video with its settings a "sequence". A sequence whose file does not exist
+    gets no ground truth.
 
     Args:
         kind: The config key of the pattern: "truth" for joints, or "true_flow" for optical flow.
         pattern: The value of that key, such as `{format: npz, file: "labels/{sequence}.npz"}`.
-        entries: The keys of each sequence, by name. A sequence that sets `kind` itself is skipped.
+        entries: The settings of each sequence, by its name. Sequences that already specify their
+            own ground truth of this kind are skipped.
 
     Returns:
         The pattern with its placeholders filled in, for each sequence that has a file, by name.
@@ -59,7 +61,7 @@ def match_truth_files(
 def _may_exist(path: str) -> bool:
     """Tell whether a file exists, or might still be downloaded by the workflow.
 
-    Any path inside the downloads folder gives True. So does a broken symbolic link, which is then
-    reported as an error later instead of being silently skipped.
+    The result is True for every path in the workflow's folder for downloaded data. It is also True
+    for a broken symbolic link, so that a later step reports the link as an error.
     """
     return os.path.lexists(path) or Path(path).is_relative_to(DOWNLOADS)

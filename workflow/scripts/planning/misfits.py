@@ -11,7 +11,9 @@ from flowpose.errors import DOES_NOT_FIT
 
 
 def read_misfits(logs: Iterable[str]) -> list[str]:
-    """Collect from job logs the warnings that an input, such as labels, does not match its video.
+    """Search Snakemake job logs for warnings that an input file does not match its video.
+
+    An example of such an input is a file with ground-truth joints.
 
     Args:
         logs: The paths of the logs, such as `results/demo/cam01/logs/assemble_truth.log`. Paths

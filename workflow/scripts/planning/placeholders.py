@@ -11,21 +11,22 @@ _PLACEHOLDER = re.compile(r"\{([^{}]*)\}")
 
 
 def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) -> Any:
-    """Replace placeholders such as `{sequence}` in a path by their values for one sequence.
+    """Replace placeholders such as `{sequence}` in a path by their values for one video.
 
     Args:
         path: A value from the config, such as `poses/{subject}/{action}.npz`. A value that is not a
             string is returned unchanged.
-        name: The name of the sequence, which replaces `{sequence}`.
-        entry: The keys of the sequence. `subject` and `action` fill the placeholders of these
-            names, and a benchmark can provide further values under `placeholders`.
-        key: The config key that has the path, for the error message.
+        name: The name of the video (called a "sequence" in the config). It replaces `{sequence}`.
+        entry: The video's section of the config. Its `subject` and `action` replace `{subject}` and
+            `{action}`. Its optional dictionary `placeholders` gives the values of further
+            placeholders.
+        key: The name of the setting that `path` comes from, for the error message.
 
     Returns:
         The path without placeholders.
 
     Raises:
-        InputError: The sequence has no value for a placeholder.
+        InputError: The video has no value for a placeholder.
     """
     if not isinstance(path, str):
         return path

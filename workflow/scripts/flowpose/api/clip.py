@@ -62,10 +62,10 @@ from flowpose.types.pose import Pose
 class Clip(InitialEstimate):
     """The frames of one person in a video, with the initial estimate of the person's pose.
 
-    A clip is the input of `refine_pose`, `bootstrap`, `evaluate` and the single steps. Create one
-    with `Clip.from_video` or `Clip.from_arrays`. Its T frames are usually a subset of the video's
-    frames, cropped around the person and scaled down, so pixels of the clip's frames differ from
-    pixels of the original video.
+    A clip is the input of `refine_pose`, `bootstrap`, `evaluate` and the functions in
+    `flowpose.steps`. Create one with `Clip.from_video` or `Clip.from_arrays`. Its T frames are
+    usually a subset of the video's frames, cropped around the person and scaled down, so pixels of
+    the clip's frames differ from pixels of the original video.
 
     Attributes:
         header: The frames' numbers in the video (`header.index`), their times in s (`header.time`),
@@ -76,8 +76,8 @@ class Clip(InitialEstimate):
         settings: The validated arguments that describe the video and the person, such as `height`.
         frames: The T RGB images, each of shape (H, W, 3). They are decoded when they are first
             needed, and then stay in memory.
-        joints: The 3D joints in the skeleton in which you or another tool have provided them. None
-            if the pose comes from flowpose's own run of MediaPipe, or from 2D keypoints alone.
+        joints: The 3D joints as they were imported from arrays, files or your own model, in their
+            original skeleton. None if no 3D joints were imported.
         error_mm: The typical mean per-joint position error (MPJPE) of the pose estimator in mm, or
             None if you have not stated it.
 
@@ -113,9 +113,9 @@ class Clip(InitialEstimate):
     ) -> "Clip":
         """Find one person in a video, crop the frames around them, and estimate their initial pose.
 
-        The result is the same as that of the first steps of the Snakemake workflow. Unless you
-        provide the estimates of another tool, the clip spans only the frames from the person's
-        entry to their exit, and the first call downloads MediaPipe's networks.
+        By default, MediaPipe finds the person and estimates the pose; its networks are downloaded
+        on the first call. The clip then spans the frames from the person's entry to their exit. The
+        result equals that of the first steps of the Snakemake workflow.
 
         Args:
             video: The path of a video file or of a folder of images, or the frames as an array or a
@@ -123,23 +123,23 @@ class Clip(InitialEstimate):
                 Their values are from 0 to 255, or are floats from 0 to 1.
             height: The person's body height in m, to which `refine_pose` scales the pose. With
                 None, the pose keeps the size of the initial estimate.
-            person: The person to follow. "largest" is the main person, chosen by size, closeness to
-                the centre and motion. A number from 1 selects a person by the numbering of
-                `video_poses`.
+            person: The person to follow. "largest" chooses the most prominent person, judged by
+                size, closeness to the image centre and motion. An integer (1, 2, ...) is a person's
+                ID in the result of `video_poses`.
             crop: The region that the clip's frames show. "person" is a crop that follows the
                 person, and None is the whole image. A fixed region is x, y, width and height in
                 pixels of the video.
             frames: Which frames to process and at which size, as a dictionary or `FrameSettings`.
-                `start` and `end` are times in s, `first` skips some frames after the start, `step`
-                takes every n-th frame, `rate` takes about this many frames per second, and `count`
-                limits their number. `width` or `max_side` sets the size in pixels. The default is
-                about 30 frames per second, with a longer side of at most 320 pixels.
-            cuts: The frames at which a new shot (an uninterrupted take) begins, counted from 0.
-                "auto" detects the cuts, and `[]` treats the video as one shot. A clip should be one
-                shot, so a cut gives a warning.
+                `start` and `end` are times in s, `first` is the number of frames to skip after
+                `start`, `step` takes every n-th frame, `rate` takes about this many frames per
+                second, and `count` limits their number. `width` or `max_side` sets the size in
+                pixels. The default is about 30 frames per second, with a longer side of at most 320
+                pixels.
+            cuts: The frame numbers of the video's scene cuts, counted from 0. "auto" detects them,
+                and `[]` declares that there are none. A cut within the clip gives a warning.
             fps: The frame rate in Hz. A folder of images and an array of frames need this argument.
-                For a video file, it replaces the file's own rate, which gives a slow motion its
-                true times.
+                For a video file, it replaces the file's own rate, for example to give the true
+                recording rate of a slow-motion video.
             rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
                 shows it. All pixel coordinates in the other arguments and in the results then refer
                 to the rotated video.
@@ -151,15 +151,16 @@ class Clip(InitialEstimate):
             detector: The person detector: "mediapipe", the name of a model on Hugging Face, a
                 function in a file such as "my.py:build", or a callable that maps an image to
                 bounding boxes (docs/detectors.md).
-            landmarks: The file of another of MediaPipe's landmark networks, such as
+            landmarks: The file of the MediaPipe network that estimates the joints, such as
                 pose_landmark_heavy.tflite. The default is the network of medium size,
                 pose_landmark_full.tflite.
             estimator: The source of the initial 2D keypoints and 3D poses. "mediapipe" runs
                 MediaPipe Pose. A dictionary or `EstimateSettings` names the files of another tool
-                (docs/own-estimates.md) or your own pose model (docs/own-model.md), whose key
-                `model` may also be the loaded model as a callable.
-            device: Where a pose model or a detector runs that is given by its name: "cpu", "cuda",
-                or "auto" for a GPU if there is one. MediaPipe always runs on the CPU.
+                (docs/own-estimates.md) or your own pose model (docs/own-model.md). The model can be
+                given by its name or as a callable.
+            device: The device for a pose model or a detector that flowpose loads by its name:
+                "cpu", "cuda", or "auto" for a GPU if there is one. MediaPipe always runs on the
+                CPU.
 
         Returns:
             The person's frames, with the 3D pose, the 2D keypoints and the optical flow at the
@@ -201,9 +202,8 @@ class Clip(InitialEstimate):
     ) -> "Clip":
         """Create a clip from frames, 3D joints and 2D keypoints that are NumPy arrays or tensors.
 
-        Use this function to refine the output of your own pose estimator. The arrays pass the same
-        plausibility checks as estimates from files, and no result is written to disk. No frame is
-        skipped.
+        Use this function to refine the output of your own pose estimator. The arrays are checked
+        for plausibility, such as their unit. All frames are used, and no result is written to disk.
 
         Args:
             frames: The T images, of shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey. Their
@@ -220,26 +220,27 @@ class Clip(InitialEstimate):
             keypoint_skeleton: The names and the order of the K keypoints, in the same form as
                 `skeleton`. With None, the keypoints have the same skeleton as the 3D joints.
             axes: The coordinate axes of `joints_3d`. "camera" has x right, y down and z forward.
-                "crop" has these axes for a camera that points at the person, which fits an
-                estimator that sees only a crop, such as METRO. "world" is any fixed, right-handed
-                system. The default is "camera", but "crop" for MediaPipe's skeleton.
+                "crop" has the same axes, but for a virtual camera that is aimed at the person. Use
+                it for an estimator that sees only a crop of the person, such as METRO. "world" is
+                any fixed, right-handed system. The default is "camera", but "crop" for MediaPipe's
+                skeleton.
             error_mm: The typical mean per-joint position error (MPJPE) of the estimator of
                 `joints_3d`, in mm. The smaller it is, the less `refine_pose` changes the pose. The
                 default is 60, but 110 for MediaPipe's pose.
             height: The person's body height in m, to which `refine_pose` scales the pose. With
                 None, the pose keeps the size of the initial estimate.
-            person: The person to follow. "largest" is the main person, chosen by size, closeness to
-                the centre and motion. A number from 1 selects a person by the numbering of
-                `video_poses`. This argument matters only if `estimator` finds several people.
+            person: The person to follow. "largest" chooses the most prominent person, judged by
+                size, closeness to the image centre and motion. An integer (1, 2, ...) is a person's
+                ID in the result of `video_poses`. This argument matters only if `estimator` finds
+                several people.
             crop: The region that the clip's frames show. None is the whole image, and "person" is a
                 crop that follows the person. A fixed region is x, y, width and height in pixels.
             max_side: Scale the frames down until their longer side has at most this many pixels,
                 which makes a dense flow faster.
             rotate: Rotate the frames clockwise by 90, 180 or 270 degrees. The joints and the
                 keypoints are not rotated, so they must already refer to the rotated frames.
-            cuts: The frames at which a new shot (an uninterrupted take) begins, counted from 0.
-                "auto" detects the cuts, and `[]` treats the video as one shot. A clip should be one
-                shot, so a cut gives a warning.
+            cuts: The frame numbers of the video's scene cuts, counted from 0. "auto" detects them,
+                and `[]` declares that there are none. A cut within the clip gives a warning.
             focal_length: The camera's focal length with its unit: "1500 px" in pixels of `frames`,
                 or "26 mm" as the 35 mm equivalent. The default is 0.85 times the longer side of the
                 image.
@@ -294,9 +295,9 @@ class Clip(InitialEstimate):
 
         Returns:
             The J joints of your skeleton in m, shape (T, J, 3), in their original order. The
-            midpoint of the hips and the coordinate axes are those of your input. There is one
-            exception: if your input had `axes="crop"`, a pose from `refine_pose` is in the camera's
-            axes.
+            midpoint of the hips stays where it was in your input, and the coordinate axes are the
+            same as in your input. The exception is an input with `axes="crop"` (a virtual camera
+            aimed at the person): `refine_pose` rotates it into the axes of the real camera.
 
         Raises:
             InputError: The pose belongs to another clip, or the clip has no 3D joints from you or
@@ -340,9 +341,10 @@ def _make_clip(
     files or pose models specified in `estimator`, or flowpose's own tracker.
 
     Args:
-        snapshot: The opened video.
+        snapshot: The video, with its metadata.
         given: The estimates from the user's arrays, under the keys "pose" and "keypoints".
-        estimator: The sources of the estimates that are not in `given`.
+        estimator: The settings that say which files or pose models provide the estimates that the
+            user has not passed as arrays.
         settings: The choice of the person, the frames and the crop, and the camera's parameters.
         device: Where a detector or a pose model runs.
     """
@@ -426,7 +428,8 @@ def find_tracks(
 
     Args:
         video: A video file, a folder of images, or images in memory.
-        settings: The frames and the region to search, the cuts, and the networks to use.
+        settings: The video's settings: which frames and which image region to search, where the
+            scene cuts are, and which networks to use.
         device: Where the person detector runs: "cpu", "cuda" or "auto". MediaPipe's own networks
             always run on the CPU.
         allow_nobody: Whether a video without people gives an empty result instead of an error.

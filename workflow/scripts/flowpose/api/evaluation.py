@@ -54,21 +54,21 @@ def evaluate(
         truth_2d: The true 2D joints in pixels of the original video, shape (F, J, 2).
         skeleton: The names and the order of the J true joints: "coco17", "h36m17", "smpl24",
             "metro14" or "mediapipe33", or a list with the name of each joint, such as "left_hip".
-            The default is the skeleton in which the clip's 3D joints were provided, or else
-            "metro14".
+            The default is the skeleton in which the clip's 3D joints were provided, or "metro14" if
+            none were provided.
         flows: The refined optical flow to score: an `OpticalFlow`, or an array of shape (T-1, H, W,
             2) in pixels of either the original video or the clip's frames.
         initial_flows: The flow to score as the initial estimate, in the same form as `flows`. If
             `flows` is a result of `bootstrap`, `estimate_finetuned_flow` or `adapt_flow`, the
-            default is the flow from which that method has started.
+            default is that function's flow from before its improvement.
         true_flows: The true dense flow between the clip's frames, shape (T-1, H, W, 2), in pixels
             of either the original video or the clip's frames. Unknown vectors are NaN.
 
     Returns:
         A table with the rows "initial estimate" and "refined", and a column for each metric that
-        could be computed, such as `mpjpe_mm`. The names are those of the workflow's
-        `sequences.csv`. The columns that begin with `n_` count frames, except that `n_joints`
-        counts the joints in the MPJPE, and that `n_mpjpe_mm` is the MPJPE after a scaling.
+        could be computed, such as `mpjpe_mm`. Columns such as `n_joints` give the numbers of joints
+        or frames that were evaluated. (`n_mpjpe_mm` is not a count, but the scale-normalised
+        MPJPE.)
 
     Raises:
         InputError: A shape or a unit is wrong, or `truth` is not in the camera's coordinates.
@@ -103,7 +103,7 @@ def _assemble_labels(
     """Validate the true 3D and 2D joints of a whole video, and select the clip's frames from them.
 
     `truth` has the shape (F, J, 3) in m, and `truth_2d` the shape (F, J, 2) in pixels of the video.
-    If both are None, the result has no labels.
+    If both are None, the result is an empty ground truth.
     """
     names = clip.joints.skeleton if clip.joints else METRO_14
     if skeleton is not None:

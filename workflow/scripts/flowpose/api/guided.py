@@ -43,11 +43,11 @@ def estimate_flow(
             `Clip.from_video` or `Clip.from_arrays`.
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
             their flow (docs/own-network.md). It is used instead of the model and the weights that
-            `flow` specifies. It is never quantised to int8.
+            `flow` specifies. Your network is not quantised.
         flow: The flow estimator: "dis" (OpenCV's dense inverse search, which needs no PyTorch),
             "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and faster on a CPU),
-            "raft-exact" (RAFT without shortcuts, as in Arko et al. 2022), or a dictionary or
-            `FlowSettings`.
+            "raft-exact" (RAFT without flowpose's speed optimisations, as in Arko et al. 2022), or a
+            dictionary or `FlowSettings`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
@@ -83,8 +83,9 @@ def run_flow(
         flow: The flow estimator, or the folder of flow files that another program has written.
         network: The user's flow network, which replaces the weights that `flow` names, or None.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
-        cached_frames: The clip's frames, to cache RAFT's features of them on disk for a later
-            finetuning. None caches nothing. If `flow.inference` is "exact", this is ignored.
+        cached_frames: Pass the clip's frames here to have RAFT's feature maps of them cached on
+            disk, so that a later finetuning can reuse them. Nothing is cached with None, or if
+            `flow.inference` is "exact".
 
     Returns:
         The T-1 flows between consecutive frames of the clip, in pixels of its cropped and scaled
@@ -122,11 +123,11 @@ def refine_pose(
             `Clip.from_video` or `Clip.from_arrays`.
         flows: The dense flow to fit the pose to, such as the result of `estimate_flow` or
             `adapt_flow`: an `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either
-            the original video or the clip's frames. With None, the clip's own sparse flow at the
-            keypoints is used, which gives an equally good pose.
+            the original video or the clip's frames. With None, the sparse flow that the clip
+            already stores for its keypoints is used. The resulting pose is just as accurate.
         refinement: The settings of the refinement: a dictionary, `PoseSettings`, or the name of
-            built-in settings. "guided" is the full refinement. "guided-without-flow" skips the
-            repairs and ignores the flow, for comparison.
+            built-in settings. "guided" (the default) is the full refinement. "guided-without-flow"
+            skips the repairs and ignores the flow, for comparison.
 
     Returns:
         The refined pose in the T frames. `Person(clip, pose)` provides its joint angles and
@@ -181,9 +182,9 @@ def adapt_flow(
             their flow (docs/own-network.md). It is used instead of the model and the weights that
             `crop_flow` specifies.
         crop_flow: The flow estimator for the crops: "dis" (OpenCV's dense inverse search), "raft",
-            "raft-int8", "raft-exact", or a dictionary or `FlowSettings`. Its key `crop_area_px`
-            sets the size of the crops. With `use_pose_motion` set to False, the pose only locates
-            the person, and its motion is ignored.
+            "raft-int8", "raft-exact", or a dictionary or `FlowSettings`. In a dictionary,
+            `crop_area_px` sets the number of pixels of each crop, and `use_pose_motion: False`
+            leaves the limbs' motion out of the fusion.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
@@ -191,7 +192,7 @@ def adapt_flow(
 
     Raises:
         InputError: A setting is not valid, the flows or the pose belong to another clip, or the
-            video has changed.
+            video file has changed since the clip was created.
 
     Examples:
         >>> flowpose.steps.adapt_flow(clip, flows, pose).shape == flows.shape

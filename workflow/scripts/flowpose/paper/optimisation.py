@@ -44,11 +44,12 @@ def refine_joints_3d(
 
     This is the pose optimisation of the paper "Bootstrapping Human Optical Flow and Pose". Adam
     minimises an energy over the joints and cameras of all frames at once. The energy also keeps the
-    joints smooth, near the initial estimate and near the detected keypoints. If the estimate has no
-    weak-perspective camera, one is first fitted to its 2D and 3D joints.
+    joints smooth, near the initial estimate and near the detected keypoints. If the initial
+    estimate has no weak-perspective camera, one is first fitted to its 2D and 3D joints.
 
     Args:
-        estimate: The initial pose in T frames. It is both the starting point and the prior.
+        estimate: The initial pose in T frames. The optimisation starts from it, and deviations from
+            it are penalised.
         keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames.
         flows: The T-1 flow fields between consecutive frames, each (H, W, 2), in the same pixels.
         header: How the frames were cropped and scaled from the video, and their camera intrinsics.
@@ -95,16 +96,15 @@ def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera
     """Fit a weak-perspective camera to the 3D and 2D joints of each frame by least squares.
 
     Such a camera ignores depth: it shifts the x and y of the joints by (tx, ty), and multiplies
-    them by a scale s. The paper's energy optimises these three parameters, but most pose estimators
-    do not provide them.
+    them by a scale s. The pose refinement of Arko et al. (2022) needs initial values of these three
+    parameters, but most pose estimators do not provide them.
 
     Args:
         joints_3d: The joints relative to the root in metres, shape (T, J, 3).
         joints_2d: The positions of these joints in pixels of the original video, shape (T, J, 2).
 
     Returns:
-        The cameras of the T frames. Each refers to a nominal crop of scale 1 that is centred on the
-        pixel (0, 0), so that it projects directly to pixels of the video.
+        The cameras of the T frames, which project the 3D joints to pixels of the original video.
     """
     xy = joints_3d[..., :2].astype(float)
     normalized = joints_2d.astype(float) / (CROP_SIZE / 2)
@@ -129,22 +129,23 @@ def refine_joints_2d(
     3D pose, such as those of Sintel.
 
     Args:
-        estimate: A pose in T frames that was made from 2D keypoints alone. The keypoints to refine
-            are in its field `paper.keypoints`.
+        estimate: The initial estimate for T frames, made from 2D keypoints alone. Its attribute
+            `paper.keypoints` holds the keypoints to refine.
         flows: The T-1 flow fields between consecutive frames, each (H, W, 2), in pixels of the
             cropped and scaled frames.
         header: How the frames were cropped and scaled from the video.
-        settings: The weights `prior` and `flow`, the learning rate and the maximum number of
-            optimiser steps.
+        settings: The weights of the two loss terms (`prior` for staying near the detections, `flow`
+            for following the flow), the learning rate and the maximum number of optimiser steps.
         progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
 
     Returns:
-        A copy of the pose with refined `joints_2d` and `paper.keypoints`, and with the energy
-        before each optimiser step in `loss`. The 3D joints are unchanged.
+        A copy of the pose with refined `joints_2d` and `paper.keypoints`, and with the total loss
+        before each optimiser step in `loss`. All 3D data are copied unchanged.
 
     Raises:
-        InputError: The energy is not finite, a joint is too far outside the image to look up the
-            flow, or the settings have terms added by the user, which need 3D joints.
+        InputError: The loss is not finite, or a joint is too far outside the image to look up the
+            flow. User-defined loss terms in `settings` are an error too, because they need 3D
+            joints.
     """
     problem = "your own energy terms need 3D joints, but the estimator gives only 2D keypoints"
     check(not settings.terms, "terms", problem, "remove the terms, or use a 3D estimator")
@@ -211,10 +212,10 @@ def _minimize(
 def _create_adam(
     variables: list[Tensor], learning_rate: float
 ) -> Callable[[Sequence[Tensor]], None]:
-    """Make a function that updates the variables in place with their gradients.
+    """Create an Adam optimiser, as a function that takes the gradients and updates `variables`.
 
-    It computes the same as `torch.optim.Adam`. But that class imports PyTorch's compiler, which
-    takes a fifth of a short job's time.
+    The updates are made in place, and equal those of `torch.optim.Adam`. That class is avoided
+    because it imports PyTorch's compiler, which is slow to load.
     """
     means, squares = ([torch.zeros_like(variable) for variable in variables] for _ in range(2))
     steps = [torch.tensor(0.0) for _ in variables]

@@ -1,8 +1,8 @@
-"""Pose refinement as in the paper that flowpose reimplements (see docs/paper.md).
+"""The pose refinement of "Bootstrapping Human Optical Flow and Pose" (Arko et al. 2022).
 
 That method alternates between finetuning an optical flow network and refining the pose to agree
-with the flow. This module is the entry point of the second step. It refines either 3D joints or 2D
-keypoints, with the code in `optimisation` (docs/paper.md, sections 5 and 12).
+with the flow. This module is the entry point of the pose refinement. It refines either 3D joints or
+2D keypoints, with the code in `optimisation` (docs/paper.md, sections 5 and 12).
 """
 
 from dataclasses import replace

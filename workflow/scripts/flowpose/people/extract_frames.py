@@ -31,9 +31,9 @@ def extract_frames(
 
     Args:
         video: A video file, a folder of images, or images in memory.
-        keypoints: The 2D keypoints of all people. They may be None, unless `only_with_person` is
-            true or `settings.crop` is "person" (a crop around the person). If flowpose's tracker
-            has made them, the scene cuts that it found are reused.
+        keypoints: The 2D keypoints of all people. They are needed to locate the selected person if
+            `only_with_person` is true, or if `settings.crop` is "person". In all other cases, they
+            may be None.
         settings: The video's settings, of which `fps`, `frames`, `cuts`, `crop` and `person` are
             used.
         only_with_person: Whether to leave out the frames before the selected person enters and
@@ -46,8 +46,8 @@ def extract_frames(
         only when they are read.
 
     Raises:
-        InputError: The video is damaged, too short or too small, the crop does not fit, or there is
-            no such person.
+        InputError: The video is damaged, too short or too small, the crop does not fit, or the
+            selected person does not exist.
     """
     whole = probe_video(video, threads, settings.fps)
     header = choose_frames(video, whole, keypoints, settings, only_with_person=only_with_person)

@@ -45,17 +45,16 @@ def assemble_estimates(
     """Select one person from the detections in a video, and prepare their pose for refinement.
 
     The person's 2D keypoints are matched with the corresponding 3D poses. These poses are converted
-    to camera coordinates and checked for plausibility. Then heels and toes are added, and the
-    optical flow at the keypoints is measured.
+    to camera coordinates and checked for plausibility. Then the positions of the heels and toes are
+    estimated, and the optical flow at the keypoints is measured.
 
     Args:
-        keypoints: The 2D keypoints of all people. Their numbering defines who is person 1, 2 and so
-            on.
+        keypoints: The 2D keypoints of all people. `settings.person` refers to the person IDs in
+            this table.
         poses: The 3D poses of all people, possibly from another source. If None, the pose is lifted
             from the keypoints by flowpose's network.
-        settings: The key `person` selects the person, and `focal_length` or `intrinsics` describe
-            the camera. `fps` is needed to read a folder of images. `height` and `rotate` only
-            affect warnings.
+        settings: The video's settings. `person` selects the person, `focal_length` or `intrinsics`
+            describe the camera, and `fps` is the frame rate of a folder of images.
         header: The numbers, the timestamps and the crop of the frames selected for processing.
         video: The video, in which the optical flow at the keypoints is measured. It is not read if
             `keypoints` already includes that flow.
@@ -68,8 +67,8 @@ def assemble_estimates(
         frames. If flowpose's tracker has found nobody, all frames of the pose are missing.
 
     Raises:
-        InputError: There is no such person, or the estimates belong to another video or person, or
-            are not plausible.
+        InputError: The selected person does not exist, the keypoints and the poses do not match
+            each other or the video, or they are physically implausible.
     """
     header = _add_intrinsics(header, settings, calibrated_size)
     if keypoints.searched and not keypoints.count:
@@ -154,8 +153,10 @@ def _describe_track(
     Args:
         everybody: The keypoints of all people, used to count the others.
         person: The keypoints of this person.
-        poses: The 3D poses of this person. Their scores are used if the keypoints have none.
-        header: Specifies the frames for which scores and face keypoints are returned.
+        poses: The 3D poses of this person. They provide the detection scores if `person` has no
+            scores.
+        header: The metadata of the frames that are processed. Scores and face keypoints are
+            returned for these frames.
     """
 
     def spread(people: People, values: np.ndarray) -> np.ndarray:
@@ -189,8 +190,8 @@ def _add_intrinsics(
     """Return a copy of the video's metadata, `header`, with the user's camera calibration added.
 
     The focal length or the full intrinsics come from `settings`. `calibrated_size` is the image
-    size in px for which the intrinsics were calibrated, if known. If it differs from the video's
-    size, the intrinsics are ignored with a warning.
+    size in px for which the intrinsics were calibrated, if known. If that size differs from the
+    video's size, the intrinsics are ignored with a warning.
     """
     video = header.video
     if any(video.bars):

@@ -95,7 +95,7 @@ class Jumps(NamedTuple):
         is_bad: The mask of the outlier frames, shape (T,). Later steps treat them as missing.
         segments: The indices of the valid frames, as one array per continuous section. A new
             section begins where the estimates seem to switch to another person, or at a cut in the
-            video. Normally there is only one.
+            video. Most videos have a single section.
         source: The name of the file or model that the estimates come from, for messages.
     """
 
@@ -131,8 +131,8 @@ def check_size(joints: Joints3D, where: str) -> None:
 def warn_of_small_body(joints: Joints3D, where: str) -> None:
     """Warn if a 3D pose is smaller than a six-year-old child, which suggests a wrong unit.
 
-    Some estimators normalise the body to the height 1, or use a unit of 2.2 m. Such poses are too
-    close to a human's size to be refused.
+    For example, some pose estimators scale every body to a height of 1. This is only a warning,
+    because the person could really be a small child.
 
     Args:
         joints: The 14 body joints, supposedly in m, shape (T, 14, 3).
@@ -183,20 +183,20 @@ def find_jumps(
 
     A brief jump is an error of the pose estimator, and its frames are marked as outliers. A lasting
     jump suggests a switch to another person, or a cut in the video, and splits the frames into
-    segments. The shorter segments are marked as outliers too if that leaves one segment and loses
-    at most a fifth of the frames. `report_jumps` turns the result into messages.
+    segments. If all but the longest segment hold at most a fifth of the frames, they are treated as
+    outliers, too. `report_jumps` turns the result into messages.
 
     Args:
         joints_2d: The 14 body joints in px of the cropped and scaled frames, shape (T, 14, 2).
             Frames without both hips are skipped.
         header: The timestamps of the T frames.
-        people: The table of detections that the joints come from. If its flag `may_have_bad_frames`
-            is False, only the segments are found, and no outliers are marked.
-        px_per_m: The scale of the person in each frame, shape (T,). NaN makes a frame an outlier.
-            If None, only the position is tested.
+        people: The table of detections that the joints come from. Outliers are marked only if its
+            flag `may_have_bad_frames` is set.
+        px_per_m: The image scale at the person in each frame, in pixels per metre, shape (T,). NaN
+            makes a frame an outlier. If None, only the position is tested.
 
     Returns:
-        The outlier frames, and the segments between switches.
+        A mask of the outlier frames, and the frame indices of each segment.
     """
     has_hips = np.isfinite(joints_2d[:, HIPS]).all((1, 2))
     scale = np.ones(len(joints_2d)) if px_per_m is None else px_per_m
@@ -336,9 +336,11 @@ def _warn_of_image_fractions(
     """Warn if 3D joints seem to be in normalised image coordinates instead of metres.
 
     The test compares the 3D joints with `joints_2d`, the same joints in pixels, to find how many
-    pixels one 3D unit covers. The warning is logged if that number equals the image's width or
-    height (coordinates from 0 to 1), or half of it (from -1 to 1). Poses of an adult's size get no
-    warning. `header` has the image size and the crop, and `where` names the input in the warning.
+    pixels one 3D unit covers. If one unit covers the image's width or height, the coordinates
+    probably run from 0 to 1. If it covers half of that, they probably run from -1 to 1. There is no
+    warning if the limbs, read as metres, have an adult's length.
+
+    `header` gives the image size and the crop, and `where` is the input's name for the warning.
     """
     # The scale of each frame is the least-squares slope of y in the video against y in 3D.
     y_px = header.crop.to_video(joints_2d)[..., 1]
@@ -367,15 +369,16 @@ def _split_at_switches(
 ) -> _Segments:
     """Split a person's frames into continuous segments, at sudden changes of position or size.
 
-    Single outlier frames and segments shorter than 0.2 s are discarded. If several segments remain,
-    the shortest is discarded repeatedly, unless more than `max_dropped` frames would then be lost
-    in total.
+    Single outlier frames and segments shorter than 0.2 s are discarded. Then the shortest remaining
+    segment is discarded, again and again. This stops when one segment is left, or before the total
+    number of discarded frames would exceed `max_dropped`.
 
     Args:
         joints_2d: The 14 body joints in px, shape (T, 14, 2). Both hips must be finite.
-        scale: The positive scale of the person in each frame, px per m, shape (T,).
+        scale: The image scale at the person in each frame, in px per m and above 0, shape (T,).
         time: The time of each frame in s, shape (T,).
-        max_dropped: The limit on the number of lost frames.
+        max_dropped: The number of discarded frames up to which segments of 0.2 s or more may be
+            discarded.
 
     Returns:
         The indices of the frames in each remaining segment. The list is empty if fewer than two

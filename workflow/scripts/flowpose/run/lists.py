@@ -53,7 +53,8 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
         video.
 
     Raises:
-        FlowposeError: A file of the user's own would be overwritten, or the disk is full.
+        FlowposeError: An existing file that flowpose did not write would be overwritten, or the
+            disk is full.
     """
     # A run takes this lock before it changes a clip, so the lists cannot miss a change.
     with exclusive(data.out / HIDDEN / "lock"):
@@ -94,7 +95,7 @@ def _tabulate(
     `rows` maps the name of each finished video to its statistics, such as the number of frames.
     `errors` maps the name of each failed video to its error message.
 
-    The column `differs` explains why processing a video anew might give other files, for example
+    The column `differs` flags videos whose stored results are out of date, with a reason such as
     "is from another flowpose version".
     """
     cells = []
@@ -119,13 +120,14 @@ def _write_lists(
     """Write a data set's annotation files for MMAction2, a toolbox for action recognition.
 
     The files are classes.txt, skeletons.pkl, and lists such as flows.txt. Each line of a list gives
-    one video's flow folder, its number of flows, and its class label.
+    one video's flow folder, its number of flow fields, and its class label.
 
     Args:
-        path: A path in the output folder. Only its parent folder is used.
+        path: Any file path in the output folder. The annotation files are written next to it.
         data: The videos of the data set.
         labels: The action class of each video.
-        rows: The statistics of each finished video, by its name. Only these videos are included.
+        rows: The number of frames and other statistics of each successfully processed video, by its
+            name. Only these videos are included.
     """
     write_text(path.with_name("classes.txt"), "".join(f"{name}\n" for name in labels.classes))
     skeletons = {name: data.out / name / "skeletons.npz" for name in rows}
@@ -171,8 +173,9 @@ def _find_other_clips(data: ClipCollection) -> Iterator[str]:
 def _log_totals(data: ClipCollection, finished: pd.DataFrame, n_videos: int) -> None:
     """Log a summary after processing a data set, such as how many videos have finished or failed.
 
-    For the export "denseflow", the log also gives the percentage of pixels whose flow was clipped.
-    For a data set with action labels, it gives the number of classes and the names of the splits.
+    If the flow is exported as 8-bit images ("denseflow"), the log also gives the percentage of
+    pixels whose flow exceeded the range of that format. For a data set with action labels, it gives
+    the number of classes and the names of the splits.
 
     `finished` is a table with one row per finished video, and `n_videos` is the number of all
     videos.

@@ -33,13 +33,13 @@ _CENTRAL_ROI = 0.55, 0.05
 
 @dataclass
 class FrameSearch:
-    """Estimates poses at possible locations of people in one frame, finding nobody twice.
+    """Estimates poses in candidate regions of one video frame, and rejects duplicate people.
 
     Attributes:
         networks: MediaPipe's networks, of which only the pose (landmark) network is used.
         image: The RGB frame, shape (H, W, 3).
-        people: The poses found in this frame so far, by track ID. The caller adds the poses that it
-            accepts.
+        people: The poses found in this frame so far, by track ID. New poses are compared with these
+            to detect duplicates. The caller must add each pose that it keeps.
     """
 
     networks: MediaPipe
@@ -59,9 +59,9 @@ class FrameSearch:
 
         Args:
             pose: The new pose.
-            track: The tracked person to whom the pose should belong, if known. If the pose matches
-                this track well, the test also compares clothing colours. Two overlapping people in
-                different clothes then do not count as duplicates.
+            track: The track that the new pose is meant to continue, or None. If the pose fits this
+                track well, clothing colours are compared as well as joint positions. This keeps two
+                overlapping people in different clothes from counting as duplicates.
 
         Returns:
             True if the pose should be rejected as a duplicate.
@@ -93,9 +93,9 @@ class FrameSearch:
                 out.
 
         Yields:
-            One pose per crop, until a pose fits the box well. Duplicates of people who were already
-            found in this frame are skipped. Low-confidence poses are skipped too, except from the
-            first crop.
+            The pose from each crop in turn. The iteration stops after a pose that fits the box
+            well. A crop yields nothing if its pose duplicates a person already found in this frame.
+            From the second crop on, poses with a low confidence are skipped, too.
         """
         for n, roi in enumerate(rois):
             # Only large people get further regions, and the people around them are probably behind.
@@ -113,8 +113,8 @@ class FrameSearch:
         the threshold rises from run to run.
 
         Args:
-            roi: The detected region of interest: the middle of the hips and a point above the head,
-                px.
+            roi: The region of interest from the person detector, defined by two points in px: the
+                midpoint of the hips, and a point above the head.
 
         Returns:
             The pose, or None if the detection is a false positive or shows a person who has already
@@ -133,8 +133,9 @@ class FrameSearch:
     def search_centre(self) -> Observation | None:
         """Look for the pose of a person who fills the image, in case the detector missed them.
 
-        This is tried only if no person has been found in the frame, because the network would also
-        stretch the pose of a smaller person until it fills the image.
+        The pose network is run on a fixed, large region in the centre of the image. The search is
+        skipped if somebody has already been found in this frame, because it could find that person
+        again with a wrong, enlarged pose.
 
         Returns:
             The pose, or None if there is no such person or the search was skipped.
@@ -148,14 +149,15 @@ class FrameSearch:
         """Check whether a moving image region shows a new person, and estimate that person's pose.
 
         MediaPipe's pose network runs on the region in four rotations. The pose that fits the box
-        best is then estimated once more, and tested.
+        best is then refined by another run of the network.
 
         Args:
             box: Left, top, right and bottom of the moving region, px.
 
         Returns:
-            The pose, or None if the region shows no new person. That is the case if the pose has a
-            low score or does not fill the box, or if a person who was found earlier fits the box.
+            The pose, or None if the region shows no new person. None is returned if the pose has a
+            low score, if it fits the box poorly, or if the box shows a person who has already been
+            found.
         """
         fit = partial(measure_fit, box=box)
         if any(fit(pose) > _EXPLAINING_FIT for pose in self.people.values()):

@@ -1,4 +1,4 @@
-"""Speed up person tracking by running the pose network mostly on keyframes only.
+"""Speed up person tracking by running the pose network only on some frames (keyframes).
 
 There are about ten keyframes per second. While a person moves fast or has just been lost, every
 frame is a keyframe. Between two keyframes, the joints are propagated with Lucas-Kanade optical
@@ -51,18 +51,18 @@ TrackedFrame = tuple[VideoFrame, dict[int, Observation]]
 
 
 class KeyframeTracker:
-    """Speeds up the person tracker by running its neural networks mostly on keyframes only.
+    """Speeds up person tracking by running the neural networks only on some frames (keyframes).
 
     Between two keyframes, the joints are propagated by optical flow. Call `add` with each frame in
     order, and `flush` after the last frame.
 
     Args:
         tracker: The tracker that processes the keyframes.
-        rate: The frame rate of all added frames, Hz.
-        transform: The crop of each image in which people are searched. The resulting poses are in
-            px of this crop.
-        used: The numbers of the frames for which results are wanted. If the flow fails in one of
-            these frames, the pose is estimated by the network instead.
+        rate: The frame rate of the frames passed to `add`, in Hz.
+        transform: Crops each frame to the region in which people are searched. The resulting poses
+            are in px of this crop.
+        used: The numbers of the frames for which results are wanted. Where the optical flow loses a
+            person between two keyframes, the pose network is run on these frames, too.
     """
 
     def __init__(
@@ -157,7 +157,7 @@ class KeyframeTracker:
         """Track a person's 2D joints through consecutive frames with Lucas-Kanade optical flow.
 
         `person` is the pose in the first of the n `frames`. The result has the shape (n, 33, 2), in
-        px of the cropped image that the tracker works on. Once a joint is lost, it is NaN.
+        px of the image region in which people are searched. Once a joint is lost, it is NaN.
         """
         positions = [self._transform.to_video(person.joints_2d)]
         size = float(np.ptp(positions[0], axis=0).max())

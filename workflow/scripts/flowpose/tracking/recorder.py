@@ -41,16 +41,17 @@ class Track:
     """One tracked person's poses over time, with the optical flow at their joints.
 
     Attributes:
-        start: The number of the first frame in which the person was observed. This frame need not
-            be one of `frames`.
-        first: The pose in frame `start`. From there, the person is later tracked backward in time.
-        frames: The numbers of the frames that are selected for processing and have a pose, shape
-            (n,).
-        columns: Named arrays whose first axis has the length n. They hold the poses (`joints_2d`,
-            `joints_3d`, `confidence`, `boxes`, `scores`), the flow at the joints (`flow`,
-            `fb_error`), the joint positions tracked from neighbouring frames (`votes`), the
-            clothing colours (`colours`), and whether a user's detector has found the person
-            (`is_detected`). 2D positions are in px of the original video.
+        start: The number of the first frame in which the person was observed. It can be earlier
+            than `frames[0]`, because poses may be stored for only a subset of the frames.
+        first: The pose in frame `start`, which is the starting point for tracking the person
+            backward in time.
+        frames: The numbers of the n frames for which a pose is stored, shape (n,).
+        columns: Arrays with one entry per stored frame, by name. They hold the poses (`joints_2d`,
+            `joints_3d`, `confidence`, `boxes`, `scores`), the flow at the joints and its
+            forward-backward error (`flow`, `fb_error`), the joint positions predicted by the flow
+            from neighbouring frames (`votes`), the clothing colours (`colours`), and whether a
+            user-supplied person detector has found the person (`is_detected`). 2D positions are in
+            px of the original video.
     """
 
     start: int
@@ -79,12 +80,12 @@ class Track:
         The features include the person's position, size, motion and clothing colours.
 
         Args:
-            track_id: The ID to store in the tracklet.
+            track_id: The ID of this track, which is copied into the result.
             header: The timestamps and the image size of the whole video.
             camera: The motion of the background in the part of the video that contains the track.
 
         Returns:
-            The features for all frames of the track.
+            A `Tracklet`, which holds these features for all frames of the track.
         """
         keypoints, image_size = self.keypoints, header.video.size
         boxes = enclose(keypoints, image_size)
@@ -131,7 +132,7 @@ class Track:
 def drop_duplicates(tracks: dict[int, Track]) -> dict[int, Track]:
     """Remove duplicate detections, where two tracks follow the same person in the same frame.
 
-    The track with the higher priority keeps the frame, and the other track loses it.
+    Such a frame is deleted from the track that comes later in `tracks`.
 
     Args:
         tracks: The tracks by their IDs, in the order of decreasing priority.
@@ -158,8 +159,8 @@ class _Recording:
 
     Attributes:
         start: The number of the first frame in which the person was observed.
-        confirmed: The number of the latest frame in which the track had a high-scoring pose or a
-            detection.
+        confirmed: The number of the latest frame in which the person was certainly present, because
+            the pose had a high score or the person detector found them.
         first: The pose in the first frame.
         frames: The numbers of the frames recorded so far.
         joint_tracker: Measures the optical flow at the recorded joints.
@@ -180,7 +181,7 @@ class _Recording:
 
         Args:
             frame: The decoded frame, with its number and its image pyramid.
-            person: The pose in px of the crop in which people are searched.
+            person: The pose, in px of a crop of the frame.
             transform: Converts px of that crop to px of the original video.
         """
         rows = {
@@ -204,9 +205,9 @@ class _Recording:
     def finish(self, *, has_ended: bool) -> Track:
         """Convert the recorded poses of one person to a `Track`.
 
-        `has_ended` says that the tracker lost the person before the end of the video. The last
-        poses then probably show no person. So the track is cut after the last frame with a
-        high-scoring pose or a detection.
+        Set `has_ended` if the tracker lost the person before the end of the video. The last poses
+        before such a loss are often false positives. So the track is then trimmed to the last frame
+        in which the pose had a high score, or in which the person detector found the person.
         """
         columns = {
             name: np.frombuffer(rows, np.float32).reshape(-1, *self._shapes[name])
@@ -224,9 +225,10 @@ class Recorder:
     Call `add` with each frame in order, and then `finish` once.
 
     Args:
-        transform: The mapping from the original video to the cropped images that the tracker works
-            on. The poses passed to `add` are in px of these images.
-        used: The numbers of the frames whose poses are stored.
+        transform: The mapping from the original video to the image region in which people are
+            searched. The poses passed to `add` are in px of this region.
+        used: The numbers of the frames whose poses are to be stored. Poses in other frames are
+            discarded.
     """
 
     def __init__(self, transform: CropTransform, used: range) -> None:
@@ -239,13 +241,13 @@ class Recorder:
     def add(self, frame: VideoFrame, people: dict[int, Observation]) -> None:
         """Record the poses in the next frame, and measure the optical flow at their joints.
 
-        If the frame is not among the frames to store, its poses are not recorded. The frame then
-        only counts toward the first and last time at which each person was seen.
+        The recorder may be set up to store only some frames, such as every second one. For the
+        other frames, it only notes which people were present.
 
         Args:
             frame: The decoded frame, with its number and its image pyramid.
-            people: The poses in this frame by track ID, in px of the cropped image that the tracker
-                works on.
+            people: The poses in this frame by track ID, in px of the image region in which people
+                are searched.
         """
         self._latest_ids = set(people)
         for track_id, person in people.items():

@@ -1,7 +1,8 @@
-"""The figure cycles.png, which shows what the paper's method does to the optical flow.
+"""The figure cycles.png, which shows how the method of Arko et al. (2022) changes the flow.
 
 That method alternates between finetuning the flow network and refining the pose; one such round is
-a *cycle*. The figure shows one flow before and after all cycles, and the flow's error after each.
+a *cycle*. The figure shows one flow field before the first cycle and after the last. It also plots
+the mean flow error after each cycle.
 """
 
 import re
@@ -33,10 +34,10 @@ def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, 
     flow error after each cycle.
 
     Args:
-        example: One pair of frames with exactly two results: before the first cycle and after the
-            finetuning, in this order.
-        study: The methods that the experiment compares. Each method that finetunes the flow network
-            gives one point in the error plot.
+        example: The video frame to show, with exactly two estimates of its flow and pose: first the
+            initial one, then the one after the finetuning.
+        study: The methods that the experiment compares. Each method with finetuning is plotted as
+            one point, at its number of cycles.
         means: The mean of each metric for each method and sequence, from `read_means`.
         path: The image file to write.
     """
@@ -58,9 +59,10 @@ def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, 
 def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> None:
     """Plot the mean optical flow error against the number of cycles of finetuning.
 
-    One cycle finetunes the flow network and then refines the pose. Methods that differ only in
-    their number of cycles form one curve, which begins with the initial flow at cycle 0. A curve is
-    dashed if the network is not actually trained (`finetuning.max_steps: 0`).
+    One cycle finetunes the flow network and then refines the pose. Runs that differ only in their
+    number of cycles form one curve, which begins with the initial flow at cycle 0. Dashed curves
+    are control runs with zero training steps. `study` describes the runs, and `means` has their
+    errors for each video.
     """
     metric = METRICS_BY_NAME[next(name for name in _METRICS if name in means)]
     errors = average_sequences(means, metric.name)
@@ -81,7 +83,11 @@ def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> No
 
 
 def _find_initial_estimate(study: StudyDescription, method: MethodRow) -> MethodRow:
-    """Find, among the compared methods, the unrefined estimate from which `method` starts."""
+    """Find the evaluation entry for the unrefined pose and flow from which `method` starts.
+
+    `study` lists all methods that an experiment compares, and the unrefined estimates are listed
+    there like methods. The result is the one with the same pose and flow estimators as `method`.
+    """
     return next(
         row
         for row in study.methods.values()

@@ -67,7 +67,8 @@ def _tabulate(
     Args:
         study: The description of the experiment and its methods.
         means: The mean of each metric, with one row for each method and video.
-        actions: The rows of `means`, grouped by the action in the video, such as "Walking".
+        actions: For each action, such as "Walking", the part of `means` for the videos of that
+            action. Each action becomes one column.
         metric: The name of the metric.
     """
     overall, rows = summarise(means, metric), []
@@ -94,14 +95,16 @@ def _format(
 ) -> TextTable:
     """Format one metric's means per action as a text table with a caption, for Markdown and LaTeX.
 
-    A last column "±" gives the 95 % confidence interval of the mean over the actions, if there is
-    one.
+    A last column "±" gives the half-width of the 95 % confidence interval of the mean over the
+    actions. It is omitted if no interval could be computed.
 
     Args:
         study: The description of the experiment, for the caption.
         table: The numbers to show, with a row per method and a column per action.
-        means: The mean of each metric, with one row for each method and video.
-        actions: The rows of `means`, grouped by the action in the video, such as "Walking".
+        means: The mean of each metric, with one row for each method and video. It is used to state
+            how much data the overall means cover.
+        actions: For each action, such as "Walking", the part of `means` for the videos of that
+            action. Each action becomes one column.
         metric: The metric that the table shows.
     """
     numbers: list[Column] = []

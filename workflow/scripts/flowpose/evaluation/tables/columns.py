@@ -33,7 +33,8 @@ class Column:
     Attributes:
         heading: The lines of the column's heading, such as ("MPJPE", "(mm)").
         cells: The text of each row. Bold text is enclosed in `**`.
-        n_sequences: The number of sequences averaged in each cell; 0 for a cell without a mean.
+        n_sequences: For each cell, the number of videos that its mean is taken over. It is 0 if the
+            cell does not show a mean.
     """
 
     heading: tuple[str, ...]
@@ -44,9 +45,9 @@ class Column:
 def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
     """Format each method's mean of one metric as a table column, with the best value in bold.
 
-    A mean gets a dagger (†) if it lacks videos, frames or joints that another method was evaluated
-    on. The means are then not comparable, so nothing is bold. The ground-truth flow may be listed
-    as a reference, but is never bold.
+    A mean gets a dagger (†) if it covers fewer videos, frames or joints than another method's mean.
+    If any method has a dagger, the means are not comparable, and no value is bold. A row that
+    scores the ground-truth flow itself is only a reference, and is never bold.
 
     Args:
         summary: A table with one row per method, as `build_summary` returns it.
@@ -69,7 +70,7 @@ def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
 
 
 def state_counts(columns: Sequence[Column]) -> dict[tuple[str, ...], list[str]]:
-    """Add the sample sizes to a table's columns, if its means cover different numbers of sequences.
+    """State the sample sizes in a result table, if its means are over different numbers of videos.
 
     Each heading then gets a line such as "n = 5" with the largest count of its column, and a cell
     with a smaller count gets a suffix such as " (n = 3)".
@@ -78,7 +79,7 @@ def state_counts(columns: Sequence[Column]) -> dict[tuple[str, ...], list[str]]:
         columns: The formatted numeric columns of one table.
 
     Returns:
-        The texts of each column's cells, by the lines of its heading.
+        A dictionary from each column's heading (a tuple of text lines) to the texts of its cells.
     """
     if len(list_counts(columns)) <= 1:
         return {column.heading: list(column.cells) for column in columns}
@@ -124,7 +125,7 @@ def explain_partial(columns: Iterable[Column], sentence: str) -> list[str]:
 
 
 def _state_fewer(n: int, most: int) -> str:
-    """Return a suffix such as " (n = 2)" if a mean covers fewer than `most` sequences, else ""."""
+    """Return a suffix such as " (n = 2)" for a mean over `n` videos if 0 < n < `most`, else ""."""
     return f" (n = {n})" if 0 < n < most else ""
 
 
@@ -134,12 +135,13 @@ def mark_mean(mean: pd.Series, most: int) -> str:
     The suffix warns that this method was evaluated on less data than another method.
 
     Args:
-        mean: One method's mean over the video sequences, from `average_sequences`. Its fields
-            `partial` and `n_sequences` are used.
-        most: The largest number of sequences in any mean of the chart.
+        mean: One method's mean score, with the flag `partial` (whether data are missing) and the
+            number of videos `n_sequences`.
+        most: The largest number of videos in any mean of the chart.
 
     Returns:
-        A dagger if the mean lacks sequences, frames or joints that another method has. The number
-        of sequences follows if it is below `most`. For a complete mean, the suffix is empty.
+        The suffix, which has two optional parts. "†" means that the mean covers fewer videos,
+        frames or joints than another method's. "(n = 2)" gives its number of videos, if this is
+        below `most`.
     """
     return PARTIAL * bool(mean["partial"]) + _state_fewer(int(mean["n_sequences"]), most)

@@ -64,7 +64,8 @@ def _choose_level(pyramid: Pyramid, size: float) -> int:
     """Choose the pyramid level at which to track a person who is `size` pixels tall at level 0.
 
     This is the level at which the person measures 160 to 320 pixels, or level 0 for a smaller
-    person. If that level has been freed, the finest remaining level is chosen.
+    person. The finest levels may have been emptied to save memory. If the wanted level is empty,
+    the finest non-empty level is chosen.
     """
     level = min(int(np.log2(max(size / _MIN_PERSON_PX, 1))), len(pyramid) - 1)
     return max(level, sum(not image.size for image in pyramid))

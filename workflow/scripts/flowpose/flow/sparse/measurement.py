@@ -68,9 +68,10 @@ def track_background(
 
     Args:
         video: A video file, a folder of images, or images in memory.
-        header: The frame numbers, timestamps and crop of the T frames selected for processing.
-        frames: For each row of `keypoints`, its frame number in the video, ascending, shape (n,).
-        keypoints: One row for each person in each frame, in pixels of the original video, shape (n,
+        header: The video's metadata: the frame numbers, timestamps and crop of the T frames
+            selected for processing.
+        frames: The frame number of each of n person detections, ascending, shape (n,).
+        keypoints: The 2D keypoints of these detections, in pixels of the original video, shape (n,
             K, 2).
 
     Returns:

@@ -90,8 +90,8 @@ def add_foot_contact(
 
     The ankle's speed v is measured twice, from the optical flow and from consecutive keypoints,
     after the camera's rotation is removed. Each speed gives the contact score exp(-(v / 0.2 m/s)²).
-    The score from the flow is multiplied by the flow's reliability (0 to 1), and the larger of the
-    two scores is used.
+    The flow-based score is multiplied by the flow's reliability (0 to 1). The result is the larger
+    of the two scores.
 
     Args:
         observations: The keypoints of T frames and their flow. A flow of NaN counts as no motion.
@@ -114,7 +114,8 @@ def add_foot_contact(
     def measure_contact(ends: Float[np.ndarray, "pairs 2 2"]) -> Float[np.ndarray, "pairs 2"]:
         """Score from 0 to 1 whether each foot is on the ground: the slower its ankle, the higher.
 
-        `ends` holds the pixel position to which each ankle has moved by the next frame.
+        `ends` holds the pixel positions of both ankles in the second frame of each pair of
+        consecutive frames. Their positions in the first frame come from the enclosing function.
         """
         if rotation is not None:
             ends = next_camera.rotate_pixels(ends, rotation[:-1].mT @ rotation[1:])

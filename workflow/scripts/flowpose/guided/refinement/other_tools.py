@@ -8,7 +8,8 @@ symmetric between left and right.
 One rotation of the whole pose is fitted along with the offsets. This keeps a real error, a tilted
 pose, from being mistaken for offsets.
 
-The step is skipped if the pose is from MediaPipe, or was lifted from the keypoints.
+No offsets are needed if the 3D pose is from MediaPipe, or was computed from these same 2D
+keypoints. The refinement then skips this module.
 """
 
 import logging
@@ -51,7 +52,7 @@ def remove_keypoint_offsets(
     camera: PinholeCamera,
     config: EnergySettings,
 ) -> tuple[Observations, Joints3D]:
-    """Shift the 2D keypoints so that they define the joints in the same way as the 3D pose does.
+    """Remove the systematic offsets between detected 2D keypoints and the joints of a 3D pose.
 
     Different tools put the same joint at slightly different points of the body. The function fits
     one constant 3D offset for each joint, in the axes of the trunk, together with one rotation of
@@ -59,16 +60,17 @@ def remove_keypoint_offsets(
     pose are from the same tool, the keypoints hardly move.
 
     Args:
-        observations: The keypoints of T frames, with the same left and right as the pose.
+        observations: The 2D keypoints of T frames. Any left/right swaps relative to the 3D pose
+            must already be corrected.
         joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
-        root: The root translation that fits the keypoints, in metres, shape (T, 3).
+        root: The position of the root in camera coordinates, in metres, shape (T, 3).
         camera: The intrinsics of each frame.
-        config: The fit uses the standard deviations `sigma_keypoint_m` and `sigma_rotation_deg`.
+        config: The settings with the expected noise of the keypoints (`sigma_keypoint_m`) and the
+            expected size of the rotation (`sigma_rotation_deg`).
 
     Returns:
-        The observations with the shifted keypoints and the unchanged flow, and the joints after the
-        fitted rotation about their centroid, shape (T, 14, 3). Comparing the keypoints with these
-        joints shows the errors that a tilt of the whole pose does not explain.
+        A copy of `observations` with the shifted keypoints, and the 3D joints rotated about their
+        centroid by the fitted rotation, shape (T, 14, 3).
     """
     keypoints = observations.keypoints
     differences = _subtract_pose(keypoints, joints, root, camera)
@@ -102,24 +104,24 @@ def weigh_pose_and_keypoints(
     root: Vectors,
     camera: PinholeCamera,
 ) -> tuple[Observations, Weights]:
-    """Weight a 3D pose from another tool against the 2D keypoints, for the pose refinement.
+    """Set how much the pose refinement trusts an imported 3D pose, and how much the 2D keypoints.
 
-    Such a pose is usually more reliable than the keypoints. So the keypoints' confidence is
-    multiplied by 0.45 in the trunk, and by 0.7 in the limbs.
+    A 3D pose from an external estimator is usually more reliable than the keypoints. So the
+    keypoints' confidence is multiplied by 0.45 in the trunk, and by 0.7 in the limbs.
 
-    But a 3D joint that projects far from a confident keypoint is probably wrong. So its weight is
-    multiplied by 1.5 up to a distance of 5 cm, and by 0.3 beyond 10 cm, with a linear transition.
+    However, a 3D joint that projects far from a confident keypoint is probably wrong. So each 3D
+    joint's weight is multiplied by a factor that falls with this distance (measured at the person,
+    and scaled by the confidence). The factor is 1.5 up to 5 cm, and falls linearly to 0.3 at 10 cm.
 
     Args:
-        observations: The keypoints of T frames, after `remove_keypoint_offsets`.
-        prior_weights: How strongly each 3D joint is held to its estimate, shape (T, 14).
+        observations: The 2D keypoints of T frames, with their confidences.
+        prior_weights: The weights that keep each 3D joint near its initial estimate, shape (T, 14).
         joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
-        root: The root translation that fits the keypoints, in metres, shape (T, 3).
+        root: The position of the root in camera coordinates, in metres, shape (T, 3).
         camera: The intrinsics of each frame.
 
     Returns:
-        The observations with the lowered confidence, and the new weights of the estimated joints,
-        shape (T, 14).
+        The observations with the lowered confidence, and the new `prior_weights`, shape (T, 14).
     """
     distances = norm(_subtract_pose(observations.keypoints, joints, root, camera))
     # An uncertain or missing keypoint is little evidence against the pose.
@@ -162,8 +164,8 @@ def _remove_root_motion(
     """Remove from 2D joint displacements the part that a 3D translation of the body could explain.
 
     In the image, translating the body shifts and scales all joints together. So in each frame, the
-    best-fitting common shift and scaling is subtracted. This keeps the per-joint offsets, which the
-    caller fits, from changing the position of the whole body.
+    best-fitting common shift and scaling is subtracted. This is needed when a constant offset is
+    fitted to each joint: the offsets should not absorb an error in the position of the whole body.
 
     Args:
         shifts: k sets of displacements parallel to the image, for the joints of n frames.

@@ -90,9 +90,10 @@ def infer_class_labels(names: list[str]) -> ClassLabels:
 def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
     """Read the action class and the splits of each clip in a data set from a CSV file.
 
-    A clip that belongs to several splits has one row for each. Class names are sorted and then
-    numbered, but classes that are all numbers are used as the labels directly. Clips without a row,
-    and rows without a clip, get a warning.
+    A clip that belongs to several splits has one row for each. Classes get their integer labels in
+    alphabetical order. If all classes in the file are numbers, these numbers are the labels. A
+    warning lists the clips that are missing from the file, and another one lists the rows that
+    match no clip.
 
     Args:
         path: A CSV file with the columns `name`, `class` and optionally `split`.

@@ -1,7 +1,8 @@
 """The calibration of Human3.6M's four cameras, with coordinate transforms and projection.
 
-All computations use float32, to reproduce VideoPose3D's labels bit for bit (docs/paper.md, 11). For
-the same reason, OpenCV's `projectPoints` is not used: it rounds differently.
+All computations use float32, so that the projected joints equal the 2D ground truth of VideoPose3D
+bit for bit (docs/paper.md, section 11). OpenCV's `projectPoints` is not used, because it rounds
+differently.
 """
 
 from collections.abc import Sequence

@@ -1,8 +1,9 @@
-"""Read Human3.6M's ground truth from VideoPose3D's two label files (docs/paper.md, 11 and B16).
+"""Read Human3.6M's ground truth from VideoPose3D's two label files.
 
 `data_3d_h36m.npz` has the entry `positions_3d`: for each subject and action, the joints in metres,
-shape (F, 32, 3). VideoPose3D stores them in world coordinates. The paper's authors stored them in
-camera coordinates instead, under the keys `"<action>.<camera>"`. Both forms are accepted.
+shape (F, 32, 3). VideoPose3D stores them in world coordinates. Arko et al. (2022) stored them in
+camera coordinates instead, under the keys `"<action>.<camera>"`. Both forms are accepted
+(docs/paper.md, section 11).
 
 `data_2d_h36m_gt.npz` has the entry `positions_2d`: for each subject and action, a list with the
 joints in each of the four cameras, in pixels, shape (F, 17 or 32, 2).
@@ -121,9 +122,9 @@ def _check_camera(
     """Raise an InputError if Human3.6M's 2D labels belong to another camera than the requested one.
 
     Args:
-        matching: The camera that projects the 3D labels onto the 2D labels, or None if no camera
-            does. None is accepted only for 3D labels in camera coordinates, which need no
-            calibration.
+        matching: The camera whose calibration projects the 3D labels onto the 2D labels, or None if
+            no camera does. None is an error if the 3D labels are in world coordinates, because
+            converting them needs the right calibration.
         camera: The ID of the requested camera.
         coordinates: The coordinate system in which the 3D labels are stored.
         where: The file and the recording, for the error message.
@@ -184,8 +185,8 @@ def _read_labels_3d(
     """Read the 3D joints of one Human3.6M recording from `data_3d_h36m.npz`, as stored.
 
     Returns:
-        The joints in metres, shape (F, 32, 3), and whether the file stores them in "world" or
-        "camera" coordinates. The argument `camera` selects the labels only in the second case.
+        The joints in metres, shape (F, 32, 3), and their coordinate system, "world" or "camera". A
+        file in camera coordinates has one array per camera, of which `camera` selects one.
     """
     actions = read_subject(path, "positions_3d", subject)
     expected: CoordinateFrame = "camera" if any("." in key for key in actions) else "world"

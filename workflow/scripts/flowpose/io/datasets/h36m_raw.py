@@ -1,8 +1,8 @@
 """Convert Human3.6M's original 3D joint positions to VideoPose3D's two label files.
 
 Each original file holds one action of one subject: x, y and z of 32 joints in every frame, in
-millimetres in world coordinates. This is the label preparation of the paper's workflow
-(docs/paper.md, 11), and `h36m_labels` reads the resulting files.
+millimetres in world coordinates. The conversion prepares the ground truth for an evaluation on
+Human3.6M (docs/paper.md, section 11). The module `h36m_labels` reads the resulting files.
 """
 
 import logging
@@ -229,10 +229,11 @@ def _check_member(member: tarfile.TarInfo, where: str) -> None:
 
 
 def _check_subject(folder_name: str, subject: str, where: object) -> None:
-    """Raise an InputError if a folder is named after the wrong Human3.6M subject.
+    """Raise an InputError if a folder named like "S9" is not the expected Human3.6M subject's.
 
-    Such a mix-up would give wrong labels, because the camera calibration differs between subjects.
-    Folder names that are not of the form "S9" pass.
+    Reading another subject's files would give wrong ground truth, because the camera calibration
+    differs between subjects. Folders with other kinds of name are not checked. `where` is the path
+    to show in the error message.
     """
     is_other_subject = re.fullmatch(r"S\d+", folder_name) and folder_name != subject
     check(not is_other_subject, where, f"expected files of {subject}, found files of {folder_name}")

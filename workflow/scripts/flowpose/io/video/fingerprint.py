@@ -24,8 +24,8 @@ def fingerprint_video(files: Sequence[Path], rotate: int) -> str:
     Args:
         files: The video file as a list of one path, or all images of a folder in frame order. Of a
             long list of images, only an evenly spaced subset is read.
-        rotate: The setting `rotate` in degrees. It is part of the hash, because keypoints from one
-            rotation do not fit another.
+        rotate: The angle in degrees by which the user has asked to rotate the video. It is part of
+            the hash, because keypoints from one rotation do not fit another.
 
     Returns:
         The fingerprint as 16 hexadecimal digits.

@@ -58,19 +58,20 @@ _FramePeople = list[tuple[Float[np.ndarray, "K 3"], object]]
 def read_coco(file: File, timeline: Timeline) -> People:
     """Read 2D keypoints from COCO results, COCO annotations or `alphapose-results.json`.
 
-    https://cocodataset.org/#format-data describes the JSON format. A person's ID is their
-    `track_id`, which may also be among CVAT's `attributes`, or AlphaPose's `idx`.
+    https://cocodataset.org/#format-data describes the JSON format. People are identified across
+    frames by the field `track_id` (CVAT puts it under `attributes`), or by AlphaPose's field `idx`.
 
     Args:
         file: A JSON file of one of two kinds. Results are a list such as `[{"image_id": 0,
             "keypoints": [x, y, confidence, ...]}]`, whose image ids are frame numbers from 0 or
-            file names. Annotations have the entries `images`, `annotations` and `categories`. Their
-            file names identify the frames, and their visibility flags above 0 count as the
-            confidence 1.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+            file names. Annotations have the entries `images`, `annotations` and `categories`. In
+            annotations, the images' file names identify the frames, and a keypoint with a
+            visibility flag above 0 gets the confidence 1.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
 
     Returns:
-        The keypoints of all people in px of the original video, numbered from 1.
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
 
     Raises:
         InputError: The file is malformed, does not fit the video, or has no people, an unknown
@@ -122,15 +123,17 @@ def read_mmpose(file: File, timeline: Timeline) -> People:
 
     Args:
         file: The output of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of one of MMPose's
-            demo scripts, with 17, 26 or 133 joints. An instance may have a `track_id`.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+            demo scripts, with 17, 26 or 133 joints. If a detection has a `track_id`, it identifies
+            the person.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
 
     Returns:
-        The keypoints of all people in px of the original video, numbered from 1.
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
 
     Raises:
-        InputError: The file is malformed, does not fit the video, has no people, or has another
-            skeleton.
+        InputError: The file is malformed, does not fit the video, has no people, or has an
+            unsupported number of joints.
     """
     with wrap_parse_errors(file, "an MMPose JSON file for a video"):
         content = json.loads(Path(file).read_bytes())
@@ -164,10 +167,11 @@ def read_movement(file: File, timeline: Timeline) -> People:
     Args:
         file: The netCDF4 file that the data set's `to_netcdf` writes. The names of its individuals
             are used as track IDs.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
 
     Returns:
-        The keypoints of all people in px of the original video, numbered from 1.
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
 
     Raises:
         InputError: The file is malformed, does not fit the video, is not 2D, or has no keypoint
@@ -200,10 +204,11 @@ def read_openpose(folder: Folder, timeline: Timeline) -> People:
         folder: A folder with one JSON file for every frame, counted from 0. The names are like
             OpenPose's `<video>_000000000012_keypoints.json` or Pose2Sim's `<video>_000012.json`. A
             `person_id` other than -1 is used as the track ID.
-        timeline: The video to which the files belong, and the mapping of their frames to it.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
 
     Returns:
-        The keypoints of all people in px of the original video, numbered from 1.
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
 
     Raises:
         InputError: The files are missing or malformed, do not fit the video, have no people, or
@@ -224,13 +229,14 @@ def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
     """Read 2D keypoints from the files of Ultralytics YOLO's `save_txt=True` or `to_json()`.
 
     Args:
-        folder: A folder with one file for each frame. The `.txt` files of `save_txt=True` count a
-            video's frames from 1, and `.json` files with the text of `to_json()` count from 0. Both
-            have track IDs if they were made by `model.track`.
-        timeline: The video to which the files belong, and the mapping of their frames to it.
+        folder: A folder with one file for each frame: either the `.txt` files of `save_txt=True`
+            (numbered from 1 for a video), or `.json` files with the output of `to_json()` (numbered
+            from 0). The files have track IDs if they were made by `model.track`.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
 
     Returns:
-        The keypoints of all people in px of the original video, numbered from 1.
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
 
     Raises:
         InputError: The files are missing or malformed, do not fit the video, or have no people.
@@ -263,10 +269,10 @@ def _make_people(
 
     Args:
         source: The file or folder that the keypoints were read from, for messages.
-        timeline: The video to which the keypoints belong.
+        timeline: The metadata of the video in which the keypoints were detected.
         frames: The frame number of each of the n detections.
-        skeleton: The joints to keep, which are the first ones in `keypoints`. Any further
-            keypoints, such as those of the hands and the face, are dropped.
+        skeleton: The J body joints to keep. They must be the first J of the K keypoints. The
+            remaining keypoints, such as those of the hands and the face, are dropped.
         keypoints: x and y in px and the confidence of each keypoint, shape (n, K, 3).
         ids: The track ID of each detection, as found in the file.
         **keys: Further arguments for `make_people`.
@@ -279,8 +285,8 @@ def _make_people(
 def _get_coco_track_id(person: dict) -> object:
     """Get the track ID of one COCO annotation, or None if it has none.
 
-    The ID is the field `track_id`, also among CVAT's `attributes`, or AlphaPose's `idx`. COCO's own
-    field `id` only numbers the annotations.
+    The ID is read from the field `track_id` (CVAT puts it under `attributes`), or from AlphaPose's
+    field `idx`. COCO's own field `id` is not used, because it differs for every annotation.
     """
     fields = person | (person.get("attributes") or {})
     return fields.get("track_id", fields.get("idx"))
@@ -354,11 +360,11 @@ def _read_frame_files(
     Args:
         folder: The folder of the files, for messages.
         files: The files, in any order.
-        parse: Returns the keypoints and the ID field of each person in one file.
+        parse: A function that reads one file, and returns each person's keypoints and raw track ID.
 
     Returns:
-        The index in `files` of each of the n detections; the skeleton; x, y and confidence of the
-        keypoints, shape (n, K, 3); and the ID field of each detection.
+        Four values for the n detections: the index of each one's file in `files`, their common
+        skeleton, their keypoints (x, y and confidence, shape (n, K, 3)), and their raw track IDs.
 
     Raises:
         InputError: No file has a person, or the number of joints varies.

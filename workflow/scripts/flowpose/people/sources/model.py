@@ -45,10 +45,10 @@ class _Row(NamedTuple):
     Attributes:
         frame: The number of the frame in the video.
         number: The ID that flowpose's tracker has given to the person. It is 0 if the model was run
-            without the tracker's bounding boxes.
+            on whole images, and not on tracked people.
         tool_id: The track ID that the model itself has given to the person, or None.
-        values: The 3D joints under "pose", and x, y and confidence of the 2D joints under
-            "keypoints". Each has the shape (J, 3), and may be absent.
+        values: A dictionary with one or both of the keys "pose" (the 3D joints) and "keypoints" (x,
+            y and confidence of the 2D joints). Each array has the shape (J, 3).
     """
 
     frame: int
@@ -79,23 +79,22 @@ def run_pose_model(
         video: A video file, a folder of images, or images in memory.
         model: The name of the function that builds the model, such as `my_model.py:build`, or the
             model itself.
-        skeletons: The joints of each output that is wanted, under "pose", "keypoints" or both. Each
-            is the name of a skeleton or a list of joint names.
+        skeletons: Which outputs to collect ("pose" for 3D, "keypoints" for 2D, or both), each
+            mapped to the name of its skeleton or to a list of its joint names.
         weights: The path of the model's weights, which is passed to the function that builds the
             model as its second argument, after the device.
         tracks: The people whom flowpose's tracker has found. If given, the model is called once for
-            each chosen person, with their boxes. If None, it is called once, without boxes.
+            each person in `chosen`, with that person's bounding boxes, on the part of the video
+            that shows them. If None, it is called once, without boxes.
         chosen: The IDs of the people in `tracks` for whom the model is called.
-        frames: The settings that select which frames the model gets. If None, it gets every frame
-            of the video. With `tracks`, it gets only frames between the cuts before and after the
-            person's track.
+        frames: The settings that select the frames to process (start, end and step). With None, no
+            frames are skipped.
         fps: The frame rate of a folder of images, in Hz.
         device: Where the model runs: "cpu", "cuda" or "auto".
         progress: Shows the progress of the loop over the frames.
 
     Returns:
         A `People` table for each key of `skeletons`, with one row for each person in each frame.
-        Pass a table to `select_output` to give the people their final IDs.
 
     Raises:
         InputError: The model fails, yields too many or too few results, or yields a result with a
@@ -127,13 +126,13 @@ def run_pose_model(
 
 
 def compute_boxes(track: People, frames: range) -> list[Float[np.ndarray, "4"] | None]:
-    """Compute a tracked person's bounding box in each of the frames that a user's model gets.
+    """Compute a tracked person's bounding box in each of the frames that a pose model is run on.
 
     The tracker may have skipped frames to lower the frame rate. The boxes of these frames are
     interpolated.
 
     Args:
-        track: The tracker's rows of one person.
+        track: One person's detections from flowpose's tracker, with their frame numbers and boxes.
         frames: The numbers of the frames in the video.
 
     Returns:
@@ -149,15 +148,17 @@ def compute_boxes(track: People, frames: range) -> list[Float[np.ndarray, "4"] |
 def _select_frames(
     whole: FramesHeader, frames: FrameSettings | None, track: People | None
 ) -> range:
-    """Choose the video frames that are passed to a user's pose model in one call.
+    """Choose the numbers of the video frames on which a user's pose model is run.
 
     Args:
         whole: The metadata of the whole video, with the timestamps of all frames.
-        frames: The settings that select frames, such as start, end and step. With None, no frame is
-            skipped.
-        track: The person for whom the model is called, or None if it runs on whole images. With
-            `frames`, the model gets only the time from this person's first to their last
-            appearance. Without `frames`, it gets the whole shot (between two cuts) that shows them.
+        frames: The user's selection of frames (start, end and step), or None to skip no frames.
+        track: The tracked person to run the model on, or None to run it on whole images.
+
+    Returns:
+        Without `track`, the frames that `frames` selects. With both `track` and `frames`, the
+        selected frames from the person's first to their last appearance. With only `track`, all
+        frames between the scene cuts before and after the person appears.
     """
     if track is None:
         return select_indices(frames, whole.time) if frames else whole.frame_range
@@ -169,7 +170,7 @@ def _select_frames(
 def _split_result(
     result: Any, skeletons: Mapping[str, Skeleton], where: str, frame: int, track: People | None
 ) -> list[_Row]:
-    """Validate the output of a user's pose model for one frame, and split it into one per person.
+    """Validate a user's pose model's output for one frame, and split it into one entry per person.
 
     Args:
         result: The value that the model has yielded. A dictionary with integer keys is read as
@@ -182,8 +183,9 @@ def _split_result(
             whole image. Results for frames before or after this person's track are dropped.
 
     Raises:
-        InputError: The result is invalid, or has several people for one box. Also if it has several
-            people and one of them has no 2D keypoints.
+        InputError: The result is malformed, or has several people for one bounding box. For a whole
+            image with several people, it is also an error if one of them lacks 2D keypoints, which
+            are needed to tell the people apart.
     """
     has_ids = isinstance(result, Mapping) and all(isinstance(key, Integral) for key in result)
     people: list[tuple[int | None, dict[str, np.ndarray]]] = []
@@ -234,9 +236,10 @@ def _join_rows(
 def _add_tracks(output: People, tracks: People) -> People:
     """Copy the tracker's bounding boxes, scores and track metadata into a pose model's output.
 
-    `output` holds what a user's model has estimated inside the boxes of `tracks`, so a person has
-    the same ID in both. In a frame that the tracker has skipped, the person gets their previous box
-    and the score 0.
+    `tracks` holds the people that flowpose's tracker has found. `output` holds the poses that a
+    user's model has estimated in their boxes, with the same person IDs. The model may have run on
+    more frames than the tracker. In those extra frames, a person gets their latest tracked box and
+    the score 0.
     """
     rows = np.empty(len(output.frames), int)
     for number in np.unique(output.numbers):

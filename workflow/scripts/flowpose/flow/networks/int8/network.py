@@ -23,8 +23,8 @@ class Int8Network(RaftNetwork):
     """The flow network RAFT with its frozen encoders in 8-bit integers, for `precision: int8`.
 
     The layers after the encoders stay in floating point, so that they can be finetuned. The encoder
-    outputs are cached on disk. So they are usually still there from the flow estimation before the
-    finetuning.
+    outputs are cached on disk, so the finetuning can reuse those that were computed for the initial
+    flow.
     """
 
     _has_used_int8 = False
@@ -33,8 +33,8 @@ class Int8Network(RaftNetwork):
     def hardware(self) -> dict[str, str]:
         """The device name and the numerical precision of the network, to record in result files.
 
-        The precision is "int8" if `make_encoders` has succeeded in creating int8 encoders. Until
-        then, it is the floating-point precision of the network.
+        The precision is "int8" once the network has switched its encoders to 8-bit integers. If it
+        has not, the floating-point type is reported.
         """
         return super().hardware | ({"precision": "int8"} if self._has_used_int8 else {})
 
@@ -44,8 +44,9 @@ class Int8Network(RaftNetwork):
         int8 is used if all of these conditions hold:
 
         * The network is on the CPU and in evaluation mode.
-        * A disk cache has been set up for the video's frames.
-        * The quantised network has passed a test of its accuracy and speed.
+        * The network has a disk cache for the encoder outputs of the video's frames.
+        * The quantised network has proved accurate and fast enough in an automatic comparison with
+          the floating-point network.
         """
         if not keeps_encodings(self):
             return super().make_encoders()
