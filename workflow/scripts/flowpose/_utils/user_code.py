@@ -43,7 +43,7 @@ def load_function(name: str, where: str) -> Callable[..., Any]:
     check(Path(file).is_file(), where, "no such file", "check the path of the Python file")
     module = importlib.import_module(f"{_PACKAGE}.{Path(file).resolve().stem}")
     function: Any = getattr(module, function_name, None)
-    check(callable(function), where, f"{file} has no function {function_name}")
+    check(callable(function), where, f"{file} has no function {function_name}", "check its name")
     return function
 
 

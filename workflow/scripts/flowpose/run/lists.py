@@ -153,6 +153,7 @@ def _warn_of_differences(data: ClipCollection, table: pd.DataFrame) -> None:
         _log.warning(message, difference, name_some(names.tolist()), remedy)
     if names := sorted(_find_other_clips(data)):
         message = "%s also contains the results of videos that are not part of this run: %s"
+        message += " (they are not listed in videos.csv; delete their folders if unwanted)"
         _log.warning(message, data.out, name_some(names))
 
 

@@ -112,7 +112,7 @@ def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
         columns = reader.fieldnames = [name.strip() for name in reader.fieldnames or ()]
         rows = list(reader)
     problem = f"expected the columns name, class and perhaps split, found {', '.join(columns)}"
-    check(set(columns) - {"split"} == {"name", "class"}, path, problem)
+    check(set(columns) - {"split"} == {"name", "class"}, path, problem, "correct the header line")
     clips, class_of = {fold_name(name): name for name in names}, dict[str, str]()
     splits: dict[str, dict[str, None]] = defaultdict(dict)
     for number, row in enumerate(rows, 1):
@@ -138,7 +138,7 @@ def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
     if missing := [name for name in names if name not in class_of]:
         _log.warning("%s: these clips have no row, and so no class: %s", path, name_some(missing))
     if absent := sorted(class_of.keys() - names):
-        _log.warning("%s: these names match no clip: %s", path, name_some(absent))
+        _log.warning("%s: these names match no clip and are ignored: %s", path, name_some(absent))
     classes = sorted(set(class_of.values()) - {""})
     if any(map(_NUMBER.fullmatch, classes)):
         texts = [kind for kind in classes if not _NUMBER.fullmatch(kind)]

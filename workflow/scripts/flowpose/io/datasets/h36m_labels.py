@@ -131,12 +131,12 @@ def _check_camera(
     """
     if matching is None:
         problem = f"neither camera {camera} nor another one projects the 3D labels to the 2D labels"
-        remedy = "are they from another subject, or in px of a different resolution?"
+        remedy = "use 2D labels of the same subject, in px of the original resolution"
         # Labels in camera coordinates need no calibration, so they remain usable.
         check(coordinates == "camera", where, problem, remedy)
     else:
         problem = f"the 2D labels listed for camera {camera} belong to {matching.name}"
-        remedy = f"put the cameras in the order {', '.join(CAMERAS)}"
+        remedy = f"put the cameras in the order {', '.join(CAMERAS)} in the 2D label file"
         check(matching.name == camera, where, problem, remedy)
 
 
@@ -163,7 +163,7 @@ def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
     check(len(pelvis) > 0, where, "the pelvis is missing (NaN) in every frame; check this file")
     is_root_relative = float(np.abs(pelvis).max()) <= _ROOT_RELATIVE_TOLERANCE_M
     problem = "the pelvis is at the origin in all frames: the labels are relative to it"
-    check(not is_root_relative, where, problem, "labels in world or camera coordinates are needed")
+    check(not is_root_relative, where, problem, "use labels in world or camera coordinates")
     box_sizes = np.nanmax(joints, axis=1) - np.nanmin(joints, axis=1)
     extent = np.median(box_sizes.max(-1))
     problem = f"the joints span {extent:.3g} m, which is not the size of a person"
@@ -174,7 +174,7 @@ def infer_coordinate_frame(joints: RawJoints, where: object) -> CoordinateFrame:
         return "camera"
     is_above_floor = _MIN_WORLD_HEIGHT_M <= z <= _MAX_WORLD_HEIGHT_M
     problem = f"the pelvis is mostly at ({x:.3g}, {y:.3g}, {z:.3g}) m, which is implausible"
-    remedy = "it must be in the middle of the room, or a few metres in front of a camera"
+    remedy = "store the joints in metres, in Human3.6M's world or camera coordinates"
     check(is_above_floor and np.hypot(x, y) <= _MAX_WORLD_RADIUS_M, where, problem, remedy)
     return "world"
 
@@ -210,9 +210,10 @@ def _read_labels_2d(path: File, subject: str, action: str) -> dict[str, Points2D
     is_array = isinstance(entry, np.ndarray) and entry.ndim > 0
     views = list(entry) if is_array or isinstance(entry, list | tuple) else []
     problem = f"expected labels of {len(CAMERAS)} cameras, {', '.join(CAMERAS)}, found {len(views)}"
-    check(len(views) == len(CAMERAS), where, problem)
+    check(len(views) == len(CAMERAS), where, problem, "store one array of 2D joints per camera")
     n_joints = views[0].shape[1] if isinstance(views[0], np.ndarray) and views[0].ndim == 3 else 0
-    check(n_joints in SKELETONS_BY_SIZE, where, f"expected 17 or 32 joints, found {n_joints}")
+    problem = f"expected 17 or 32 joints, found {n_joints}"
+    check(n_joints in SKELETONS_BY_SIZE, where, problem, "use VideoPose3D's data_2d_h36m_gt.npz")
     return {
         camera: validate_joints(view, (n_joints, 2), f"{where}, camera {camera}")
         for camera, view in zip(CAMERAS, views, strict=True)
@@ -254,12 +255,11 @@ def read_subject(path: File, entry_name: str, subject: str) -> dict[str, object]
     """
     subjects = read_pickled(path, entry_name)
     where = f"{path}: {entry_name}"
-    check(
-        isinstance(subjects, dict), where, "expected a dictionary of labels by subject and action"
-    )
+    problem = "expected a dictionary of labels by subject and action"
+    check(isinstance(subjects, dict), where, problem, "use a label file in VideoPose3D's format")
     available = ", ".join(map(str, subjects))
     problem = f"expected labels of subject {subject}, found those of {available}"
-    check(isinstance(subjects.get(subject), dict), where, problem)
+    check(isinstance(subjects.get(subject), dict), where, problem, "choose one of these subjects")
     return {canonical_action(str(key)): value for key, value in subjects[subject].items()}
 
 

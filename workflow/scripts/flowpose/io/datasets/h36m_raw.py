@@ -111,12 +111,12 @@ def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> A
             is damaged or unsafe, or a file is bad and `on_bad_file` is None.
     """
     path = Path(path)
-    check(path.exists(), path, "no such file or folder", "see the config's human36m.raw")
+    check(path.exists(), path, "no such file or folder", "correct the config's human36m.raw")
     files = _iter_folder(path, subject) if path.is_dir() else _iter_archive(path, subject)
     positions: Actions = {}
     for file in files:
         action = canonical_action(file.action)
-        check(action not in positions, path, f"the action {action} exists twice")
+        check(action not in positions, path, f"the action {action} exists twice", "keep one file")
         try:
             positions[action] = _read_positions(file)
         except InputError as error:
@@ -225,7 +225,8 @@ def _check_member(member: tarfile.TarInfo, where: str) -> None:
     is_safe = member.isfile() and not name.is_absolute() and ".." not in name.parts
     problem = "refused: this entry is a link, or its path leads out of the archive"
     check(is_safe, where, problem, "download the archive from the dataset's site")
-    check(member.size <= _MAX_MEMBER_BYTES, where, f"refused: {member.size} bytes is too large")
+    problem = f"refused: {member.size} bytes is too large for a file of joint positions"
+    check(member.size <= _MAX_MEMBER_BYTES, where, problem, "use the dataset's official archive")
 
 
 def _check_subject(folder_name: str, subject: str, where: object) -> None:
@@ -236,7 +237,8 @@ def _check_subject(folder_name: str, subject: str, where: object) -> None:
     to show in the error message.
     """
     is_other_subject = re.fullmatch(r"S\d+", folder_name) and folder_name != subject
-    check(not is_other_subject, where, f"expected files of {subject}, found files of {folder_name}")
+    problem = f"expected files of {subject}, found files of {folder_name}"
+    check(not is_other_subject, where, problem, "correct this subject's path in human36m.raw")
 
 
 def _read_positions(file: _RawFile) -> Float32[np.ndarray, "F 32 3"]:
@@ -279,7 +281,7 @@ def _read_table(path: Path, where: str) -> Float[np.ndarray, "*batch F columns"]
     if path.suffix == ".h5":
         with open_unlocked(path) as h5:
             problem = f"expected a dataset named 3D_positions, found {', '.join(h5)}"
-            check("3D_positions" in h5, where, problem)
+            check("3D_positions" in h5, where, problem, _WRONG_FEATURE_REMEDY)
             return h5["3D_positions"][()].T
     cdf = cdflib.CDF(path, validate=True)
     info = cdf.cdf_info()

@@ -188,7 +188,8 @@ def read_movement(file: File, timeline: Timeline) -> People:
         points = _read_transposed(h5["position"], "time", "individual", "keypoint", "space")
         confidence = _read_transposed(h5["confidence"], "time", "individual", "keypoint")
     _, n_people, n_keypoints, n_axes = points.shape
-    check(n_axes == 2, f"{file}: position", f"expected x and y in px, found {n_axes} axes")
+    problem = f"expected x and y in px, found {n_axes} axes"
+    check(n_axes == 2, f"{file}: position", problem, "give a file of 2D keypoints")
     # Some tools report no confidence.
     confidence = np.nan_to_num(confidence, nan=1)
     keypoints = np.concatenate([points, confidence[..., None]], axis=-1).reshape(-1, n_keypoints, 3)
@@ -346,7 +347,7 @@ def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Pa
         InputError: The folder does not exist, or no file matches. In the second case, the message
             ends with `remedy`.
     """
-    check(Path(folder).is_dir(), folder, "no such folder")
+    check(Path(folder).is_dir(), folder, "no such folder", "check the path to the keypoint files")
     preferred, fallback = (sorted(Path(folder).glob(f"[!.]{pattern}")) for pattern in patterns)
     check(preferred or fallback, folder, f"found no files {' or '.join(patterns)}", remedy)
     return preferred or fallback
