@@ -34,7 +34,8 @@ class Dataset:
     """All sequences of a config, with their settings and input files.
 
     A sequence is one person in one video. The sequences are listed in the config, or are found in
-    the folder of Human3.6M or 3DPW. `dataset[name]` returns a sequence, even one that is left out.
+    the folder of Human3.6M or 3DPW. `dataset[name]` looks up a sequence, even one that is skipped
+    in this run.
 
     Args:
         config: The validated config.
@@ -48,12 +49,14 @@ class Dataset:
         sequences: The sequences that are processed, by name.
         estimators: The names of the pose estimators that the methods use.
         flows: The settings of the flow estimators that the methods use, by name.
-        left_out: For each sequence that a benchmark's protocol leaves out, the reason.
-        missing: For each sequence that is skipped through `exclude` or `allow_missing`, the reason.
+        left_out: The sequences that a benchmark's evaluation protocol excludes, with the reason for
+            each.
+        missing: The sequences that are skipped because the user excludes them or their files are
+            missing, with the reason for each.
 
     Raises:
-        InputError: An estimator or a flow does not fit the sequences, for example because two
-            different videos would read their poses from the same file.
+        InputError: The config is inconsistent, for example because two different videos would read
+            their poses from the same file.
     """
 
     def __init__(self, config: Config, study: Study, is_module: bool = False) -> None:
@@ -127,13 +130,13 @@ class Dataset:
     def describe_labels(self) -> list[str]:
         """Return status lines that say how many of the video sequences have a ground-truth file.
 
-        The config may give one path pattern for all ground truth, such as `labels/{sequence}.npz`.
-        A sequence without such a file is then treated as unlabelled, and these lines tell the user
-        so.
+        The config may give one path pattern for the ground truth of all sequences, such as
+        `labels/{sequence}.npz`. A sequence whose file does not exist is treated as having no ground
+        truth. The lines make this visible to the user.
 
         Returns:
-            One line for each of the keys `truth` and `true_flow` that is set at the top level of
-            the config.
+            One line for the ground-truth poses (config key `truth`), and one for the ground-truth
+            flow (`true_flow`). A line is omitted if the config has no such pattern.
         """
         lines = []
         for kind in TRUTH_KEYS:
@@ -151,17 +154,18 @@ class Dataset:
         return list(filter(self._is_missing, self._list_all_files()))
 
     def list_downloads(self) -> list[str]:
-        """List the paths of the files, such as weights and videos, that the run downloads."""
+        """List the input files, such as weights and videos, that the workflow downloads."""
         paths = self._list_all_files()
         if any(Path(path).name == "people.h5" for path in paths):
             paths += [DETECTOR, LANDMARKS]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
     def list_packages(self) -> list[str]:
-        """List the downloadable packages of pose estimates that the configured methods need.
+        """List the archives of precomputed pose estimates that must be downloaded for this config.
 
-        The names are keys of the config's section `downloads`, such as `metro` and `dcpose` for
-        Human3.6M. The list does not depend on whether the videos are present.
+        Returns:
+            Keys of the config's section `downloads`. For Human3.6M, examples are "metro" and
+            "dcpose", the outputs of the two pose estimators with these names.
         """
         used = {"estimators": set(self.estimators)}
         paths = [text for _, text in _iter_texts(self.config.model_dump(include=used))]
@@ -217,20 +221,21 @@ class Dataset:
             name: The name of the video sequence.
 
         Returns:
-            The name of the estimator by which the frames are cropped or trimmed (setting `follow`),
-            if any method uses it. Otherwise, the alphabetically first of the estimators in use.
+            The name of one of the pose estimators that the compared methods use. The estimator
+            named in the setting `follow`, whose detections define the video's crop, is preferred.
+            The fallback is the first estimator in alphabetical order.
         """
         followed = self[name].followed
         return followed if followed in self.estimators else min(self.estimators)
 
     def check_human36m(self) -> None:
-        """Check that all files of Human3.6M exist that the workflow cannot download.
+        """Check that the user has provided all Human3.6M files that the workflow cannot download.
 
-        Nothing is checked for other data sets, or with `allow_missing: true`.
+        The check is skipped if the config is for another data set, or sets `allow_missing: true`.
 
         Raises:
-            InputError: Files are missing, or a selected action has no video. The message lists all
-                of them.
+            InputError: Files are missing, or there is no video of an action that the config
+                selects. The message lists the missing files or actions.
         """
         if not self.config.human36m or self.config.allow_missing:
             return
@@ -256,8 +261,8 @@ class Dataset:
     def _describe_protocol(self) -> str:
         """Return a table caption that lists this run's deviations from the Human3.6M protocol.
 
-        The protocol is that of the paper that flowpose reimplements (docs/paper.md). Cropping or
-        scaling the frames is an example of a deviation. If there is none, the result is "".
+        The reference is the evaluation protocol of Arko et al. (2022). Cropping or scaling the
+        frames is an example of a deviation. The result is "" if the run follows the protocol.
         """
         config, frames = self.config, self.config.frames
         modes = [flow.inference for flow in self.flows.values()]
@@ -272,10 +277,13 @@ class Dataset:
         return f"This run differs from the paper's protocol: it uses {found}." if found else ""
 
     def _list_entries(self) -> dict[str, dict[str, Any]]:
-        """Collect the config entry (video path, labels and so on) of each video sequence, by name.
+        """Return each video sequence's config entry (video path, ground truth, etc.) by name.
 
-        For Human3.6M and 3DPW, the entries are generated from the data set's files. For Human3.6M,
-        the sequences that its evaluation protocol excludes are also stored in `self.left_out`.
+        The user normally lists these entries in the config. For the data sets Human3.6M and 3DPW,
+        they are generated from the data set's files instead.
+
+        As a side effect, `self.left_out` is set to the sequences that Human3.6M's evaluation
+        protocol excludes.
         """
         if human36m := self.config.human36m:
             labels = f"{self.folder}/labels"
@@ -313,9 +321,10 @@ class Dataset:
         """Check that the configured pose estimators and person detector can be used for each video.
 
         Raises:
-            InputError: The file of a user's model or detector is missing or invalid; a placeholder
-                in a path cannot be filled in; the config selects a `person` although the estimates
-                contain only one; or two videos would read the same file of estimates.
+            InputError: The config has one of four mistakes. The file of a user's model or detector
+                is missing or invalid. A path has a placeholder that cannot be filled in. The key
+                `person` chooses among several people, but the pose files hold only one. Or two
+                videos would read their poses from the same file.
         """
         for sequence in self.sequences.values():
             used = sequence.used_estimators
@@ -338,11 +347,11 @@ class Dataset:
                     self._check_shared_file(owner, sequence, estimator, kind)
 
     def _check_single_poses(self) -> None:
-        """Raise an InputError if a user's model would give two people in a video the same pose.
+        """Raise an InputError if a user's pose model would give two selected people the same pose.
 
-        This happens if the config selects two people of one video, but the model cannot be told
-        which one is meant: it gets no bounding boxes, and it outputs no 2D keypoints to choose a
-        person by.
+        A config may select two different people in one video. To tell them apart, flowpose must
+        either pass their bounding boxes to the model, or get 2D keypoints along with the model's 3D
+        poses. The error is raised if it can do neither.
         """
         owners: dict[tuple, VideoSequence] = {}
         for item, name in product(self.sequences.values(), self.estimators):
@@ -359,9 +368,12 @@ class Dataset:
     ) -> None:
         """Raise an InputError if two sequences read the same file of estimates by mistake.
 
-        A sequence is one person in one video. Sharing a file is allowed if both sequences are from
-        the same video (except in 3DPW), or if both configure the estimator in their own entry of
-        the config. `kind` is "pose" or "keypoints".
+        A sequence is one person in one video. `one` and `other` are known to share the file of
+        `estimator`, whose `kind` is "pose" or "keypoints". This usually means that the path lacks
+        the placeholder `{sequence}`. Sharing is accepted in two cases:
+
+        * Both sequences are from the same video, and the data set is not 3DPW.
+        * The user has configured this estimator separately for each of the two sequences.
         """
         # Two sequences may be copies of one video, if each names the file itself.
         is_own = all(estimator in item.entry.get("estimators", {}) for item in (one, other))
@@ -374,8 +386,9 @@ class Dataset:
     def _check_flows(self) -> None:
         """Raise an InputError if the config has an unusable path for an optical flow estimator.
 
-        Two mistakes are detected. A network's weights must not be in a folder that this run writes
-        results to. And two video sequences must not read precomputed flow from the same folder.
+        Two mistakes are detected. The first is a network's weights file inside a folder of this
+        run's results, where it could be overwritten. The second is one folder of precomputed flow
+        for several video sequences.
         """
         for name, flow in self.flows.items():
             if weights := flow.weights_file:
@@ -397,7 +410,10 @@ class Dataset:
         return list(dict.fromkeys([*weights, *files]))
 
     def _list_files(self, sequence: VideoSequence) -> list[str]:
-        """List the input files and folders of one video sequence: video, poses, labels and flow."""
+        """List the paths of all input files and folders of one video sequence.
+
+        These include the video, and any files of pose estimates, ground truth and precomputed flow.
+        """
         estimates = map(sequence.locate_estimates, self.estimators)
         sources = [*estimates, sequence.followed_sources, sequence.truth, sequence.true_flow]
         folders = [sequence.locate_flows(n, flow) for n, flow in self.flows.items() if flow.folder]

@@ -1,4 +1,4 @@
-"""Estimates of the main memory that the jobs for optical flow and finetuning reserve.
+"""Estimate how much main memory the jobs for optical flow and finetuning need.
 
 Snakemake uses the estimates to decide how many jobs run at once, and as the memory request on a
 cluster.
@@ -50,9 +50,9 @@ def flow_job_mb(
             weights.
         threads: The job's number of threads. With more threads, more frame pairs are computed at
             once.
-        gpu: Whether the network runs on a GPU, in which case a fixed guess is returned.
-        is_compiled: Whether the int8 version of RAFT is already in the cache. The job then needs
-            less memory, because only the compilation loads PyTorch.
+        gpu: Whether the network runs on a GPU. If so, the estimate is a constant.
+        is_compiled: Whether the network RAFT has already been quantised to int8 and cached on disk.
+            A job that uses this cached network needs less memory, because it does not load PyTorch.
 
     Returns:
         The memory in MB.
@@ -93,7 +93,7 @@ def finetuning_job_mb(
         shape: The height and the width of the frames, in px.
         flow: The settings of the network.
         finetuning: The settings of the training.
-        gpu: Whether the training runs on a GPU, in which case a fixed guess is returned.
+        gpu: Whether the training runs on a GPU. If so, the estimate is a constant.
 
     Returns:
         The memory in MB.
@@ -112,10 +112,10 @@ def finetuning_job_mb(
 
 
 def has_compiled_raft(results: str) -> bool:
-    """Tell whether an int8-quantised copy of the flow network RAFT is cached below `results`.
+    """Tell whether an int8-quantised copy of the flow network RAFT is cached in a results folder.
 
-    Only cache files above 100 kB count. Smaller ones hold no network, but only the reason why the
-    quantisation was rejected.
+    A failed quantisation leaves a small cache file with the reason for the failure. So only files
+    above 100 kB count as networks.
     """
     return any(path.stat().st_size > 100_000 for path in Path(results).glob(".cache/int8/*.zip"))
 

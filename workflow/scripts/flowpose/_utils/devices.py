@@ -1,4 +1,7 @@
-"""Choose and reserve a PyTorch device, and set PyTorch up for reproducible computations."""
+"""Choose a PyTorch device, and set PyTorch up for reproducible computations.
+
+A process locks the GPU that it chooses, so that parallel flowpose jobs never share a GPU.
+"""
 
 import logging
 import os

@@ -1,4 +1,4 @@
-"""Build a user's pose model or person detector from a Python file, on a reserved device."""
+"""Build a user's pose model or person detector from a Python file, on the CPU or a free GPU."""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, chdir, contextmanager
@@ -41,14 +41,15 @@ def open_model(
 ) -> Iterator[Callable[..., Any]]:
     """Build a user's pose model or detector, and make it available within a `with` block.
 
-    Within the block, the model's device is reserved, its own modules can be imported, and the
-    working directory is the one that its build function has left.
+    If the model runs on a GPU, other flowpose processes cannot use that GPU until the block ends.
+    Within the block, Python files next to the user's file can be imported. If the build function
+    changes the working directory, that change also lasts until the block ends.
 
     Args:
-        model: The function that builds the model, such as `my_model.py:build`; or a callable, which
-            is used as the model itself.
-        weights: The path of a weights file, which is passed to the build function after the device;
-            or None.
+        model: Either a string that names a function which builds the model, such as
+            `my_model.py:build`, or a callable model that is already built.
+        weights: The path of a weights file, or None. The build function is called as `build(device,
+            weights)`, or as `build(device)` without weights.
         device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
 
     Yields:
@@ -72,10 +73,17 @@ def open_model(
 
 @contextmanager
 def _build(model: str, weights: str | None, device: str) -> Iterator[_Built]:
-    """Call a user's build function, and yield the model while its device stays reserved.
+    """Build a user's model for use in a `with` block, by calling their function `model`.
 
-    The user's modules and working directory are active only during the call, and are returned with
-    the model.
+    `model` names the function, such as `my_model.py:build`. The function gets the chosen device,
+    and the path `weights` if one is given. If the device is a GPU, other flowpose processes cannot
+    use it until the block ends.
+
+    The user's function may import modules from its own folder, and may change the working
+    directory. Both changes are undone when the function returns.
+
+    Yields:
+        The built model, with the modules and the working directory to restore before it is called.
     """
     paths = [str(Path(weights).absolute())] if weights else []
     modules: dict[str, ModuleType] = {}

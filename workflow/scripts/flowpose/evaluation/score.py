@@ -32,14 +32,16 @@ def score(
         pose: The method's final 3D and 2D joints in T frames.
         initial: The unrefined pose and the 2D keypoints from which the method started. Only joints
             that this estimate has are scored, so that all methods are comparable.
-        truth: The ground-truth joints. If all are missing, only the metrics that need no ground
-            truth have values.
+        truth: The ground-truth joints. They may all be missing, for a video without annotations.
+            Metrics that compare with the ground truth then have no values.
         flows: The method's T-1 final flows, each of shape (H, W, 2), in pixels of the cropped and
             scaled frames. If None, no flow metric is computed.
         frames: The T RGB frames, for the photometric error. Required if `flows` is given.
-        true_flows: The T-1 dense ground-truth flows, with any person and occlusion masks.
-        person: The estimate whose keypoints define the person's mask, unless `true_flows` has such
-            masks. Use the same one for all methods that you compare. The default is `initial`.
+        true_flows: The T-1 dense ground-truth flows, or None. They may include masks of the person
+            and of occluded pixels.
+        person: The pose estimate from whose 2D keypoints a person mask is drawn, for measuring flow
+            errors on the person. The default is `initial`. A person mask in `true_flows` takes
+            precedence.
 
     Returns:
         The values of each metric, mostly per frame and joint. Distances are in mm, or in pixels of

@@ -46,16 +46,17 @@ def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | N
     """Log a warning if given optical flows do not match the motion in the frames.
 
     The photometric error of the flow is measured at the moving pixels of up to eight pairs of
-    frames. The warning is given if the flow is not clearly better than zero motion, or if a scaled
-    copy or the flow of a neighbouring pair is clearly better. Nothing is reported if too few pixels
-    move.
+    frames. A correct flow has a clearly lower error than zero motion. It is also not clearly beaten
+    by a scaled copy of itself, or by the flow of a neighbouring frame pair. The warning is logged
+    if either test fails. Nothing is reported if too few pixels move.
 
     Args:
         flows: The T-1 flows in pixels of the frames, each of shape (H, W, 2); NaN where unknown.
         frames: The T RGB frames, each of shape (H, W, 3).
         where: The folder or the argument that the flows came from, for the warning.
-        crop_motion: If the frames are cut out by a moving crop, the T-1 flows that this movement
-            alone causes. They are included in `flows`, and are not under test.
+        crop_motion: The T-1 flows that a moving crop alone causes, or None if the crop is static.
+            This known motion is subtracted from `flows`, so that only the motion in the scene is
+            checked.
     """
     # The first and the last pair lack a neighbour.
     margin = int(len(flows) > 2)
@@ -93,9 +94,17 @@ def _measure_errors(
 ) -> Float[np.ndarray, "flows n"]:
     """Measure the photometric error of one optical flow and of some alternatives to it.
 
-    The flow under test is `flows[t]`, and only pixels that move are measured. `shifts` selects
-    flows of neighbouring frame pairs as alternatives: -1 means `flows[t - 1]`. If the frames were
-    cut out by a moving crop, `crop_motion` is the flow that this movement alone causes.
+    The alternatives show whether the flow has the wrong scale or belongs to another frame pair.
+    Only pixels that move are measured.
+
+    Args:
+        flows: The flows between consecutive frames.
+        frames: The RGB frames.
+        crop_motion: If the frames were cut out by a moving crop, the flows that this movement alone
+            causes. Otherwise None.
+        t: The index of the flow under test.
+        shifts: The offsets of the neighbouring flows to try as alternatives: -1 means `flows[t -
+            1]`.
 
     Returns:
         The errors in grey levels, with a column for each of the n moving pixels. The rows belong to

@@ -18,17 +18,17 @@ def match_poses(poses: People, keypoints: People, number: int) -> People:
     """Select the 3D poses that belong to one person, who is identified by their 2D keypoints.
 
     This is needed if poses and keypoints come from different tools, which number the people
-    differently. In a frame, a pose matches the person if their two bounding boxes overlap each
-    other better than any other box. A track of poses is selected if it matches in most of the
-    frames that it shares with the person. Several tracks may be selected, for example before and
-    after an occlusion.
+    differently. In each frame, the bounding boxes of the poses are compared with those of the
+    keypoints. A pose matches the person if each is the other's best match by intersection over
+    union. A track of poses is selected if it matches in most of the frames that it shares with the
+    person. Several tracks may be selected, for example before and after an occlusion.
 
     Poses without bounding boxes are assumed to be of one person, and are returned unchanged.
 
     Args:
         poses: The 3D poses of all people.
         keypoints: The 2D keypoints of all people.
-        number: The number of the person among the keypoints, from 1.
+        number: The person's ID in `keypoints`, from 1.
 
     Returns:
         The person's poses, at most one for each frame.

@@ -1,9 +1,9 @@
 """Defines which settings and files each output of the command `flowpose` depends on.
 
-Each output is saved together with the values of its settings and the hashes of its input files. If
-one of them has changed in a later run, the output is outdated. A new version of flowpose also
-outdates the outputs, except for the exported flows and images (`FLOW_EXPORTS`), which may have
-taken hours.
+Each output is saved together with the values of its settings and the hashes of its input files. A
+later run recomputes the output if any of these has changed, or if flowpose was updated. Exported
+optical flows and video frames can take hours to compute, so an update alone does not invalidate
+them.
 
 Snakemake imports this module while it plans its jobs, so the module must not import NumPy.
 """
@@ -72,8 +72,8 @@ class Task(NamedTuple):
     """The description of the job for one video: its path, its output folder and its settings.
 
     Attributes:
-        name: The video's name, such as "golf/a". If poses are imported from a path such as
-            `poses/{sequence}.npz`, this name replaces `{sequence}`.
+        name: The video's name, such as "golf/a". It replaces the placeholder `{sequence}` in the
+            paths of imported pose files, such as `poses/{sequence}.npz`.
         video: The video file, or the folder of images.
         folder: The output folder of this video.
         keys: The user's validated settings.
@@ -92,9 +92,9 @@ def list_results(keys: ExtractionSettings) -> list[str]:
         keys: The user's validated settings.
 
     Returns:
-        The names of the outputs. They always include "shots.csv", "people.png" and "poses". The
-        others are requested export formats, such as "bvh", and intermediate files, such as
-        "tracks.h5".
+        The names of the outputs. Three are always included: "shots.csv" (the video's shots),
+        "people.png" (a picture of the detected people) and "poses". Depending on the settings,
+        there are also export formats such as "bvh", and intermediate files such as "tracks.h5".
     """
     estimator = EstimateSettings.parse({} if keys.estimator == "mediapipe" else keys.estimator)
     names = ["shots.csv", "people.png", "poses"]
@@ -129,8 +129,8 @@ def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
 
     Args:
         task: The video and its settings.
-        digests: The version of flowpose, the video's title, and the content hashes of the video and
-            of the user's files.
+        digests: Further values to include, by name: the content hashes of the input files, the
+            version of flowpose, and the title that is displayed for the video.
 
     Returns:
         A JSON-serialisable dictionary with entries such as "fps" (a setting) or "video" (a hash).

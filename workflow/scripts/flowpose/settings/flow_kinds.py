@@ -22,7 +22,8 @@ class FlowKind:
         environment: The name of the conda environment in envs/ in which its jobs run.
         package: The Python package that is required in addition to PyTorch, if any. If its version
             changes, the flow is recomputed.
-        defaults: The flow settings whose defaults differ from those of `raft_large`.
+        defaults: This family's default values for the flow settings. Only those that differ from
+            the general defaults are listed.
         is_optimised: Whether this is flowpose's own implementation of RAFT, which supports
             bfloat16, int8, a fast training step, and recomputing activations to save memory.
         has_named_checkpoints: Whether the setting `weights` may be the name of a published

@@ -161,16 +161,15 @@ class MediaPipe:
     ) -> Landmarks:
         """Estimate landmarks in a crop and in its mirror image, and average the two results.
 
-        This flip test is more accurate than a single run. The two results differ by centimetres, so
-        alternating between them from frame to frame would make the pose zigzag. They may also
-        disagree, because one has swapped left and right or shows another person. Then only one
-        result is used.
+        This flip test is more accurate than a single run. The results are not averaged if one has a
+        clearly higher score, or if they disagree, for example because one has swapped left and
+        right. In these cases, the better result is returned.
 
         Args:
             image: An RGB crop of 256 x 256 px in which the person is centred and upright.
-            expected: The landmarks that the tracker predicts, px of the crop, shape (33, 2). Of two
-                results that disagree but have similar scores, the one closer to these is used. If
-                None, the higher score decides.
+            expected: The 2D landmarks that the tracker expects in this frame, in px of the crop,
+                shape (33, 2); or None. They break the tie between two disagreeing results with
+                similar scores: the closer result wins.
 
         Returns:
             The landmarks in the coordinates of the unmirrored crop.

@@ -95,12 +95,12 @@ def list_rois(box: BoundingBox, *, may_lack_legs: bool = False) -> list[Roi]:
 
     Args:
         box: Left, top, right and bottom in px.
-        may_lack_legs: Whether the box may end at the hips, as a detector's box may. A region with
-            the hips at the bottom of the box is then inserted as the second candidate.
+        may_lack_legs: Whether the box may contain only the upper body. If so, a fifth region is
+            inserted at index 1, for an upright person whose hips are at the bottom of the box.
 
     Returns:
-        Regions for an upright person, an upside-down person, and a person lying on either side.
-        Each consists of the middle of the hips and a point above the head, px, shape (2, 2).
+        Four regions, for a person whose head points up, down, right or left. Each consists of the
+        middle of the hips and a point above the head, px, shape (2, 2).
     """
     centre, radius = box_centre(box), _RADIUS_PER_SIZE * box_size(box)
     directions = np.array([(0, -1), (0, 1), (1, 0), (-1, 0)])
@@ -207,11 +207,12 @@ def _make_observation(
 
 
 def _make_next_roi(roi: Roi, visibility: Float[np.ndarray, "33"]) -> Roi:
-    """Enlarge the region of interest that the network predicts, for cropping the next frame.
+    """Enlarge the region around a person that MediaPipe predicts, for cropping the next frame.
 
-    The enlargement keeps the person's size in the crop constant. If the ankles are not visible, the
-    region is widened further, to MediaPipe's own crop size. In a tight crop of a half-body view,
-    the network would shrink the person from frame to frame, until the legs fit into the trunk.
+    The predicted region is slightly too small, so without this correction the crop would shrink
+    from frame to frame. If the ankles are not visible, the region is enlarged further, to leave
+    room for the hidden legs. Without that room, the network would squeeze the whole skeleton into
+    the visible upper body.
     """
     widening = 1 / (_TIGHTNESS * _ROI_SHRINKAGE)
     scale = np.interp(visibility[_ANKLES].max(), _ANKLE_VISIBILITY, [widening, 1]) / _ROI_SHRINKAGE
@@ -219,10 +220,11 @@ def _make_next_roi(roi: Roi, visibility: Float[np.ndarray, "33"]) -> Roi:
 
 
 def _correct_knee_visibility(visibility: Float[np.ndarray, "33"]) -> Float[np.ndarray, "33"]:
-    """Lower the visibility of uncertain knees to that of the ankles, if both ankles are hidden.
+    """Return the visibility of the 33 landmarks, with a correction for knees that may be hidden.
 
-    In a half-body view, the network overestimates the visibility of knees that are hidden.
-    Returns a corrected copy of the visibility of all 33 landmarks.
+    If only the upper body is in view, MediaPipe overestimates the visibility of the knees. So if
+    both ankles are hidden, a knee's visibility is capped at that of the more visible ankle. Knees
+    with a high visibility are left unchanged.
     """
     ankles, knees = visibility[_ANKLES].max(), visibility[_KNEES]
     corrected = visibility.copy()

@@ -63,10 +63,10 @@ def track_shot(
 ) -> People:
     """Track all people in one shot, estimating their poses and the optical flow at their joints.
 
-    A shot is the video between two cuts. If the frames in `used` have a rate below 18 Hz, the
+    A shot is the video between two cuts. If the frames in `used` are fewer than 18 per second, the
     tracker also processes frames between them, so that it does not lose fast people. The most
-    prominent (large, central, moving) people are also tracked backward in time from their first
-    detection.
+    prominent (large, central, moving) people are also tracked backward in time, to cover the frames
+    before they were first detected.
 
     Args:
         video: A video file, a folder of images, or an array of images.
@@ -136,7 +136,7 @@ def join_tracks(
 
     Args:
         shots: The result of `track_shot` for each shot, in chronological order.
-        header: The frame numbers and timestamps of the whole video, and its cuts.
+        header: The video's metadata: its frame numbers, timestamps and scene cuts.
         used: The numbers of the frames that the user has selected for processing.
         estimator: The name of the pose estimator, which is stored with the result.
         source: The name of the video, for messages.
@@ -206,8 +206,8 @@ def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, An
     """Collect the tracked poses of all people into a table with one row per person and frame.
 
     Args:
-        people: The people, who are numbered from 1 in this order. Each consists of pieces of
-            tracks.
+        people: The people, who are numbered from 1 in this order. Each lists the track segments
+            that show this person.
         tracks: The recorded poses of each track, by track ID.
 
     Returns:

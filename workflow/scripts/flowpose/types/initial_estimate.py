@@ -24,14 +24,15 @@ class TrackInfo:
         n_other_people: How many other people were found, not counting low-confidence tracks.
         ends_at_crossing: Whether the track ends because the person can no longer be told apart from
             another person.
-        doubt: The reason why the track may not be a real person, as a clause for messages. It is
-            empty for a high-confidence track.
+        doubt: A phrase for warnings that says why the track may not show a real person. It is empty
+            for a high-confidence track.
         scores: The tracker's confidence in the pose of each frame, from 0 to 1, shape (T,). It is 0
             in frames without a pose. None if another tool has found the person.
         face: The keypoints of the nose, the eyes and the ears, shape (T, 5, 3): x and y in pixels
             of the original video, and the confidence. Undetected ones are 0. None if the detector
             has no keypoints on the face.
-        tool_id: The person's ID in the file of another tool. It is empty if there is no such ID.
+        tool_id: If the poses were imported from another tool, the ID that this tool gave the
+            person. It is empty if there is no such ID.
     """
 
     person: int | None = None
@@ -45,7 +46,7 @@ class TrackInfo:
 
 @dataclass(frozen=True)
 class InitialEstimate:
-    """The input of the pose refinement: one person's raw 3D pose, 2D keypoints and their flow.
+    """One person's unrefined 3D pose, 2D keypoints and optical flow: the input of pose refinement.
 
     Attributes:
         header: The frame numbers, timestamps and crop of the T frames selected for processing.

@@ -1,7 +1,7 @@
-"""The list of all metrics, the choice of the main ones, and the HDF5 file of scores.
+"""List all metrics, choose those for the summary tables, and read and write their values.
 
-The workflow writes one such file, `scores/<method>.h5`, for each method and video sequence. The
-result tables and the figures are made from these files.
+The values are stored in one HDF5 file, `scores/<method>.h5`, for each method and video sequence.
+The result tables and the figures are made from these files.
 """
 
 from collections.abc import Collection, Sequence
@@ -44,19 +44,17 @@ _BONE_NAMES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LEN
 def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None) -> list[Metric]:
     """Choose the metrics that the summary tables show as columns.
 
-    The first of these lists that contains an available metric is used:
-
-    1. The metrics that the user has chosen.
-    2. The default metrics that compare with a ground truth.
-    3. The default metrics that need no ground truth.
-    4. All metrics.
+    These are the metrics that the user has chosen. If none of them has values, the following are
+    tried in turn: the default metrics that compare with ground truth, the default metrics that need
+    no ground truth, and finally all metrics.
 
     Args:
-        available: The names of the metrics that have values. Other names in it are ignored.
+        available: The names of the metrics that have values. Names that are not metrics are
+            ignored.
         chosen: The names in the config key `metrics`, or None if the key is not set.
 
     Returns:
-        The available metrics of that list, in the order of the columns.
+        The metrics to show, in the order of the columns. Metrics without values are left out.
     """
     with_truth = list(_WITH_TRUTH)
     if "mpjpe_mm" in available:
@@ -74,9 +72,10 @@ def write_scores(
 
     Args:
         path: The file to create or replace.
-        scores: The values to store. Each metric and each frame flag becomes a dataset.
-        true_joints: The joint names of the 2D ground truth. They label the columns of the metrics
-            that are measured at these joints.
+        scores: The values of each metric, and boolean masks that mark special frames, such as
+            interpolated ones. Each becomes an HDF5 dataset.
+        true_joints: The names of the joints in the 2D ground truth. They are stored as column names
+            for the metrics that have one value per ground-truth joint.
         provenance: The settings and software versions to record in the file's attributes.
     """
     with hdf5.create(path, provenance) as h5:
@@ -98,7 +97,8 @@ def read_scores(path: File) -> Scores:
         path: A file that `write_scores` has written, such as `scores/<method>.h5`.
 
     Returns:
-        The values of each stored metric, with the frame flags and the names of method and sequence.
+        The values of each stored metric, and the names of the method and the sequence. Boolean
+        masks mark special frames, such as those with an interpolated pose.
 
     Raises:
         InputError: The file is missing or damaged.

@@ -1,8 +1,8 @@
 """A report (CSV and Markdown) with which users verify their input files for Human3.6M.
 
-The report lists the errors of the unrefined pose estimates. It compares them with the published
-errors of METRO, the pose estimator that made them. If the two agree, the user has the right videos,
-labels and estimates.
+The report lists the errors of the unrefined pose estimates. These estimates come from the pose
+estimator METRO, so the report compares the errors with METRO's published results. If they agree,
+the user has the right videos, ground truth and estimates.
 """
 
 import logging
@@ -49,8 +49,9 @@ def write_check(
         paths: The CSV file and the Markdown file to write.
         scores: The pose metrics of each sequence that was scored, by its name.
         missing: The error message of each sequence that could not be scored, by its name.
-        difference: A phrase that says how the sequences differ from METRO's test set, or "" if they
-            do not. Pass None if the poses are not from METRO, to omit the comparison.
+        difference: A phrase for the report that says how the evaluated videos differ from METRO's
+            test set. Pass "" if they are the complete test set. Pass None to omit the comparison
+            with METRO.
 
     Raises:
         InputError: No sequence could be scored.
@@ -109,11 +110,18 @@ def _pool(scores: Sequence[Scores]) -> dict[str, float]:
 
 
 def _judge(pooled: Mapping[str, float], difference: str) -> str:
-    """Return a sentence on whether the measured pose errors match those published for METRO.
+    """Compare measured pose errors with those published for the pose estimator METRO.
 
-    `pooled` has the mean errors over all frames. A mismatch of more than 0.5 mm is also logged as a
-    warning. A non-empty `difference` says how the data differ from METRO's test set; the errors are
-    then not compared, and the sentence gives this reason.
+    A mismatch of more than 0.5 mm is logged as a warning.
+
+    Args:
+        pooled: The measured MPJPE and PA-MPJPE in mm, averaged over all frames, by metric name.
+        difference: A phrase that says how the user's data differ from METRO's test set, or "" if
+            they are the same.
+
+    Returns:
+        A verdict for a report, which says whether the errors match. If the data differ from the
+        test set, it only says that the errors may differ, and why.
     """
     if difference:
         return f"The two rows may differ, because your data are not METRO's test set: {difference}."

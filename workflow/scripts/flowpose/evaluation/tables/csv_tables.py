@@ -26,7 +26,7 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
     """Build the table of sequences.csv, with one row for each method and video sequence.
 
     Args:
-        study: The methods and sequences of the experiment.
+        study: The description of the experiment: the compared methods and the video sequences.
         means: The mean of each metric for each method and sequence, from `read_means`.
 
     Returns:
@@ -56,15 +56,15 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     """Average every metric over the video sequences, with one row for each method of an experiment.
 
     Args:
-        study: The methods and sequences of the experiment.
+        study: The description of the experiment: the compared methods and the video sequences.
         means: The mean of each metric for each method and sequence, from `read_means`.
 
     Returns:
-        A table with each method's configuration and statistics. For a metric `<name>`, the column
-        `<name>` is the mean of the per-sequence means. `<name>_difference` is the mean difference
-        from the method named in the column `compared_with`. Both come with further columns, such as
-        confidence limits, which `summarise` describes. `<name>_pooled` is the mean over all frames,
-        in which a longer sequence counts more.
+        A table with each method's configuration, and these columns for each metric `<name>`:
+        `<name>` is the mean with equal weight for each sequence. `<name>_pooled` is the mean with
+        equal weight for each frame. `<name>_difference` is the mean difference from a reference
+        method, whose name is in the column `compared_with`. Further columns hold confidence
+        intervals and counts (see `summarise`).
     """
     by_method = means["precision"].groupby("method", sort=False)
     precisions = by_method.agg(lambda names: " and ".join(sorted(set(names) - {""})))
@@ -86,9 +86,9 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
         summary: Each method's statistics over the videos, from `build_summary`.
 
     Returns:
-        One row per method: its name, its mean errors and its main settings. Further columns give
-        its errors minus those of the method named in the column `compared_with`, with 95 %
-        confidence intervals.
+        One row per method, with its name, its mean errors and its main settings. The column
+        `compared_with` names a reference method. Further columns give the differences from that
+        method's errors, with 95 % confidence intervals.
     """
     errors = [metric.name for metric in select_main_metrics(list(summary), study.metrics)]
     differences = [f"{name}_difference" for name in errors]
@@ -118,7 +118,8 @@ def summarise(means: pd.DataFrame, column: str) -> pd.DataFrame:
     Returns:
         One row per method, with five columns. `<column>` is the mean, and `<column>_low` and
         `<column>_high` are its 95 % confidence interval. `<column>_n_sequences` counts the
-        sequences. `<column>_partial` flags a value that does not cover the same data as the others.
+        sequences. `<column>_partial` is true if the mean is incomplete, because it lacks frames,
+        joints or sequences that were scored for another method.
     """
     statistics = average_sequences(means, column).add_prefix(f"{column}_")
     return statistics.rename(columns={f"{column}_mean": column})

@@ -1,7 +1,8 @@
 """A disk cache for the outputs of RAFT's encoders, shared between processes.
 
-The initial flow and every fast finetuning of a sequence encode the same frames with the same
-encoders, so the results are stored and reused. The cache only saves time, and never changes a
+The encoders of the optical flow network RAFT turn each video frame into feature maps. The same
+feature maps are needed for the first flow estimate, and again for each finetuning that keeps the
+encoders frozen. So they are stored and reused. The cache only saves time, and never changes a
 result. It may take gigabytes, and may be deleted at any time.
 """
 
@@ -30,14 +31,17 @@ _UNUSABLE = OSError, EOFError, KeyError, ValueError, RuntimeError, zipfile.BadZi
 
 
 class Cache(NamedTuple):
-    """The location of RAFT's disk cache, which holds its int8 networks and its encoder outputs.
+    """The location of the disk cache that speeds up the optical flow network RAFT.
+
+    The cache holds int8-quantised copies of the network, and the feature maps that its encoders
+    have computed for video frames.
 
     Attributes:
         folder: The root folder of the cache. Deleting it is safe at any time.
         code: A hash of the network's source code. It is part of the cache keys, so a change of the
             code invalidates the entries.
-        frames: The sequence of frames whose encoder outputs are cached. If None, no encoder outputs
-            are cached.
+        frames: The video frames whose feature maps are cached. None disables the caching of feature
+            maps.
     """
 
     folder: Path
@@ -45,14 +49,14 @@ class Cache(NamedTuple):
     frames: Frames | None = None
 
     def open_encodings(self, encoders: str) -> "FolderCache | None":
-        """Open the disk cache for the encoder outputs of this sequence of frames.
+        """Open the disk cache for the feature maps that RAFT's encoders compute from `self.frames`.
 
         Args:
-            encoders: A text that identifies the encoders, such as a hash of their weights together
-                with their precision. Different encoders get separate entries.
+            encoders: An identifier of the encoders, such as a hash of their weights and their
+                precision. It is part of the cache key, so different encoders never share entries.
 
         Returns:
-            The cache, or None if `frames` is None.
+            The cache. None if `self.frames` is None, which disables the caching of feature maps.
         """
         if self.frames is None:
             return None
@@ -85,8 +89,9 @@ class FolderCache:
     When the cache is full, the least recently used arrays are deleted. Deleting the whole folder is
     safe at any time.
 
-    This object never evicts arrays of its own `group`, nor arrays that were used after its
-    creation. Otherwise, a long video would evict each frame just before that frame is needed again.
+    Two kinds of array are never deleted by this object: those of its own `group`, and those used
+    since the object was created. Without this rule, a video too long for the cache would have each
+    of its frames deleted just before the frame is needed again.
 
     Args:
         folder: The folder of the cache. It is created when the first array is stored.
@@ -103,7 +108,7 @@ class FolderCache:
         A damaged cache file is treated as missing, and a failure to write is ignored.
 
         Args:
-            key: The name of the array within the group. It becomes part of a file name.
+            key: The name of the array. It becomes part of the cache file's name.
             compute: A function that computes the array if it is not in the cache.
 
         Returns:
@@ -158,8 +163,12 @@ class FolderCache:
     def _shrink(self, target_bytes: float) -> int:
         """Delete the least recently used cache files until the folder has at most `target_bytes`.
 
-        Files of this object's own group, and files used since it was created, are spared. So the
-        target may be missed. The result is the remaining size in bytes.
+        Files that are probably still needed are never deleted: those with this object's file name
+        prefix, and those used since this object was created. So the folder may stay above the
+        target.
+
+        Returns:
+            The remaining size of the cache in bytes.
         """
         files = {path: path.stat() for path in self._folder.glob("*.npz")}
         used = sum(status.st_size for status in files.values())

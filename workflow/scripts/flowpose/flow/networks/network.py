@@ -51,7 +51,8 @@ class Network(ABC):
         cache: The disk cache in which RAFT may store the outputs of its encoders, or None.
         activate: A function that returns a context manager, inside which PyTorch has the device,
             the threads and the precision settings of this network.
-        fast_learning_rate: The default peak learning rate of a finetuning in the fast mode.
+        fast_learning_rate: The default peak learning rate for the fast, approximate variant of
+            finetuning (`make_fast_pass`).
     """
 
     fast_learning_rate: ClassVar[float] = 6e-5
@@ -105,13 +106,13 @@ class Network(ABC):
     def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
         """Create the forward pass for a fast, approximate finetuning of the network on one video.
 
-        A subclass can override this method to save computation, as RAFT does. This default
-        implementation runs the whole network in each training step, like `make_exact_pass`.
+        This base class has no faster variant, and returns the result of `make_exact_pass`. The
+        subclass for RAFT overrides the method to save computation.
 
         Args:
             frames: The T RGB frames of the sequence, each of shape (H, W, 3).
-            flows: The T-1 flow fields that the network gave before the training, in pixels. A
-                recurrent network may start its iterations from them.
+            flows: The T-1 flow fields that the network has estimated before finetuning, in pixels.
+                They are unused here, but a subclass may start its iterations from them.
 
         Returns:
             An object that loads frame pairs and predicts their flow with gradients.
@@ -139,7 +140,8 @@ class Network(ABC):
     ) -> Iterator[None]:
         """Apply a network's device, thread count and precision to PyTorch inside a `with` block.
 
-        The block holds a lock, because most of these settings are global to the process.
+        Most of these settings are global to the process. So a lock keeps other threads from
+        entering such a block at the same time.
         """
         tf32, gpu = precision != "float32", device.type == "cuda"
         with _TORCH_LOCK, select_device(device), configure_torch(threads, tf32=tf32, gpu=gpu):
@@ -147,7 +149,7 @@ class Network(ABC):
 
     @property
     def hardware(self) -> dict[str, str]:
-        """The name of the network's device and its precision, to record in result files."""
+        """The network's device and numerical precision, which are recorded in result files."""
         return {"device": self.device, "precision": self.precision}
 
     def autocast(self) -> AbstractContextManager[Any]:
@@ -204,9 +206,10 @@ def open_network(
         device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
         threads: The number of CPU threads for PyTorch.
         cache: The disk cache in which RAFT may store the outputs of its encoders, or None.
-        is_lazy: If False, PyTorch's global settings (threads, precision, current GPU) are those of
-            the network throughout the `with` block. If True, the caller's settings stay in effect,
-            and each use of the network must be wrapped in `with network.activate()`.
+        is_lazy: When to apply the network's thread count, precision and GPU to PyTorch's global
+            settings. If False, they apply throughout the `with` block. If True, they apply only
+            inside `with network.activate()`, which the caller must put around each use of the
+            network.
 
     Yields:
         The network in evaluation mode. Its attributes tell which device and precision were chosen.
@@ -235,11 +238,12 @@ def open_network(
 
 
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:
-    """Choose the floating-point precision to request from PyTorch for a flow network.
+    """Translate a flow network's precision setting into a precision to request from PyTorch.
 
-    Usually, this is `settings.precision`. The values "auto" and "int8" (which PyTorch does not run)
-    are exceptions. They give "float32" if `settings.inference` is "exact". For any other inference
-    mode, they give "auto", which leaves the choice until the device is known.
+    "float32", "tf32" and "bfloat16" are returned unchanged. The other two values are "auto" and
+    "int8", which flowpose does not run in PyTorch. Both become "auto", which means that the
+    precision is chosen later to suit the device. If `settings.inference` is "exact" (no shortcuts
+    for speed), both become "float32" instead.
     """
     if settings.precision == "auto" or settings.precision == "int8":
         return "float32" if settings.inference == "exact" else "auto"

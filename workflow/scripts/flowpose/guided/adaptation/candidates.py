@@ -164,14 +164,14 @@ def fit_camera_motion(image: GreyImage, flow: Flow, background: Mask, still: Flo
     Args:
         image: The first image of the pair in grey, shape (H, W).
         flow: The estimated flow in pixels, shape (H, W, 2).
-        background: The mask of the pixels that may be used, shape (H, W).
+        background: The mask of the background pixels, shape (H, W).
         still: The flow that a static camera would give, shape (H, W, 2). It is zero unless the
             images are cut out by a moving crop.
 
     Returns:
-        The flow of the homography in pixels, shape (H, W, 2). If the background has no texture, its
-        flow cannot be measured, and `still` is returned. If the background is too small or no
-        homography fits, `flow` is returned.
+        The flow of the homography in pixels, shape (H, W, 2). The argument `still` is returned
+        instead if the background has no texture. The argument `flow` is returned instead if the
+        background is too small, or if RANSAC fails.
     """
     pixels, grid = np.flatnonzero(background), pixel_grid(background.shape)
     if len(pixels) < _N_BACKGROUND_POINTS:

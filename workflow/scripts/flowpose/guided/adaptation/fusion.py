@@ -50,8 +50,8 @@ class FusionNetwork(threading.local):
     An OpenCV network cannot be used by two threads at once, so each thread loads its own copy.
 
     Args:
-        weights: The ONNX file of the network. The default is the main fusion network. The network
-            that sharpens motion boundaries is loaded with this class, too.
+        weights: The network's ONNX file. The default is the trained network that comes with
+            flowpose.
     """
 
     def __init__(self, weights: Path = WEIGHTS) -> None:
@@ -59,7 +59,7 @@ class FusionNetwork(threading.local):
         self._network = cv2.dnn.readNetFromONNX(np.fromfile(weights, np.uint8))
 
     def __call__(self, candidates: Candidates, features: Features) -> Float[np.ndarray, "h w 2"]:
-        """Merge candidate flows into one flow, as a weighted mean at each pixel and near it.
+        """Merge candidate flows into one flow, as a mean with weights that the network predicts.
 
         Args:
             candidates: The x and y components of K candidate flows in pixels, shape (2, K, h, w).
@@ -74,20 +74,21 @@ class FusionNetwork(threading.local):
 
 
 class Proposals(NamedTuple):
-    """Inputs about an image's foreground for the network that merges several flows into one.
+    """Alternative optical flows and foreground cues, as input for the network that merges flows.
 
     The network computes a weighted mean of alternative ("candidate") optical flows at each pixel.
     If it runs on the crop of a person, the foreground is the person's limbs. If it runs on the
     whole image, the foreground is whatever moves differently from the background.
 
     Attributes:
-        flows: Six candidate flows: the initial flow, three guesses for the foreground's motion, the
-            flow that the camera causes, and the flow of a static scene.
+        flows: Six candidate flows: the initial flow, three estimates of the foreground's motion,
+            the flow that the camera's motion causes, and the flow that a static scene would have
+            with a static camera.
         maps: Two feature maps: each pixel's distance from the foreground, and how well its colour
             fits the foreground.
-        disagreement: One number for the whole image or crop. For a person, it grows with the
-            difference between the pose's motion and the initial flow. For the whole image, it grows
-            with the size of the moving regions.
+        disagreement: A scalar cue for how much the initial flow may need correcting. On a person's
+            crop, it measures how much the pose's motion differs from the initial flow. On the whole
+            image, it measures the size of the moving regions.
         box: The region in which a better flow is searched for, as [[top, left], [bottom, right]] in
             fractions of the image.
     """
@@ -107,25 +108,26 @@ def run_round(
     proposals: Proposals,
     choose: Chooser,
 ) -> SmallFlow:
-    """Improve an optical flow by one round of fusion: a learned weighted mean of 19 alternatives.
+    """Improve an optical flow by replacing it with a learned weighted mean of 19 candidate flows.
 
-    A small network weights these "candidate" flows at each pixel. They are the current flow, two
-    local refinements of it, its values at eight neighbouring pixels, the two `estimates`, and the
-    six flows in `proposals`. All are resized to the resolution of the images.
+    A small network predicts the weights at each pixel. The candidates are the current flow, two
+    locally refined versions of it, eight spatially shifted copies of it, the two `estimates`, and
+    the six flows in `proposals`. One call is one "round"; callers run several rounds from coarse to
+    fine resolution.
 
     Args:
-        images: The two images, at the resolution at which this round works.
+        images: The two images, at the resolution of this round.
         present: The current flow, which is to be improved.
-        estimates: Two further candidate flows.
-        source: What has produced the `estimates`, such as "pose" or "network". This is an input of
-            the network.
-        is_coarse: Whether a round at a finer resolution will follow. This is an input, too.
-        proposals: Six candidate flows and some feature maps that describe the person or the moving
-            foreground.
-        choose: The network that weights the candidates: a `FusionNetwork`, or one in training.
+        estimates: Two candidate flows from another estimator, or from the person's pose.
+        source: Where the `estimates` come from, such as "pose" or "network". The weights depend on
+            it.
+        is_coarse: Whether a round at a finer resolution will follow. The weights depend on it, too.
+        proposals: Six more candidate flows, and feature maps that locate the foreground, such as a
+            person.
+        choose: The network that weights the candidates, usually a `FusionNetwork`.
 
     Returns:
-        The fused flow in pixels of `images`, shape (h, w, 2).
+        The improved flow in pixels of `images`, shape (h, w, 2).
     """
     searched = search_near(images.fine_grey, present, proposals.box)
     flows = [present, searched, *estimates, *proposals.flows]

@@ -36,30 +36,32 @@ BODY_REACH_M = 0.15
 
 
 class PersonFusion:
-    """Improves the optical flow between two zoomed crops of a person, guided by their pose.
+    """Improves the optical flow on a person's crop in two consecutive frames, guided by the pose.
 
     A small neural network fuses several candidate flows by weighting them at each pixel. The
-    candidates include the old flow, the motion of the nearest limb and the motion of the camera.
+    candidates include `old_flow`, the motion of the nearest limb and the motion of the camera.
 
-    The class is used in three steps. Construct it, which fuses a first flow, `start`. Run a flow
-    estimator on the crops, with `start` as its initial flow. Then pass the estimator's result to
-    `fuse`, which returns the final flow.
+    The class is used in three steps:
+
+    1. Create the object. This computes a preliminary flow, the attribute `start`.
+    2. Run a flow estimator on the crops, with `start` as its initial flow.
+    3. Pass the estimator's result to `fuse`, which returns the final flow.
 
     Args:
         images: The two RGB crops. Their sides must be multiples of 8 pixels, and at least 64.
-        limbs: The person's limbs, drawn at half the size of the crops. The mask must not be empty.
+        limbs: The mask and the motion of the person's limbs, rendered from the pose at half the
+            size of the crops. The mask must not be empty.
         old_flow: The flow to improve, in pixels of the crops, shape (H, W, 2).
-        still_flow: The flow that the movement of the crop alone causes, in the same form.
-        choose: The network that weights the candidates: a `FusionNetwork`, or one in training.
-        is_network: True if the flow estimator is a neural network, and False if it is dense inverse
-            search (DIS). A network's flow is more accurate, so the fusion then starts from that
-            flow, and skips block matching.
+        still_flow: The flow that the movement of the crop alone causes, in pixels, shape (H, W, 2).
+        choose: The network that weights the candidates, usually a `FusionNetwork`.
+        is_network: True if the flow estimator of step 2 is a neural network, and False if it is
+            dense inverse search (DIS). A network's flow is trusted more.
         use_pose_motion: If False, the pose only locates the limbs, and their motion is taken from
             the old flow. This ablation measures the benefit of the pose's motion.
 
     Attributes:
-        limbs: The drawn limbs, as given.
-        start: The first fused flow, in pixels of the crops, shape (H, W, 2).
+        limbs: The argument `limbs`.
+        start: The preliminary flow, in pixels of the crops, shape (H, W, 2).
         distance_m: Each pixel's distance from the limbs in metres, shape (H / 2, W / 2).
 
     Raises:
@@ -112,17 +114,17 @@ class PersonFusion:
         self.start = resize_flow(self._first_result, old_flow.shape[:2])
 
     def fuse(self, estimated: Flow, *, coarse_rounds: int = 1) -> Flow:
-        """Compute the final flow between two crops of a person, by fusing several candidate flows.
+        """Compute the final flow on a person's crop, as a weighted mean of several candidate flows.
 
         The candidates are `estimated` and the flows that the constructor has prepared, such as the
         motion of the limbs and of the camera. A small neural network weights them at each pixel.
 
         Args:
-            estimated: A flow estimator's result for the two crops, in their pixels, shape (H, W,
-                2).
-            coarse_rounds: How many times the fusion is run at a quarter of the crops' resolution,
-                before a last run at half their resolution. If `estimated` comes from a flow
-                network, only the last run is made.
+            estimated: A flow estimator's result for the crops from two consecutive frames, in their
+                pixels, shape (H, W, 2).
+            coarse_rounds: The number of fusion passes at a quarter of the crops' resolution. One
+                final pass at half resolution always follows. The coarse passes are skipped if the
+                object was constructed with `is_network=True`.
 
         Returns:
             The fused flow in pixels of the crops, shape (H, W, 2).
@@ -144,9 +146,9 @@ class PersonFusion:
     def compute_fb_error(self, flow: Flow) -> Float[np.ndarray, "h w"]:
         """Compute the forward-backward consistency error of a flow between two crops of a person.
 
-        The backward flow is not estimated independently. It is the inverse of the given flow,
-        refined by a local search on the images. So a flow that is far off can still get a small
-        error.
+        The backward flow is obtained by inverting the given flow, and refining the result by a
+        local search on the images. As the two flows are not independent, a small error does not
+        prove that the flow is correct.
 
         Args:
             flow: The forward flow in pixels of the crops, shape (H, W, 2).
@@ -159,10 +161,11 @@ class PersonFusion:
         return 2 * forward_backward_error(forward, backward)
 
     def _add_fine_search(self, flow: Flow) -> list[SmallFlow]:
-        """Return a flow and a refined copy of it, as two candidates for the per-pixel flow fusion.
+        """Refine an optical flow by a local search, and return the original and the result.
 
-        The copy is refined by a local search on the person's crops at their full resolution. Both
-        flows are then resized to half that resolution.
+        The search runs on the person's crops at full resolution. Both flows are returned at half
+        that resolution. They later serve as two of the alternatives that a small network merges
+        into the final flow.
         """
         refined = self._search(self._half.fine_grey, flow)
         return [resize_flow(item, self._half.shape) for item in (flow, refined)]
@@ -171,8 +174,8 @@ class PersonFusion:
 def _check_finite(flow: Flow, key: str) -> None:
     """Raise an `InputError` if a flow field contains NaN or infinity.
 
-    Later filtering would spread a single such value over the whole field. `key` is the setting that
-    selects the flow's estimator, such as "crop_flow", and appears in the message.
+    Later filtering would spread a single such value over the whole field. `key` is the config key
+    that the error message points the user to, such as "flow".
     """
     problem = "the estimated flow has values that are not finite"
     check(np.isfinite(flow).all(), key, problem, "check the weights of the flow network")

@@ -42,9 +42,8 @@ _SMOOTHING_SIGMA_S = 0.04
 def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Times) -> Pose:
     """Add 3D heels and toes to a pose, by fitting a rigid foot to their 2D keypoints.
 
-    The foot's two angles are fitted in each frame, and then smoothed over time. A foot without
-    detected keypoints stays at a right angle to its shank. The function also stores the confidence
-    of all keypoints in the pose.
+    The foot's dorsiflexion and its rotation about the shank are fitted in each frame, and then
+    smoothed over time. A foot without detected keypoints stays at a right angle to its shank.
 
     Args:
         pose: The 3D pose in T frames, in the axes of each frame's camera.
@@ -54,9 +53,9 @@ def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Time
         time: The time of each frame in seconds, shape (T,).
 
     Returns:
-        A copy of the pose with `confidence` and `feet`. The feet are the right heel, right toe,
-        left heel and left toe, in metres relative to their ankle, shape (T, 4, 3). They are None if
-        the keypoints have no feet.
+        A copy of the pose with two fields set. `feet` has the right heel, right toe, left heel and
+        left toe, in metres relative to their ankle, shape (T, 4, 3). It is None if the keypoints
+        include no heels and toes. `confidence` has the confidence of the 2D keypoints.
     """
     pose = replace(pose, feet=None, confidence=keypoints.pose_confidence())
     if keypoints.feet is None:
@@ -76,9 +75,9 @@ def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Time
 def _compute_shank_axes(joints: Joints3D, side: int) -> Float[np.ndarray, "T 3 3"]:
     """Compute the coordinate axes of the right (`side` 0) or left (`side` 1) shank in each frame.
 
-    The rows of each matrix point forward, up along the shank, and to the right. Each row has the
-    median length of the shank, in metres. So multiplying by the matrix converts a foot's shape,
-    given in shank lengths, to metres in the axes of `joints`.
+    The three rows of each matrix point forward, up along the shank, and to the right. They are not
+    unit vectors: their length is the shank's median length in metres. The matrix is used to scale
+    and orient a template foot, whose size is given in shank lengths.
     """
     hip, knee, ankle = joints[:, LIMBS[0, :, side]].swapaxes(0, 1)
     up = normalize(knee - ankle)

@@ -291,15 +291,16 @@ class PoseEnergy:
         }
 
     def evaluate(self, variables: Variables, rotation: Rotation) -> State:
-        """Compute the weighted residuals of all terms of the energy for a candidate pose sequence.
+        """Compute the weighted residuals of all terms of the objective for a 3D pose sequence.
 
         Args:
             variables: The 14 joints relative to the root, followed by the root translation, in
                 metres, shape (T, 45).
-            rotation: The global rotation that is applied to the initial estimate in the prior term.
+            rotation: One rotation for all frames, which corrects the tilt of the initial pose
+                estimate. The prior term compares the joints with this rotated estimate.
 
         Returns:
-            The candidate with its residuals, from which its energy follows.
+            The two arguments, together with the residuals of each term.
         """
         joints, root = split_variables(variables)
         joints_camera = joints + root[:, None]
@@ -365,13 +366,12 @@ class PoseEnergy:
 
         The "features" of a frame are the quantities that the objective's terms depend on: the 45
         coordinates of the joints and the root, the bone lengths, the ankle positions and the
-        projected joints. Each term handled here compares a feature, its velocity or its
-        acceleration with a target. So the chain rule only has to apply finite-difference
-        coefficients.
+        projected joints. Each term compares a feature, its velocity or its acceleration with a
+        target value.
 
         Args:
-            slopes: The first derivative of the Huber loss with respect to each unweighted residual,
-                by the name of the term.
+            slopes: For each term of the objective, such as "keypoints", the first derivative of its
+                loss with respect to each of its errors.
             curvatures: The corresponding approximate second derivatives.
 
         Returns:
@@ -404,8 +404,9 @@ class PoseEnergy:
     def _differentiate_features(self, variables: Variables) -> Float[np.ndarray, "T others 45"]:
         """Compute each frame's Jacobian of its bone lengths, ankle positions and projected joints.
 
-        The rows are these 15 + 6 + 28 values, in that order. The columns are the frame's 45
-        variables: the joints relative to the root, and the root translation.
+        The rows are the 15 bone lengths, the 6 coordinates of the two ankles, and the 28 image
+        coordinates of the 14 joints. The columns are the frame's 45 variables: the joints relative
+        to the root, and the root translation.
         """
         joints, root = split_variables(variables)
         d_projected = self._camera.jacobian(joints + root[:, None]) @ _D_POSITIONS
@@ -466,9 +467,12 @@ def _compute_contact_sigma(
 ) -> Float[np.ndarray, "pairs 2"]:
     """Compute how fast each ankle is expected to move while its foot is on the ground.
 
-    The result is the standard deviation of the foot contact term, in metres per 0.1 s, for each
-    pair of frames and each foot. It is `sigma_contact_m` for a brief contact, and falls to the
-    stricter `sigma_stance_m` if the foot stays down for about half a second.
+    The pose refinement penalises sliding feet, and divides the ankle's velocity by this standard
+    deviation. It is the setting `sigma_contact_m` for a brief ground contact. It falls to the
+    smaller `sigma_stance_m` if the foot stays down for about half a second.
+
+    Returns:
+        The standard deviation in metres per 0.1 s, for each pair of frames and each foot.
     """
     radius = round(_STANCE_WINDOW_S / 2 / frame_interval(observations.time))
     mean_contact = uniform_filter1d(observations.foot_contact, 2 * radius + 1, axis=0)
@@ -480,18 +484,19 @@ def _compute_acceleration_sigma(
 ) -> _Accelerations:
     """Compute the standard deviations by which the smoothness term divides the accelerations.
 
-    The faster the initial estimate moves, the more acceleration is tolerated:
+    This term of the pose refinement penalises jitter. A larger standard deviation (sigma) tolerates
+    more acceleration, so sigma grows where the initial pose estimate moves fast:
 
-    * A joint has sigma_acceleration_m + sigma_acceleration_per_speed * its smoothed speed.
-    * The root's x and y have sigma_root_xy_m.
-    * The root's z has the local RMS of its low-pass filtered acceleration, clipped to the range
-      from sigma_root_z_m to sigma_root_xy_m.
+    * For a joint, it is `sigma_acceleration_m + sigma_acceleration_per_speed * speed`.
+    * For the root's x and y, it is the constant `sigma_root_xy_m`.
+    * For the root's depth z, it is the local RMS of the smoothed acceleration in depth. It is
+      clipped to the range from `sigma_root_z_m` to `sigma_root_xy_m`.
 
     Args:
         joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
         root: The estimated root translation, in metres, shape (T, 3).
         inv_dt: The inverse of the time between consecutive frames, in units of 1 / (0.1 s).
-        config: Gives the coefficients named above.
+        config: The settings that hold the four `sigma_*` constants.
 
     Returns:
         The standard deviations in metres per (0.1 s)², for the 45 coordinates of the joints and the
@@ -517,12 +522,12 @@ def _compute_acceleration_sigma(
 def _compute_expected_acceleration(
     variables: Variables, acceleration: _Accelerations, prior_weights: Weights, time: Times
 ) -> _Accelerations:
-    """Denoise the acceleration of the initial estimate, to get the target of the smoothness term.
+    """Estimate the true acceleration of the joints, by denoising that of the initial pose estimate.
 
-    A penalty on all acceleration would flatten the peaks of every stride. So the energy penalises
-    only the difference from gain * low_pass(acceleration). The gain is that of a Wiener filter, 1 -
-    noise power / measured power. It is computed locally in time, because one jump among slow
-    motions, or one second of jitter, says nothing about the rest of the video.
+    The pose refinement removes jitter by penalising acceleration. Penalising all of it would also
+    flatten real motion, so only the deviation from this expected acceleration is penalised. The
+    denoising is a low-pass filter, followed by a Wiener gain (1 - noise power / measured power).
+    The gain is computed in a sliding time window.
 
     Args:
         variables: The estimated joints and root translation in metres, shape (T, 45).
@@ -592,15 +597,16 @@ def _apply_stencil(stencil: _Stencil, variables: Variables) -> Float[np.ndarray,
 def _build_bands(
     jacobian: Float[np.ndarray, "T others 45"], couplings: Float[np.ndarray, "3 T features"]
 ) -> Float[np.ndarray, "91 45*T"]:
-    """Assemble the banded Hessian of the energy with respect to the joints and the root.
+    """Assemble the banded Hessian of the pose objective with respect to the joints and the root.
 
-    The function applies the chain rule, J' H J, to the Hessian with respect to the per-frame
-    features: the 45 variables themselves, the bone lengths, the ankle positions and the projected
-    joints.
+    Each frame has 45 variables: the coordinates of the 14 joints and of the root. The objective
+    depends on "features" of each frame: the variables themselves, and the bone lengths, ankle
+    positions and projected joints that are derived from them. This function converts the Hessian H
+    with respect to the features into the Hessian with respect to the variables, as J' H J.
 
     Args:
-        jacobian: Each frame's derivatives of the features other than the variables, with respect to
-            the frame's variables.
+        jacobian: The derivatives J of the derived features with respect to the 45 variables, for
+            each frame.
         couplings: The Hessian with respect to the features. Element [k, t] couples each feature of
             frame t with the same feature of frame t + k.
 

@@ -60,8 +60,8 @@ def minimise_stabilised_energy(
 
     Returns:
         The refined joints and root translation, with the shapes, unit and axes of the inputs. The
-        third value is the course of the energy during the minimisation, for the first block of
-        frames that the solver has processed.
+        third value lists the energy at each iteration, for diagnostics. A long sequence is solved
+        in several time windows, and this list covers only the first.
     """
     if rotation is None:
         return minimise_energy(joints, root, prior_weights, observations, camera, config, progress)

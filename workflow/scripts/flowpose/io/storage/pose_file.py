@@ -32,8 +32,8 @@ def write_pose(path: File, pose: Pose, provenance: Provenance) -> None:
         pose: The 3D joints in metres and their 2D projections in pixels of the cropped and scaled
             frames. Optional fields, such as the feet or the optimiser's loss, are stored if they
             are present.
-        provenance: The record of how the file was made (rule, parameters, input hashes), which is
-            stored in the file's attributes.
+        provenance: The record of how the file was made (Snakemake rule, settings, hashes of the
+            inputs), which is stored in the file's attributes.
     """
     with hdf5.create(path, provenance) as h5:
         _add_pose(h5, pose)
@@ -75,8 +75,8 @@ def _add_pose(h5: h5py.Group, pose: Pose) -> None:
 def read_pose(path: File) -> Pose:
     """Read the 3D pose of one person in a sequence from an HDF5 file.
 
-    The optimiser's history (`loss` and `terms`) is deliberately not loaded. Otherwise, a job that
-    modifies the pose would write the previous job's history into its own result.
+    The file may also hold the loss values of the optimisation that produced the pose (`loss` and
+    `terms`). They are not loaded, so that they are not copied into the results of later steps.
 
     Args:
         path: A pose file, such as pose_0.h5 or pose_1.h5.
@@ -116,8 +116,8 @@ def _add_joint_flow(h5: h5py.Group, flow: JointFlow) -> None:
 
     * `tracks/n`: the position of each keypoint after it was tracked for n frames.
     * `fb_error`: the forward-backward error of the tracking.
-    * `votes`: each keypoint's position as predicted by tracking confident detections of it from
-      neighbouring frames.
+    * `votes`: a replacement position for each low-confidence keypoint. It is found by tracking the
+      same joint from neighbouring frames in which it was detected with confidence.
     """
     joints = METRO_14.joints
     for offset, tracks in enumerate(flow.tracks, 1):
@@ -153,8 +153,8 @@ def write_initial_estimate(
         keypoints_path: The HDF5 file for the 2D keypoints, usually keypoints.h5. It also gets the
             optical flow at the keypoints and the motion of the background, if both were measured.
         estimate: The pose, the keypoints and the further data to store.
-        provenance: The record of how the files were made (rule, parameters, input hashes), which is
-            stored in their attributes.
+        provenance: The record of how the files were made (Snakemake rule, settings, hashes of the
+            inputs), which is stored in their attributes.
     """
     with hdf5.create(pose_path, provenance) as h5:
         _add_pose(h5, estimate.pose)
@@ -205,8 +205,8 @@ def read_track(path: File) -> TrackInfo:
         path: The file pose_0.h5 with the initial pose estimate.
 
     Returns:
-        The person's number, the number of other people, the tracker's scores and related details.
-        All fields have their defaults if no person was found in the video.
+        The person's ID, how many other people the video shows, and the tracker's confidence in each
+        frame, among other details. If nobody was found in the video, the ID is None.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -235,8 +235,8 @@ def _add_repairs(h5: h5py.Group, repairs: Repairs) -> None:
     """Write boolean masks to an open HDF5 file that record which input errors were corrected.
 
     The pose refinement corrects four kinds of error in its input: left/right swaps, outlier
-    keypoints, poses that are mirrored in depth, and missing keypoints. The last are filled in by
-    optical flow, and their mask is called `carried`.
+    keypoints, poses that are mirrored in depth, and missing keypoints. Each mask marks the frames,
+    or the joints in each frame, where a correction was made.
     """
     swap_axes = f"frame {'_'.join(LIMB_GROUPS)}"
     hdf5.add(h5, "repaired", repairs.repaired, axes="frame")
@@ -282,9 +282,10 @@ def _read_traits(h5: h5py.Group) -> EstimateTraits:
 def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
     """Write the extra variables of the pose optimisation of Arko et al. (2022) to an HDF5 file.
 
-    There are two, and both are optional. One is the weak-perspective camera of the pose estimator
-    METRO, with the image crop that it refers to. The other is a set of 2D keypoints, which are
-    optimised in place of the 3D pose if there is none.
+    The method can optimise two things besides the 3D joints, and both are optional:
+
+    * The weak-perspective camera of the pose estimator METRO, stored with its image crop.
+    * The 2D keypoints, for data without a 3D pose.
     """
     axes, joints = "frame joint x_y_score", METRO_AND_NOSE.joints
     hdf5.add(h5, "keypoints_with_confidence", variables.keypoints, axes=axes, joints=joints)
@@ -298,9 +299,12 @@ def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
 def _read_paper_variables(h5: h5py.Group) -> PaperVariables:
     """Read the extra variables of the pose optimisation of Arko et al. (2022) from an HDF5 file.
 
-    There are two, and both are optional. One is the weak-perspective camera of the pose estimator
-    METRO, with the image crop that it refers to. The other is a set of 2D keypoints, which are
-    optimised in place of the 3D pose if there is none. A variable that the file lacks is None.
+    The method can optimise two things besides the 3D joints, and both are optional:
+
+    * The weak-perspective camera of the pose estimator METRO, stored with its image crop.
+    * The 2D keypoints, for data without a 3D pose.
+
+    A variable that the file lacks is returned as None.
     """
     camera = None
     if "camera" in h5:

@@ -18,8 +18,8 @@ def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: P
         fields: The true flow of each of the T-1 frame pairs in pixels, shape (H, W, 2), with
             optional masks of the person and of the occluded pixels. Each kind of mask must be
             present for all pairs or for none.
-        provenance: The record of how the file was made (rule, parameters, input hashes), which is
-            stored in the file's attributes.
+        provenance: The record of how the file was made (Snakemake rule, settings, hashes of the
+            inputs), which is stored in the file's attributes.
     """
     with hdf5.create(path, provenance) as h5:
         for field in fields:

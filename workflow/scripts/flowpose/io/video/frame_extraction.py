@@ -33,10 +33,11 @@ class FrameExtraction:
         header: The numbers, timestamps and crop of the frames to extract. After a complete
             iteration, it lists only the frames that could be decoded, and includes the size of any
             black bars at the image borders.
-        fps: The true frame rate of the recording in Hz. A folder of images requires it. For a video
-            file, it rescales the timestamps, for example of slow motion; None keeps them.
-        jpeg: Whether to pass the frames through JPEG compression, to reproduce the preprocessing of
-            Arko et al. (2022) (docs/paper.md, B8). Ignored for a folder of images.
+        fps: The true frame rate of the recording in Hz. It is required for a folder of images. For
+            a video file, it overrides the stored rate, which is useful for slow motion.
+        jpeg: Whether to add JPEG artefacts to the frames. This reproduces the preprocessing of Arko
+            et al. (2022), whose code saves all frames as JPEG files. Ignored for a folder of
+            images.
         threads: The number of decoder threads.
         progress: A function that wraps an iterable to show a progress bar. The default shows none.
     """
@@ -60,7 +61,9 @@ class FrameExtraction:
         return map(jpeg_round_trip, self.decode()) if self.is_compressed else self.decode()
 
     def decode(self) -> Iterator[Frame]:
-        """Decode, crop and scale the selected frames, without the optional JPEG compression.
+        """Decode, crop and scale the selected frames of the video.
+
+        Unlike iterating over this object, this method never adds JPEG artefacts.
 
         After the last frame, the metadata in `self.header` is updated. It then lists only the
         frames that could be decoded, and includes the size of any black bars at the image borders.
@@ -93,10 +96,10 @@ def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) ->
 
     Args:
         path: The file to write, usually frames.h5.
-        frames: The video with its frame selection and crop. If it asks for JPEG compression, the
-            frames are stored as JPEG images, and otherwise losslessly.
-        provenance: The record of how the file was made (rule, parameters, input hashes), which is
-            stored in the file's attributes.
+        frames: The video, with the frames to select and their crop. The frames are stored as JPEG
+            images if `frames.is_compressed` is true, and losslessly otherwise.
+        provenance: The record of how the file was made (Snakemake rule, settings, hashes of the
+            inputs), which is stored in the file's attributes.
 
     Raises:
         InputError: The video is damaged or too short.

@@ -28,15 +28,15 @@ def read_files(
     A file that is given for both is read only once.
 
     Args:
-        sources: The config's entries under "keypoints", "pose" or both. Each has a `format` and the
-            keys of that format, such as `{"format": "coco", "file": "walk.json"}`.
+        sources: The files to read, under the keys "keypoints", "pose" or both. An example is
+            `{"keypoints": {"format": "coco", "file": "walk.json"}}`.
         header: The frames selected for processing, and the video's scene cuts.
-        video: The video, or None. If it is given, the camera's motion is taken into account when
-            the people in the keypoint file get their numbers (person 1, person 2 and so on).
+        video: The video, or None. It is used to compensate for camera motion when the people in the
+            keypoint file are given their IDs.
 
     Returns:
-        The people in each file, under the same keys as in `sources`. The format `none` gives no
-        entry.
+        The people in each file, under the same keys as in `sources`. A source whose format is
+        "none" is skipped.
 
     Raises:
         InputError: A file is missing, is not of its format, lacks the needed 2D or 3D joints, or
@@ -64,10 +64,11 @@ def read_tracks(file: File, timeline: Timeline) -> People:
 
     Args:
         file: The HDF5 file.
-        timeline: The video from which the file must have been made.
+        timeline: The current video's frame count, image size and hash. They are used to check that
+            the file was made from this video.
 
     Returns:
-        The keypoints and the poses of all tracked people, with the tracker's numbers.
+        The keypoints and the poses of all tracked people, with the IDs that the tracker gave them.
 
     Raises:
         InputError: The file is missing or damaged, or was made from another video.
@@ -80,8 +81,10 @@ def read_model_poses(file: File, timeline: Timeline, axes: PoseAxes | None = Non
 
     Args:
         file: The HDF5 file.
-        timeline: The video from which the file must have been made, and the selected frames.
-        axes: The axes of the poses: "camera", "crop" or "world". None keeps the stored axes.
+        timeline: A description of the current video, and of its frames that are selected for
+            processing. The file must have been made from this video.
+        axes: The coordinate system that the poses are in: "camera", "crop" (a virtual camera that
+            points at the person) or "world". If None, the one stated in the file is assumed.
 
     Returns:
         The poses of all people, numbered from 1.
@@ -97,7 +100,8 @@ def read_model_keypoints(file: File, timeline: Timeline) -> People:
 
     Args:
         file: The HDF5 file.
-        timeline: The video from which the file must have been made, and the selected frames.
+        timeline: A description of the current video, and of its frames that are selected for
+            processing. The file must have been made from this video.
 
     Returns:
         The keypoints of all people, numbered from 1.
@@ -112,9 +116,11 @@ def read_model_keypoints(file: File, timeline: Timeline) -> People:
 def _read_own(file: File, name: str, timeline: Timeline) -> dict[str, People]:
     """Read the saved keypoints and poses of all people from an HDF5 file that flowpose has written.
 
-    The result has one entry per HDF5 group. The group `name` ("tracks", "pose" or "keypoints") must
-    exist. The file must also have been made from the video that `timeline` describes. This is
-    checked by the number of frames, the image size and a fingerprint of the video's content.
+    `name` is an HDF5 group that the file must have: "tracks", "pose" or "keypoints". The result has
+    the content of all groups, by name.
+
+    An InputError is raised if the file was made from another video than the one that `timeline`
+    describes. The check compares the frame count, the image size and a hash of the video.
     """
     groups, video = read_groups(file, name), timeline.header.video
     check_row_count(str(file), groups[name].header.video.n_frames, video.n_frames)
@@ -129,20 +135,19 @@ def select_output(
 ) -> People:
     """Take the 3D poses or the 2D keypoints from the output of a user's pose model.
 
-    Each detection is assigned to a person, numbered from 1. Detections that already have such
-    numbers from flowpose's tracker keep them. This step is separate from running the model, so that
-    the model need not run again if `header` or `axes` changes.
+    Each detection gets a person ID, from 1. Detections that already have IDs from flowpose's
+    tracker keep them.
 
     Args:
         outputs: The model's raw detections under "pose", "keypoints" or both, from
             `run_pose_model`.
         kind: Which output to take: "pose" or "keypoints".
         header: The frames selected for processing.
-        axes: The coordinate axes of the poses: "camera", "crop" (a virtual camera that points at
-            the person) or "world". None keeps the axes stored in `outputs`.
+        axes: The coordinate system that the poses are in: "camera", "crop" (a virtual camera that
+            points at the person) or "world". If None, the one stated in `outputs` is assumed.
 
     Returns:
-        The detections with their person numbers. Empty detections are left out.
+        The detections with their person IDs. Empty detections are left out.
     """
     rows = replace(outputs[kind], axes=axes or outputs[kind].axes)
     if not rows.numbers.all():

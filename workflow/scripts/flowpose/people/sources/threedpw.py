@@ -36,17 +36,18 @@ def read_labelled_track(file: File, timeline: Timeline, labels: File, person_id:
 
     Args:
         file: The `people.h5` that flowpose's tracker has written for the sequence's images.
-        timeline: The video from which the file must have been made.
-        labels: 3DPW's `.pkl` file of the sequence.
-        person_id: The index of the person in the lists of that file, from 0.
+        timeline: The current video's frame count, image size and hash. They are used to check that
+            `file` was made from this video.
+        labels: 3DPW's `.pkl` file with the ground truth of this video.
+        person_id: The index of the person in the ground truth, from 0.
 
     Returns:
-        One track with the number 1. Its joints are MediaPipe's estimates: the labels only select
-        them.
+        The tracker's estimated joints of this person, as a single track with the ID 1. The ground
+        truth is used only to identify the person.
 
     Raises:
-        InputError: A file is malformed, the labels are of other images, or no track shows the
-            person.
+        InputError: A file is malformed, the ground truth has another number of frames, or no track
+            shows the person.
     """
     people, recording = read_tracks(file, timeline), read_with_person(labels, person_id)
     check_row_count(str(labels), recording.keypoints.shape[1], people.header.video.n_frames)
@@ -61,12 +62,12 @@ def select_labelled_rows(people: People, recording: Recording, person_id: int) -
 
     A detection matches if it is near this person's labelled 2D joints, and nearer to them than to
     any other labelled person. The matches are then smoothed along each track by a majority vote
-    over about a second. Without this vote, single bad estimates would fail to match, and would
-    escape the evaluation.
+    over about a second. This keeps the frames in which the person's pose is badly estimated.
+    Dropping them would make the evaluated errors too low.
 
     Args:
         people: The tracker's detections, with one row for each person in each frame.
-        recording: The labels of the sequence.
+        recording: The ground truth of the sequence.
         person_id: The index of the labelled person, from 0.
 
     Returns:

@@ -65,19 +65,17 @@ def find_people(
 ) -> People:
     """Track everybody in a video, and estimate their joints and the optical flow at the joints.
 
-    This function calls `plan_tracking`, `track_shots` and `join_tracks`. The command `flowpose`
-    calls the three functions itself, so that it can save the tracks after each shot.
+    This function runs the whole tracker: `plan_tracking`, `track_shots` and `join_tracks`.
 
     Args:
         video: A video file, or a folder of images.
         networks: MediaPipe's person detector and landmark network.
         settings: The video settings, of which `fps`, `crop`, `frames`, `cuts`, `person` and
-            `detector` are used. If `frames.count` limits the number of frames, the start of the
-            video is searched first. The whole video is then searched only if person 1 was not found
-            reliably in that many frames.
+            `detector` are used. If `frames.count` asks for only a few frames, the tracker may stop
+            before the end of the video to save time.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
-        device: Where a person detector other than MediaPipe's runs: "cpu", "cuda" or "auto".
-        progress: Shows the progress of the loops over the frames.
+        device: The device for a custom person detector: "cpu", "cuda" or "auto".
+        progress: A function such as `tqdm` that wraps a loop to show its progress.
 
     Returns:
         A table with a row for each person in each frame. People are numbered from 1, with large,

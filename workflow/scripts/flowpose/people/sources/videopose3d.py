@@ -37,9 +37,10 @@ def read_videopose3d_poses(file: File, timeline: Timeline, axes: PoseAxes = "cam
 
     Args:
         file: An array with the 17 joints of Human3.6M in every frame, in m, shape (F, 17, 3).
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
-        axes: The axes of the 3D joints: those of the "camera", of a virtual camera that looks at
-            the person's "crop", or any fixed axes of the "world".
+        timeline: A description of the video being processed. It says which frame of the video each
+            frame of the file corresponds to.
+        axes: The coordinate system that the joints are in: "camera", "crop" (a virtual camera that
+            points at the person) or "world".
 
     Returns:
         The 3D joints of one person, without 2D keypoints.
@@ -63,7 +64,8 @@ def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None
     Args:
         file: An npz file whose pickled entries `positions_2d` and `metadata` describe one or more
             videos.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        timeline: A description of the video being processed. It says which frame of the video each
+            frame of the file corresponds to.
         video: The name of the video to read from the file, such as `walk.mp4`. It may be None if
             the file has only one.
 
@@ -71,7 +73,8 @@ def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None
         The 17 COCO keypoints of one person in px of the original video, all with the confidence 1.
 
     Raises:
-        InputError: The file is malformed, lacks the named video, or does not fit the video.
+        InputError: The file is malformed, has no entry for `video`, or does not match the video
+            being processed.
     """
     where = f"{file}: positions_2d"
     with wrap_parse_errors(file, "a file from VideoPose3D's prepare_data_2d_custom.py"):
@@ -116,11 +119,13 @@ def _find_interpolated(points: Points2D) -> FrameMask:
 
 
 def _count_copies(points: Points2D) -> int:
-    """Count the leading frames that VideoPose3D has padded with copies of the first detection.
+    """Count the frames at the start of a video whose keypoints are only padding.
 
-    `points` are keypoints in px, shape (T, 17, 2). Identical frames at the start can also show a
-    person who really stands still. So the result is 0 if the keypoints never move, or if they
-    accelerate smoothly from rest.
+    VideoPose3D fills the frames before the first detection with copies of that detection. These
+    copies are counted in `points`, the keypoints in px, shape (T, 17, 2).
+
+    A person who stands still could give identical frames, too. To keep such frames, the result is 0
+    if the keypoints never move, or if they start to move gradually instead of abruptly.
     """
     steps = np.diff(points, axis=0).reshape(-1, 2 * len(COCO_17))
     moving = np.flatnonzero(steps.any(1))

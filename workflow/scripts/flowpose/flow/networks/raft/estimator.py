@@ -33,7 +33,9 @@ Part = Callable[..., Sequence[Any]]
 
 
 class RaftParts(NamedTuple):
-    """The six sub-networks of RAFT, as callables that each return a sequence of arrays or tensors.
+    """The six stages of the optical flow network RAFT, each as a callable.
+
+    Every stage returns its outputs as a sequence of arrays or tensors.
 
     Attributes:
         encode_features: Maps a padded RGB frame to the features that are correlated.
@@ -131,9 +133,10 @@ class RaftEstimator(Estimator):
     ) -> Flow:
         """Update an existing optical flow near a person, with a few iterations of a finetuned RAFT.
 
-        RAFT starts from `earlier_flow`, and runs at most three iterations in the bounding box of
-        `near_person`. Inside this mask, the result is 2/3 of RAFT's new flow plus 1/3 of the
-        earlier flow. A pixel keeps its earlier flow if the two differ by less than 0.1 px.
+        This is much cheaper than estimating the flow again after finetuning. RAFT starts from
+        `earlier_flow`, and runs at most three iterations on the region around the person. The
+        result is 2/3 of the new flow plus 1/3 of the earlier flow. Pixels outside `near_person`
+        keep their earlier flow, and so do pixels where RAFT changes it by less than 0.1 px.
 
         Args:
             image: The first image, as `encode` returns it.
@@ -188,9 +191,10 @@ class RaftEstimator(Estimator):
 
         Args:
             image: The encoded first image.
-            next_image: The encoded second image. The region is matched against all of it.
+            next_image: The encoded second image. Matches are searched for in this whole image.
             iterations: The maximum number of iterations.
-            initial_flow: The flow of the whole unpadded image to start from. None starts from zero.
+            initial_flow: The flow to start from, for the whole image, in pixels, shape (H, W, 2).
+                None starts from zero.
             window: The region, as slices of the rows and columns of RAFT's 1/8-resolution grid.
 
         Returns:
