@@ -69,7 +69,7 @@ def reserve_device(device: Device) -> Iterator[torch.device]:
     """
     problem = "" if device == "cpu" else find_gpu_problem()
     if device == "cuda" and problem:
-        raise FlowposeError(f"this job needs a GPU, but {problem}. Otherwise, set device to cpu")
+        raise FlowposeError(f"this job needs a GPU, but {problem}. Or set device to cpu")
     if device == "cpu" or problem:
         yield torch.device("cpu")
         return

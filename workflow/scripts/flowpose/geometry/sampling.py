@@ -66,5 +66,6 @@ def sample_flow_at_joints(joints: Points2D, flows: Flows) -> Float[np.ndarray, "
         InputError: The number of flow fields is not T-1.
     """
     problem = f"{format_count(len(flows), 'flow field')} for {format_count(len(joints), 'frame')}"
-    check(len(flows) == len(joints) - 1, "flow", problem, "give one for each pair of frames")
+    remedy = "give one for each pair of consecutive frames, so one fewer than there are frames"
+    check(len(flows) == len(joints) - 1, "flow", problem, remedy)
     return np.stack([sample_flow(flows[t], points) for t, points in enumerate(joints[:-1])])

@@ -95,7 +95,8 @@ def get_array(data: Arrays, path: File, name: str) -> np.ndarray:
     Raises:
         InputError: The file has no array of this name. The message lists the arrays that it has.
     """
-    check(name in data, path, f"expected an array {name}, found {', '.join(data)}")
+    problem = f"expected an array {name}, found {', '.join(data)}"
+    check(name in data, path, problem, "add or rename the array in the file")
     return data[name]
 
 
@@ -141,7 +142,7 @@ def as_float_array(value: Any, where: str, *shape: int | str) -> np.ndarray:
         for axis, length in zip(shape, value.shape, strict=True)
     )
     problem = f"{expected}, found {value.dtype} of shape {value.shape}"
-    check(is_numeric and has_shape, where, problem)
+    check(is_numeric and has_shape, where, problem, "give numbers of the expected shape")
     return value if value.dtype.kind == "f" else value.astype(float)
 
 
@@ -186,7 +187,8 @@ def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
     """
     data = read_npz(path)
     cameras = get_strings(data, path, "cameras")
-    check(camera in cameras, path, f"expected camera {camera}, found {', '.join(cameras)}")
+    problem = f"expected camera {camera}, found {', '.join(cameras)}"
+    check(camera in cameras, path, problem, "choose one of the cameras in the file")
     index = cameras.index(camera)
     return lambda name, *shape: get_numbers(data, path, name, len(cameras), *shape)[index]
 

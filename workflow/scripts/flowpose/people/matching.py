@@ -50,7 +50,7 @@ def match_poses(poses: People, keypoints: People, number: int) -> People:
     )
     rows = np.flatnonzero((n_matches > n_common / 2)[poses.numbers])
     problem = f"no pose overlaps the keypoints of person {number} in {keypoints.source}"
-    remedy = "are both of the same video and frames, and in px? If so, choose another person"
+    remedy = "check that both are of the same video and frames and in px, or choose another person"
     check(len(rows), poses.source, problem, remedy)
     # If two tracks of poses share a frame, take the track with more matching frames.
     rows = rows[np.argsort(-n_matches[poses.numbers[rows]], kind="stable")]

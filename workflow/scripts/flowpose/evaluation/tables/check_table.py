@@ -100,7 +100,7 @@ def show_check(csv: File, markdown: File) -> None:
     print(f"The errors of each sequence: {markdown}\n", flush=True)
     table = read_csv(csv, ["sequence", "missing"])
     missing = list(table["sequence"][table["missing"] != ""]) if "missing" in table else []
-    check(not missing, ", ".join(missing), "files are missing or invalid", f"see {markdown}")
+    check(not missing, ", ".join(missing), "input files are missing or invalid", f"see {markdown}")
 
 
 def _pool(scores: Sequence[Scores]) -> dict[str, float]:

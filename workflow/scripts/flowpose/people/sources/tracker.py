@@ -217,7 +217,8 @@ def log_people(people: People) -> None:
             _log.info("person %d is small and hardly moves, so counts as a spectator", number)
             continue
         if number in people.motionless:
-            _log.warning("person %d never moves, and may be a poster or an object", number)
+            message = "person %d never moves, and may be a poster or an object (if so, ignore it)"
+            _log.warning(message, number)
         if number in people.ending_at_crossing:
             message = (
                 "person %d cannot be distinguished from somebody else after %.1f s, so the track "

@@ -88,7 +88,8 @@ def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None
         image_size = int(size["w"]), int(size["h"])
     points = points.astype(np.float64)
     if (points == points[:1]).all():
-        _log.warning("%s: all frames have equal keypoints (was there only one detection?)", where)
+        remedy = "check whether the person was detected in more than one frame"
+        _log.warning("%s: all frames have equal keypoints (%s)", where, remedy)
     is_filled = _find_interpolated(points)
     is_filled[: _count_copies(points)] = True
     is_filled[len(points) - _count_copies(points[::-1]) :] = True
