@@ -4,7 +4,8 @@ A script wraps its work in `with job(snakemake) as provenance:`, reads its setti
 `read_settings`, calls a function of the library, and writes the result. `snakemake` is the object
 that Snakemake defines in every script, with the job's inputs, outputs, resources and config.
 
-An edit of this module does not rerun any job, so it must not contain code that affects results.
+Do not put code that affects results in this module: Snakemake does not rerun jobs when this module
+is edited.
 """
 
 import ctypes
@@ -94,13 +95,16 @@ def job(snakemake) -> Iterator[Provenance]:
 
 
 def read_settings(path: str) -> dict[str, Any]:
-    """Read a job's settings from one of the JSON files that the rule `write_settings` writes.
+    """Read the settings of a Snakemake job from a JSON file.
+
+    The workflow saves each job's settings in a file, so that Snakemake reruns the job when they
+    change.
 
     Args:
-        path: The settings file, which is one of the job's inputs.
+        path: The JSON file, which is one of the job's inputs.
 
     Returns:
-        The values of the settings by their keys, without the hashes that the file also holds.
+        The value of each setting, by its name.
     """
     return _read_json(path)["values"]
 
@@ -258,8 +262,8 @@ def print_to_log(snakemake) -> Iterator[None]:
 def timed() -> Iterator[None]:
     """Log the processor time that the enclosed code takes, summed over all threads.
 
-    This measures the work on the frames alone, whereas Snakemake's `benchmark` files include
-    starting Python and loading a network.
+    Scripts wrap their main computation in this context manager. Unlike Snakemake's `benchmark`
+    files, the logged time then excludes starting Python and loading a network.
     """
     start = time.process_time()
     yield
@@ -270,7 +274,8 @@ def log_terms(pose) -> None:
     """Log a table of the energy terms at the first and last optimiser step of a pose refinement.
 
     Args:
-        pose: The refined `Pose`, whose attribute `terms` has both weighted values of each term.
+        pose: The result of the refinement. Its attribute `terms` maps the name of each energy term
+            to its weighted values at the first and the last step.
     """
     lines = [f"{'term':<16}{'first step':>14}{'last step':>14}"]
     for name, (first, last) in (pose.terms or {}).items():
@@ -281,7 +286,7 @@ def log_terms(pose) -> None:
 def _raise_on_sigterm(*_: object) -> None:
     """Turn the signal SIGTERM into an error, so that the job's log says why the job ended.
 
-    A log without a final line then means that the job was killed.
+    A cluster sends SIGTERM when a job reaches its time limit, for example.
     """
     raise FlowposeError("terminated by a user or by the cluster's time limit")
 
@@ -372,7 +377,7 @@ def _collect_provenance(snakemake) -> Provenance:
 def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
     """Check that a job's code, settings and input files have not changed during this run.
 
-    Otherwise, the job's results would count as up to date although they are not.
+    After such a change, Snakemake would wrongly treat the job's results as up to date.
 
     Args:
         snakemake: The object that Snakemake defines in a rule's script.
@@ -394,8 +399,8 @@ def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
 def _list_changed_files(snakemake, content: Mapping[str, Any]) -> list[str]:
     """List the code and input files that have been edited since Snakemake planned this job.
 
-    `content` is the parsed JSON file in which the workflow saved the hashes of these files at that
-    time.
+    `content` holds the hashes that the files had at planning time, as read from one of the job's
+    JSON input files.
     """
     changed = list_edited(content["code"])
     user_digests = digest_user_code(content["user_code"])

@@ -28,12 +28,11 @@ class Format:
     """A format of input files, with the function that reads it and the config keys that it takes.
 
     Attributes:
-        reader: The reading function as `module:function`, relative to the package `flowpose`.
-            Readers of poses and keypoints return `People`, readers of ground-truth joints return
-            `Labels`, and readers of ground-truth flow return `FlowFiles`.
+        reader: The reading function as `module:function`, relative to the package `flowpose`. It
+            returns the file's poses, keypoints, ground-truth joints or ground-truth flow.
         required: The config keys that the user must set. Each is a parameter of the reader.
-        optional: The config keys that the user may leave out. Each is a parameter of the reader,
-            except `frames`, which the reader gets as part of its `Timeline`.
+        optional: The config keys that the user may leave out. They are parameters of the reader
+            too, except `frames`, which says how the file's frames map to the video's.
         is_single: Whether files of this format never hold more than one person.
         needs_torch: Whether the reader needs the conda environment with PyTorch.
     """
@@ -59,9 +58,11 @@ def _tool(reader: str, *optional: str, required: str = "file", **flags: bool) ->
 
     Args:
         reader: The reading function as `module:function`, relative to `flowpose.people.sources`.
-        *optional: The optional config keys. The key `frames` is always added.
+        *optional: The optional config keys. The key `frames`, which maps the file's frames to the
+            video's, is always added.
         required: The required config keys, separated by spaces.
-        **flags: Values for `is_single` and `needs_torch`.
+        **flags: `is_single=True` if the files hold only one person, and `needs_torch=True` if the
+            reader needs PyTorch.
     """
     keys = tuple(required.split())
     return Format(f"people.sources.{reader}", keys, ("frames", *optional), **flags)

@@ -1,4 +1,7 @@
-"""Import precomputed optical flow from a folder of files, as the initial flow of a sequence."""
+"""Snakemake script: import a video's precomputed optical flow from a folder of flow files.
+
+The workflow then starts from this flow instead of estimating one.
+"""
 
 from flowpose.flow.import_flow import import_flow
 from flowpose.io.storage.flow_file import write_flows

@@ -121,11 +121,12 @@ def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
     caches and logs.
 
     Args:
-        network_code: A hash for the path of each source file of the network. It may also have an
-            entry with the version of the package that provides the network.
+        network_code: A hash for the path of each source file of the network. If the network comes
+            from an installed package, one more entry holds that package's version.
 
     Returns:
-        The hash of each file, by its path. The entry with the package's version is passed through.
+        The hash of each file, by its path. A package version in `network_code` is included
+        unchanged.
     """
     script = digest_files([SCRIPTS / "paper/finetune.py"])
     code = {**script, **digest_modules("flowpose.paper.finetune"), **network_code}

@@ -33,10 +33,10 @@ _MAX_EXACT_HOURS = 2
 
 @dataclass(frozen=True)
 class Extent:
-    """The number and the size of a sequence's frames, from which its cost is estimated.
+    """The number and the size of a video's frames, for estimating run time and disk space.
 
-    If the numbers are measured before the person is tracked, and the frames will be cropped or
-    trimmed to the person, the numbers are upper bounds.
+    The values may be upper bounds, because the video may later be cropped and trimmed to the
+    person.
 
     Attributes:
         n_pairs: The number of pairs of consecutive frames, which is the number of flow fields.
@@ -60,9 +60,9 @@ class Extent:
 def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
     """Estimate the disk space of all optical flow files of one video, per pixel and frame pair.
 
-    Each configured method saves an initial flow. A method that alternates between improving the
-    flow and the pose saves another flow in each iteration. A file that several methods share is
-    counted once.
+    The Snakemake workflow can compare several methods on the same video, and saves their flows. A
+    method that improves the flow iteratively saves one file per iteration. A file that several
+    methods share is counted once.
 
     Args:
         dataset: The videos and the methods that the config defines.
@@ -99,9 +99,9 @@ def describe_disk(
     """Report how much disk space a workflow run needs for frames and flows, and how much is free.
 
     Args:
-        sequences: A dictionary for each video, by name. Its key "video" is the path, "settings"
-            holds the video's settings, and "flow_bytes" is the size of its flow files per pixel and
-            frame pair.
+        sequences: A dictionary with three keys for each video, by the video's name. "video" is the
+            path, and "settings" holds the video's settings. "flow_bytes" is the size of its flow
+            files, in bytes per pixel and frame pair.
         folder: The folder in which the results will be saved.
         scratch: The temporary folder that finetuning the flow network will use, or None if none is
             needed.
@@ -142,8 +142,8 @@ def check_scratch(extent: Extent, folder: str, memory_mb: float) -> None:
     Args:
         extent: The number and the size of the video's processed frames.
         folder: The job's temporary folder.
-        memory_mb: The memory that the job has reserved, in MB. If the folder is a RAM disk (tmpfs),
-            the flows must also fit into this memory.
+        memory_mb: The job's memory limit, in MB. If the folder is a RAM disk (tmpfs), the flows
+            must also fit into this memory.
 
     Raises:
         InputError: The flows do not fit.
@@ -205,8 +205,8 @@ def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
 
     Args:
         video: The path of a video, or of a folder of images.
-        settings: The settings that select, crop and scale the frames. A crop that follows the
-            person is not known yet, so the whole image is assumed.
+        settings: The settings that select, crop and scale the frames. If they ask for a crop around
+            the person, the whole image is counted, because the person has not been tracked yet.
 
     Returns:
         The number and the size of the frames. None if the video cannot be opened, or if Snakemake's

@@ -21,9 +21,9 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
         results: The folder for the data set's results.
 
     Returns:
-        A dictionary for each person, under the name `<video>_<person>` as in VIBE. It has the
-        video, the camera intrinsics and the ground truth. Its key `tracks` says how to find this
-        person in the output of flowpose's tracker.
+        A dictionary for each person, keyed by `<video name>_<person index>`. It has the path of the
+        video, the camera intrinsics, and the files with the person's ground truth and tracked
+        keypoints.
 
     Raises:
         InputError: The split has no label files, or none for a video that the config names.

@@ -1,7 +1,7 @@
 """The function `video_flow`, which estimates the optical flow of a whole video.
 
-The command `flowpose` shares this module's functions that validate the settings, select the frames
-and set up the computation.
+The other functions here validate its settings, select the frames and set up the computation. The
+command-line tool `flowpose` uses them, too.
 """
 
 import logging
@@ -59,17 +59,18 @@ def video_flow(
 
     The function first estimates the poses of the people, and uses them to improve the flow on their
     bodies (docs/flow.md). The flows themselves are computed only when you read them, so a long
-    video needs little memory. An array of frames and a `network` are copied during the call. If the
-    video file changes later, reading a flow raises an InputError.
+    video needs little memory. If you pass an array of frames or a `network`, they are copied, so
+    you may modify them afterwards. If the video file changes later, reading a flow raises an
+    InputError.
 
     Args:
         video: The path of a video file or of a folder of images, or the frames as an array or a
             tensor. Frames have the shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey. Their
             values are from 0 to 255, or are floats from 0 to 1.
         people: The people whose poses guide the flow. Pass the result of `video_poses` for this
-            video if you have it. With None, `video_poses` is called with its defaults. A number is
-            the maximum number of people per frame, and 0 skips the pose estimation, which is
-            faster.
+            video if you have it. With None, the poses are estimated with the default settings. With
+            a number n, they are estimated for at most n people per frame. With 0, no poses are
+            estimated, which is faster.
         frames: Which frames to process, as a dictionary or `FrameSettings`. For example, `{"start":
             2.5, "end": 7, "step": 2}` takes every second frame from 2.5 s to 7 s. The default is
             all frames.
@@ -77,8 +78,8 @@ def video_flow(
             detects the cuts, and `[]` treats the video as one shot. If `people` is a result of
             `video_poses`, the cuts of that call apply.
         fps: The frame rate in Hz. A folder of images and an array of frames need this argument. For
-            a video file, it replaces the file's own rate, which gives a slow motion its true times.
-            If `people` is a result of `video_poses`, the rate of that call applies.
+            a video file, it overrides the file's frame rate: pass 240 for slow motion recorded at
+            240 Hz. If `people` is a result of `video_poses`, the rate of that call applies.
         rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
             shows it. If `people` is a result of `video_poses`, the rotation of that call applies.
         max_side: The longer side in pixels to which a larger video is scaled down for the
@@ -86,21 +87,21 @@ def video_flow(
             the full size.
         flow: The estimator of the initial flow: "dis" (OpenCV's dense inverse search, which needs
             no PyTorch), "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and
-            faster on a CPU), "raft-exact" (run as by the paper's authors), or a dictionary or
-            `FlowSettings`. The flow of "dis" is improved in the whole image, and the flow of a
-            network only around people.
+            faster on a CPU), "raft-exact" (RAFT in float32, exactly as in Arko et al. 2022), or a
+            dictionary or `FlowSettings`. The flow of "dis" is then improved in the whole image. The
+            flow of a network is improved only around people.
         network: Your own network for the initial flow, as a `torch.nn.Module` that takes two images
-            and returns their flow (docs/own-network.md). The module replaces the keys `model` and
-            `weights` of `flow`.
+            and returns their flow (docs/own-network.md). It is used instead of the estimator that
+            `flow` names.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
         jobs: The number of pairs of frames that "dis" computes in parallel. The default depends on
-            the cores and the free memory. A network takes no `jobs`, because it uses all cores for
-            each pair.
+            the cores and the free memory. Do not set this for a flow network, which uses all cores
+            for each pair.
 
     Returns:
         The T-1 flows between the T selected frames, each of shape (H, W, 2) in pixels of the
-        original video. Pairs without a person get a flow, too, and so does a video of two frames,
-        which is too short for a pose. Across a cut, the flow is zero.
+        original video. There is a flow for every pair of frames, whether or not it shows a person.
+        Across a cut, the flow is zero.
 
     Raises:
         InputError: A setting is not valid or has no effect, `people` belongs to another video, or
@@ -153,9 +154,9 @@ def _get_cuts(
 ) -> Sequence[int]:
     """Return the frame numbers at which a new shot begins, so that no flow spans a scene cut.
 
-    `frames` are the frames whose optical flow is wanted. If the pose estimation (`poses`) has
-    covered them, its cuts are reused. If not, the user's list `settings.cuts` is used, or the cuts
-    are detected if that setting is "auto".
+    `frames` are the frames whose optical flow is wanted. If the pose estimation that produced
+    `poses` covered all these frames, the cuts that it found are returned. If it did not, the
+    setting `settings.cuts` decides: a list is used as it is, and "auto" detects the cuts.
     """
     if poses is not None and frames[0] in poses.span and frames[-1] in poses.span:
         return poses.header.video.cuts
@@ -183,8 +184,8 @@ def parse_video_flow(
 
     Args:
         flow: The name of an estimator such as "dis" or "raft", a dictionary of settings, or
-            `FlowSettings`. If the settings only say how poses improve the flow, as `crop_area_px`
-            does, the estimator is dense inverse search.
+            `FlowSettings`. A dictionary that only tunes how the poses improve the flow, such as
+            `{"fusion": "preview"}`, selects the default estimator "dis" (dense inverse search).
         network: The user's PyTorch module, which replaces the model that `flow` names, or None.
         jobs: The number of pairs of frames to compute in parallel, if the user has set it.
 
@@ -220,7 +221,7 @@ def select_flow_frames(
     """Select the frames whose optical flow is computed, and the size at which it is computed.
 
     Args:
-        video: The opened video, which can tell whether its file has changed since.
+        video: The video to select the frames from.
         frames: The user's settings, such as `start`, `end` and `step`. None selects all frames.
         max_side: The limit for the longer side of the frames in pixels, or None for the full size.
 
@@ -258,18 +259,18 @@ def make_lazy_flow(
     InputError if the video or one of the flow network's files has changed since this call.
 
     Args:
-        video: The opened video, which can tell whether its file has changed since.
+        video: The video, with the hash of its content for detecting later changes.
         header: The frame numbers to process, the size to scale the frames to, and the scene cuts.
         people: The people with their poses, or None to compute the flow without poses.
         settings: Which flow estimator is used, and how the poses improve its flow.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
         jobs: The number of pairs of frames that dense inverse search computes in parallel. None
             chooses it from the cores and the free memory.
-        network: The user's own flow network as a PyTorch module, or None. It is copied during this
-            call.
+        network: The user's own flow network as a PyTorch module, or None. It is copied, so later
+            changes to it have no effect.
 
     Returns:
-        The flows in pixels of the original video. None has been computed yet.
+        The flows in pixels of the original video. They are not computed until they are read.
     """
     poses = [(person.header, person.pose) for person in people.values()] if people else []
     stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps)

@@ -1,7 +1,7 @@
-"""Conversion of a dataset's joint labels into the ground truth for the pose metrics.
+"""Convert a dataset's annotated joints into the ground truth for the pose metrics.
 
-Datasets differ in their skeletons, their label rates and their image sizes. After this step, the
-labels of any dataset have one row for each processed frame.
+Datasets differ in their skeletons, sampling rates and image sizes. This module converts the 3D
+joints to a common skeleton, and resamples all joints to the video frames that are processed.
 """
 
 import logging
@@ -26,22 +26,22 @@ _log = logging.getLogger(__name__)
 def assemble_truth(
     labels: Labels, header: FramesHeader, frames: Frames | None = None
 ) -> GroundTruth:
-    """Resample a dataset's joint labels to the frames selected for processing, and check them.
+    """Resample a dataset's ground-truth joints to the video frames selected for processing.
 
-    The labels are interpolated linearly in time. Labels that look wrong, for example because left
-    and right are swapped, cause a warning but are still returned.
+    The joint positions are interpolated linearly in time. If they look wrong, for example because
+    left and right are swapped, a warning is logged.
 
     Args:
-        labels: The 3D and 2D joint labels of the whole video, either one row per video frame or
-            with their own timestamps.
+        labels: The ground-truth 3D and 2D joints of the whole video. They are given either for
+            every video frame or at timestamps of their own.
         header: The frame numbers, timestamps and crop of the T selected frames.
         frames: The T RGB images. If given, a warning is also logged when the labels do not move
             together with the image content.
 
     Returns:
-        The 3D joints, converted to the 14 joints of METRO_14, in camera coordinates in m; and the
-        2D joints, in the dataset's own skeleton, in pixels of the cropped and scaled frames. Both
-        are NaN in frames before the first label and after the last.
+        The 3D and 2D joints in the T frames. The 3D joints are the 14 of the skeleton METRO_14, in
+        metres in camera coordinates. The 2D joints are those of the dataset, in pixels of the
+        cropped and scaled frames. Frames outside the annotated time span are NaN.
 
     Raises:
         InputError: The length, time span or image size of the labels does not match the video, or

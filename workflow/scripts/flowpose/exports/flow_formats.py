@@ -95,9 +95,10 @@ def export_flow(
     """Write a video's optical flow to a folder, in the format of Middlebury, KITTI or denseflow.
 
     Each pair of frames gets its own file, such as `000003_000009.flo` for the flow from frame 3 to
-    frame 9. The table `pixels.csv` says how the pixels of each file map to those of the video, and
-    which pairs span a cut between two shots. If the frames are a crop that follows the person, the
-    crop's own motion is subtracted from the flow.
+    frame 9. The folder also gets a table `pixels.csv`. For each file, it gives the offset and the
+    scale from the file's pixels to the video's, and whether a scene cut lies between the two
+    frames. If the frames are a crop that follows the person, the crop's own motion is subtracted
+    from the flow.
 
     Args:
         path: The folder to create or replace.

@@ -1,7 +1,8 @@
 """Finetune an optical flow network on the motion of a person's pose (Arko et al. 2022).
 
-That method alternates between this finetuning and a refinement of the pose. The module `targets`
-makes the target flows, and `training` has the training loop (docs/paper.md, sections 7 and 8).
+Arko et al. alternate between finetuning the flow network and refining the pose. This module does
+the finetuning. It builds the target flows with the module `targets`, and runs the training loop of
+the package `training` (docs/paper.md, sections 7 and 8).
 
 Changing the code of this module makes the Snakemake workflow repeat all finetunings. Editing only
 docstrings, comments or messages does not.
@@ -29,18 +30,18 @@ from flowpose.types.pose import Pose
 
 
 def configure_for_training(flow: FlowSettings, settings: FinetuningSettings) -> FlowSettings:
-    """Return a copy of a flow network's settings, for loading the network to finetune it.
+    """Adapt a flow network's settings to the mode in which it will be finetuned.
 
-    The copy's `inference` is set to `settings.mode`, "exact" or "fast". This determines the
-    precision if that is set to "auto". The exact mode uses float32. The fast mode uses bfloat16 if
-    the hardware supports it.
+    `settings.mode` is "exact" (train all layers) or "fast" (train only the last layers). It is
+    copied to the field `inference` of the network's settings. With `precision: auto`, the network
+    then runs in float32 for "exact", and in bfloat16 for "fast" if the hardware supports it.
 
     Args:
         flow: The settings with which the network estimates flows.
         settings: The settings of the finetuning.
 
     Returns:
-        A copy of `flow` to pass to `open_network`.
+        A modified copy of `flow`, with which `open_network` loads the network.
     """
     return flow.model_copy(update={"inference": settings.mode})
 
@@ -60,22 +61,23 @@ def finetune(
     bones drawn over it. No ground truth is needed.
 
     Args:
-        frames: The T RGB frames of the sequence, each of shape (H, W, 3).
-        pose: The pose in these frames, whose 2D joints are drawn into the targets.
-        network: The network, which is trained in place. It must have the weights from before the
-            first training step, even if an interrupted training is resumed.
-        settings: The mode (fast or exact), the length, the learning rate and the loss of the
-            training, and the width of the drawn limbs.
+        frames: The T RGB frames of the video, each of shape (H, W, 3).
+        pose: The person's pose in these frames. Its 2D joints define the bones.
+        network: The network, which is trained in place. To resume an interrupted training, pass the
+            original network again, and put the checkpoint in `options`.
+        settings: The training settings, such as the number of epochs, the learning rate and the
+            width of the drawn bones. The `mode` "exact" trains all layers, and "fast" only the last
+            ones.
         options: Checkpoints, progress display, temporary folder and memory limit.
-        flows: The network's T-1 flow fields in pixels, each (H, W, 2). If None, they are estimated
-            here. They are also estimated anew if BatchNorm is trained, because the network gives
-            other flows in that mode (docs/paper.md, bug B9).
-        header: How the frames were scaled from the original video, which matters for a limb width
-            in pixels. None means that they were not scaled.
+        flows: The T-1 flow fields that the network estimates before the training, in pixels, each
+            (H, W, 2). They are computed here if this is None, or if `settings.batch_norm` is
+            "train".
+        header: Holds the scale from the original video to `frames`, for converting a bone width
+            that is given in pixels of the video. None means a scale of 1.
 
     Returns:
-        The loss before each training step, shape (epochs, T-1), indexed by epoch and frame pair.
-        Pairs that an incomplete last epoch has not reached are NaN.
+        The loss before each training step, shape (epochs, T-1), indexed by epoch and frame pair. If
+        the training stops in the middle of an epoch, the remaining entries are NaN.
 
     Raises:
         FlowposeError: No frame has a pose, the network cannot be trained, the training has

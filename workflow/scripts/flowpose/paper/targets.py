@@ -112,9 +112,8 @@ def _sample_bones(
         bones: The indices of the two joints of each bone.
 
     Returns:
-        The points of all bones in pixels, one bone after another. To match the code of Arko et al.
-        (2022) bit for bit, a bone's ends are subtracted in the dtype of `joints`, and the rest is
-        computed in float64 (docs/paper.md, bug B27).
+        The points of all bones in pixels, one bone after another. The rounding matches the code of
+        Arko et al. (2022) under NumPy 1 bit for bit.
     """
     start, end = (joints[list(indices), None] for indices in zip(*bones, strict=True))
     step = (end - start).astype(np.float64) / (_POINTS_PER_BONE - 1)
@@ -130,9 +129,9 @@ def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -
     pixels. Later points overwrite earlier ones. A point is skipped if any of its coordinates in
     either frame is 0 or not finite.
 
-    To reproduce the code of Arko et al. (2022), blocks are not clipped at the upper and left image
-    border. A block that crosses this border is not drawn. A block that lies completely outside it
-    wraps around to the opposite side (docs/paper.md, bug B11).
+    The function deliberately reproduces a bug in the code of Arko et al. (2022): negative pixel
+    indices are not clipped. So a block that crosses the top or left image border is not drawn. A
+    block entirely above or left of the image appears on the opposite side.
     """
     coordinates = np.concatenate([points, next_points], axis=1)
     is_valid = (coordinates != 0).all(1) & np.isfinite(coordinates).all(1)

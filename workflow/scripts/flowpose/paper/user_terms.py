@@ -1,4 +1,4 @@
-"""User-defined loss terms for the pose refinement of the algorithm "paper".
+"""User-defined loss terms for the pose refinement of Arko et al. (2022).
 
 A user writes a Python function that computes a residual from the joints and the optical flow, and
 lists it in the refinement's setting `terms` (docs/extend.md). This module imports the function,
@@ -33,7 +33,7 @@ class UserTerm:
     0.
 
     Args:
-        name: The name of the term in the setting `terms`, for error messages.
+        name: The name that the user gave the term in the settings, for error messages.
         settings: The function, such as `my_terms.py:acceleration`, and the weight of the term.
 
     Attributes:
@@ -66,9 +66,9 @@ class UserTerm:
                 the original video.
 
         Returns:
-            The result of the user's function. Its first axis is time, with T entries, or up to
-            three fewer for a difference over time. If the term's weight is 0, the residual is
-            detached from the graph, so that the term has no effect at all on the pose.
+            The result of the user's function. Its first axis is time, with T-3 to T entries (finite
+            differences shorten it). If the term's weight is 0, the residual is detached from the
+            autograd graph.
 
         Raises:
             ModelError: The user's function has raised an exception.
@@ -91,7 +91,11 @@ class UserTerm:
         return residual
 
     def _check_residual(self, residual: Any, n_frames: int) -> None:
-        """Raise an InputError unless a residual is a finite, differentiable tensor over time."""
+        """Raise an InputError unless the result of a user-defined loss term can be optimised.
+
+        `residual` must be a finite tensor with a gradient. Its first axis is time, and must have
+        between `n_frames - 3` and `n_frames` entries.
+        """
         where = self._where
         problem = f"expected the function to return a tensor, found {type(residual).__name__}"
         check(isinstance(residual, Tensor), where, problem, "compute the residual with PyTorch")

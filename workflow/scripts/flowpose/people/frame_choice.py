@@ -25,9 +25,10 @@ def choose_frames(
     Args:
         video: The video. It is used only for its name in error messages.
         whole: The size of the video and the timestamps of all its frames.
-        keypoints: The 2D keypoints of all people. They may be None, unless `only_with_person` is
-            true or `settings.crop` is "person" (a crop around the person).
-        settings: The video's settings, of which `frames`, `crop` and `person` are used.
+        keypoints: The 2D keypoints of all people. They are needed only if `only_with_person` is
+            true or `settings.crop` is "person", and may be None in other cases.
+        settings: The video's settings. `frames` selects the frames, `crop` the image region, and
+            `person` which of the people to follow.
         only_with_person: Whether to leave out the frames before the selected person enters and
             after they leave.
 

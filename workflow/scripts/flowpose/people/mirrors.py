@@ -59,9 +59,10 @@ def warn_of_mirror_image(everybody: People, number: int) -> None:
 def is_reflection(joints: Joints2D, original: Joints2D) -> bool:
     """Tell from 2D keypoints whether one person is the mirror image of another.
 
-    For a mirror, the lines from each joint to the opposite side's joint of the reflection meet in
-    one vanishing point. The reflection must also not be noticeably larger than the original. The
-    camera is assumed to be still.
+    Each joint of one person is connected to its mirrored counterpart in the other, such as the left
+    wrist to the right wrist. If there is a mirror, all these lines meet in one vanishing point. The
+    reflection must also not be noticeably larger than the original. The camera is assumed to be
+    still.
 
     Args:
         joints: The METRO_14 joints of the possible reflection in px, shape (T, 14, 2); NaN where a
@@ -69,8 +70,8 @@ def is_reflection(joints: Joints2D, original: Joints2D) -> bool:
         original: The joints of the other person in the same frames, with the same shape.
 
     Returns:
-        True if the lines fit a vanishing point well, and clearly better than they do without
-        swapping the sides or with a shift in time.
+        True if the lines fit a vanishing point well. The fit must also be clearly better than for
+        two wrong pairings: left joints with left joints, and joints from different frames.
     """
     height = person_height(original)
     if not person_height(joints) < _MAX_SIZE_RATIO * height:

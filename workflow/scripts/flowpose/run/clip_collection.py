@@ -44,13 +44,13 @@ class ClipCollection:
         tasks: The video, the output folder and the settings of each clip, by the clip's name.
         labels: The action class of each clip, and the train/test splits. None unless the user has
             requested the export for the action recognition toolbox MMAction2.
-        flow_lists: The names of the clips in each of MMAction2's file lists for optical flow, by
-            file name, such as "flows_train.txt". It is filled only if both exports "mmaction" and
-            "denseflow" are requested and no clip's name contains a space.
+        flow_lists: The clips to name in each of the text files from which MMAction2 finds the flow
+            images, by file name, such as "flows_train.txt". Empty unless the user has requested the
+            two exports "mmaction" and "denseflow". Also empty if any clip's name contains a space.
 
     Raises:
-        InputError: There is no video, the labels are not valid or cannot be inferred from the
-            folders, or `fps` is set for a mixture of video files and folders of images.
+        InputError: There is no video, the action classes are invalid or cannot be inferred from the
+            folder names, or `fps` is set for a mixture of video files and folders of images.
     """
 
     def __init__(self, videos: Mapping[str, str], out: Path, keys: ExtractionSettings) -> None:
@@ -178,8 +178,8 @@ def _has_space(name: str) -> bool:
 def _check_one_kind(videos: list[Path]) -> None:
     """Raise an InputError if a data set mixes video files with folders of images.
 
-    Call this only if the user has set a frame rate (`fps`). A folder of images needs that setting,
-    but it would also override the true frame rate of every video file.
+    This check applies when the user has set the frame rate `fps`. Folders of images need that
+    setting, but it would also override the frame rate of every video file.
     """
     examples = {video.is_dir(): video for video in videos}
     if len(examples) > 1:

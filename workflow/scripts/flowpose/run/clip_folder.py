@@ -51,17 +51,16 @@ _log = logging.getLogger(__name__)
 class Summary(NamedTuple):
     """The content of the marker file that says that a video's output folder is complete.
 
-    The marker lets a later run skip the video without reading it. It stores the file metadata
-    (inode, size and dates) and the content hashes of all input files. If the metadata is unchanged,
-    the later run reuses these hashes. The marker is deleted before any result in the folder
-    changes.
+    A later run compares the marker with the current input files. If they are unchanged, it skips
+    the video. The marker holds each file's metadata (inode, size and dates) besides its content
+    hash, so that unchanged files need not be read again.
 
     Attributes:
         video: The video's absolute path, and a hash of its file metadata.
         states: A hash of the metadata of each other input file or folder, such as a model's
             weights, by path.
         digests: The version of flowpose, the video's title, and the content hashes of the video and
-            of the user's files.
+            of the other input files.
         row: The video's row in the overview table videos.csv, with values such as its number of
             people.
     """
@@ -129,7 +128,7 @@ class ClipFolder(ResultFolder):
     Args:
         task: The video, its output folder and the settings of this run.
         digests: The version of flowpose, the video's title, and the content hashes of the video and
-            of the user's files.
+            of the other input files, such as a model's weights.
         overwrite: Whether all earlier results count as outdated.
 
     Attributes:
@@ -170,20 +169,27 @@ class ClipFolder(ResultFolder):
         return {key: inputs[key] for key in MADE_FROM[name] if key in inputs}
 
     def list_retained(self) -> list[str]:
-        """List the earlier results in the output folder that this run does not request."""
+        """List the results in a video's output folder that only an earlier run requested.
+
+        For example, "bvh" is listed if the user exported BVH files last time, but not this time.
+        """
         return [name for name in MADE_FROM if name in self.entries and name not in self._asked]
 
     def list_old_flows(self) -> list[str]:
-        """List the flow and frame exports in this folder that another flowpose version wrote.
+        """List the exports of optical flow or video frames that another version of flowpose wrote.
 
-        The items are names such as "flo", "denseflow" or "rgb".
+        Such exports stay in a video's output folder after an update, because the flow is slow to
+        compute. The items are names of exports, such as "flo" or "denseflow".
         """
         records = {name: self.entries[name].record for name in FLOW_EXPORTS if name in self.entries}
         version = self._inputs["version"]
         return [name for name, old in records.items() if old.get("version", version) != version]
 
     def note(self, message: str) -> None:
-        """Log a status message, and append it to `notes` for the parent process to show."""
+        """Log a status message about the output folder, and append it to the list `notes`.
+
+        When videos are processed in worker processes, the main process prints this list.
+        """
         status.info(message)
         self.notes.append(message)
 
@@ -280,12 +286,13 @@ class ClipFolder(ResultFolder):
     def open_checkpoints(self, name: str, **more: str) -> Path:
         """Return the folder for the checkpoints from which an interrupted computation can resume.
 
-        For example, the flow computation saves each finished chunk of frames there. Checkpoints
-        that were made with other settings or input files are deleted.
+        For example, the flow computation saves each finished chunk of frames there. Checkpoints of
+        this result that were made with other settings or input files are deleted.
 
         Args:
             name: The name of the result that is being computed, such as "tracks.h5".
-            **more: Further values that must be the same for a run to resume, such as the device.
+            **more: Further values, such as the device. Checkpoints are reused only if these values
+                are the same as in the interrupted run.
 
         Returns:
             The path of the folder. The folder is not created, so it exists only if an earlier run
@@ -301,9 +308,9 @@ class ClipFolder(ResultFolder):
     def make_way(self, name: str) -> None:
         """Delete the old files of a recomputed result, just before its new files are moved in.
 
-        All other outdated results in the output folder are deleted, too. If the user has asked to
-        overwrite everything, that includes all earlier results and checkpoints. The method is
-        called only once the new files are complete, so a failed computation deletes nothing.
+        All other outdated results in the output folder are deleted, too. With the option
+        `overwrite`, all earlier results and checkpoints count as outdated. Call this method only
+        once the new files are complete, so that a failed computation deletes nothing.
 
         Args:
             name: The name of the result whose new files are ready.
@@ -330,10 +337,10 @@ class ClipFolder(ResultFolder):
         """Summarise the files in one video's output folder, for the overview table videos.csv.
 
         Returns:
-            A dictionary with five keys. "disk_mb" is the total size, "version" is the version of
-            flowpose, and "digest" is a hash of all result files. "kept" names the results of
-            earlier runs that this run did not request. "old flows" names the optical flow results
-            that another version of flowpose computed.
+            A dictionary with five keys. "disk_mb" is the total size of the results in MB. "version"
+            is the version of flowpose. "digest" is a hash of all result files. "kept" lists the
+            results in the folder that only an earlier run requested. "old flows" lists the optical
+            flow exports that were computed by another version of flowpose.
         """
         files = [item for entry in self.entries.values() for item in entry.files.values()]
         return {
@@ -345,14 +352,13 @@ class ClipFolder(ResultFolder):
         }
 
     def _list_changes(self, name: str) -> set[str]:
-        """Return the names of the settings and files that have changed since a result was computed.
+        """List the settings and input files that have changed since the result `name` was computed.
 
-        Settings that the current run does not use are ignored. For example, a changed `bound`,
-        which only the denseflow export uses, does not count if that export is not requested.
+        Any such change makes the result outdated. Settings that the current run does not use are
+        ignored.
 
-        Optical flow can take hours to compute, so an update of flowpose does not count as a change
-        for it. Neither do the poses that the new version recomputes, as long as their settings are
-        the same.
+        A new version of flowpose normally counts as a change, too. Exported optical flow and frames
+        are exempt from this rule, because the flow can take hours to compute.
         """
         old, new = self.entries[name].record, self.make_record(name)
         known = self._used - {"pose files"}
@@ -366,8 +372,8 @@ class ClipFolder(ResultFolder):
     def _may_be_replaced(self, name: str) -> bool:
         """Predict whether this run might delete or rewrite an existing result, such as "tracks.h5".
 
-        That can happen if the result is outdated, or if it depends on poses that will be
-        recomputed.
+        This is true if the result is outdated. It is also true if the result was derived from the
+        people's poses, and these are about to be recomputed.
         """
         gets_new_poses = "pose files" in MADE_FROM[name] and not self.is_current("poses")
         is_redone = name in self._asked and not self.is_current(name)
@@ -401,15 +407,14 @@ class ClipFolder(ResultFolder):
                 self.delete(name)
 
     def _begin_change(self) -> None:
-        """Prepare a video's output folder for a change, by marking it as unfinished.
+        """Mark a video's output folder as unfinished, before any result in it is changed.
 
-        First, the folder's completion marker is deleted. Then the index files in its parent folders
-        that list this video, such as videos.csv, are deleted, because they would become stale. Only
-        the first call does anything.
+        This deletes the marker file that says that the folder is complete. It then deletes the data
+        set's overview files that list this video, such as videos.csv, because they would become
+        stale. Repeated calls do nothing.
 
-        The order matters if another process is writing the index files. That process either sees
-        the video as unfinished, or holds a lock until its files are written, and they are then
-        deleted here.
+        The marker must be deleted first, so that a parallel process cannot list the video as
+        finished in a new overview file.
         """
         if self._has_changed:
             return
@@ -427,10 +432,11 @@ class ClipFolder(ResultFolder):
 
 
 def _names_clip(entry: Entry, clip: str) -> bool:
-    """Tell whether a stored output is an index file of a data set that lists the video `clip`.
+    """Tell whether an output file lists the videos of a data set, including the video `clip`.
 
-    An example is videos.csv. An index file that does not record which videos it lists counts as
-    listing all of them.
+    An example of such a file is the overview table videos.csv. `entry` is the metadata that was
+    saved with the file, including the names of the listed videos. If these names are missing, the
+    file is assumed to list every video.
     """
     names = map(fold_name, entry.record.get("names", [clip]))
     return entry.video == DATA_SET and fold_name(clip) in names

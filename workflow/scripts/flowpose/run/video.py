@@ -91,23 +91,25 @@ def extract_video(
 ) -> VideoPoses:
     """Estimate the poses and the optical flow of a video, and write the results into a folder.
 
-    This function does what the command `flowpose` does for one video. By default, it writes each
-    person's joints and joint angles, and a web page. docs/own-video.md lists all files.
+    This function does what the command-line tool `flowpose` does for one video. By default, it
+    writes each person's joints and joint angles, and a web page. docs/own-video.md lists all files.
 
     Results that are already in the folder are reused if the video, the settings and flowpose's code
-    are unchanged, and outdated results are deleted. An exported flow also survives an update of
-    flowpose, with a warning. Your own files are never deleted or replaced. An interrupted call
-    resumes at the shot or the chunk of flows that it had not finished. The logger `flowpose.status`
-    reports each result at the level INFO.
+    are unchanged. Outdated results are deleted. As an exception, exported optical flow is kept
+    after an update of flowpose, because it is slow to compute. Files that flowpose did not write
+    are never deleted or replaced.
+
+    If a call is interrupted, the next call resumes the work. Progress is logged to the logger
+    `flowpose.status` at the level INFO.
 
     Args:
         video: The path of a video file, or of a folder of images.
         folder: The output folder of this video. It is created if necessary.
-        settings: The keys that the command's `--config` file takes, as a dictionary. These are the
-            arguments of `video_poses`; the arguments `flow`, `max_side` and `jobs` of `video_flow`;
-            `exports`, a list of further formats such as "bvh" or "flo"; `page`, whether to write
-            the web page; and `bound`, the limit of the flow in the export "denseflow". Give models
-            by name, such as "my.py:build", and not as callables.
+        settings: A dictionary of settings. It takes the arguments of `video_poses`, and the
+            arguments `flow`, `max_side` and `jobs` of `video_flow`. In addition, `exports` lists
+            further output formats, such as "bvh" or "flo". `page` says whether to write the web
+            page. `bound` is the value in pixels at which the export "denseflow" clips the flow.
+            Specify your own model as a string, such as "my.py:build", and not as a callable.
         overwrite: Whether to compute all results again. This also allows replacing the results of
             another video in the folder.
 
@@ -283,10 +285,10 @@ class Extraction:
         return read_people(self._update("tracks.h5", write))
 
     def _track_missing_shots(self, settings: VideoSettings) -> People:
-        """Track the people in each shot (the frames between two cuts), and join the tracks of all.
+        """Track the people in the video shot by shot, and return the tracks of the whole video.
 
-        The tracks of each finished shot are saved in a temporary file. Shots that an interrupted
-        run has saved are not tracked again.
+        A shot is the run of frames between two scene cuts. The tracks of each shot are saved in a
+        temporary file. After an interruption, only the shots without such a file are tracked.
         """
         video, folder = self._video.source, self._results.open_checkpoints("tracks.h5")
         networks, plan = load_mediapipe(settings.landmarks), plan_tracking(video, settings)
@@ -318,8 +320,8 @@ class Extraction:
     ) -> Estimates:
         """Run the user's own pose models on the video, and save their output as model.h5.
 
-        If that file is up to date, it is read instead. `chosen` holds the IDs of the selected
-        people in `tracks`. A model that needs bounding boxes gets the boxes of these people.
+        If that file is up to date, it is read instead. Some models need bounding boxes as input.
+        They get the boxes from `tracks`, for the people whose IDs are in `chosen`.
         """
 
         def write(path: Path) -> None:
@@ -354,9 +356,9 @@ class Extraction:
         """Compute the video's optical flow, and write the requested outputs that depend on it.
 
         These are the web page of results and the flow exports "flo", "kitti" and "denseflow" (JPEG
-        images). The page shows the full-quality flow if "flo" or "kitti" is requested, and a fast,
-        low-resolution flow otherwise. If the export "rgb" is requested, the video's frames are
-        saved beside the JPEG images of the flow.
+        images). The web page normally shows a fast, low-resolution flow. If "flo" or "kitti" is
+        requested, it shows their full-quality flow instead. If the export "rgb" is requested, the
+        video's frames are saved beside the JPEG images of the flow.
         """
         stored = "flow.h5" if "flow.h5" in self._asked else "preview.h5"
         if stored in self._asked:
@@ -472,9 +474,9 @@ class Extraction:
     def _make_row(self, people: VideoPoses, warnings: list[str]) -> ClipRow:
         """Collect this video's row for videos.csv, the overview table of all processed videos.
 
-        The row has the numbers of frames, shots and people, and the warnings. It includes the
-        warnings about results that earlier runs have left in the output folder and that are still
-        valid.
+        The row has the numbers of frames, shots and people, and a column of warnings. That column
+        holds this run's `warnings`, and the saved warnings of any other results that earlier runs
+        left in the output folder.
         """
         entries, retained = self._results.entries, self._results.list_retained()
         earlier = [message for name in retained for message in entries[name].warnings]
@@ -489,11 +491,19 @@ class Extraction:
         return row
 
     def _summarise(self, digests: dict[Digest, str], row: ClipRow) -> Summary:
-        """Return the completion marker for the video's output folder, which the caller then saves.
+        """Build the content of the marker file that says that a video's output folder is complete.
 
-        The marker lets later runs skip this video. It holds the content hashes of the input files
-        (`digests`), their current sizes and dates, and the video's `row` for the overview table
-        videos.csv. An InputError is raised if an input file has changed during the run.
+        The marker lets later runs skip this video. The caller writes it to disk.
+
+        Args:
+            digests: The version of flowpose and the content hashes of the input files.
+            row: The video's row for the overview table videos.csv.
+
+        Returns:
+            Both arguments, together with hashes of the input files' current sizes and dates.
+
+        Raises:
+            InputError: An input file has changed during the run.
         """
         video_state = read_video_state(self._task.video)
         # The content is checked after the metadata is read, so that no edit goes unnoticed.
@@ -502,15 +512,15 @@ class Extraction:
         return Summary(video_state, self._states, digests, row)
 
     def renew_summary(self) -> bool:
-        """Check whether a video's results are up to date, and if so, renew their completion marker.
+        """Check whether a video's results are up to date, and if so, mark its folder as complete.
 
-        The marker is a file in the output folder that stores the paths and dates of the input
-        files. These change when a data set is moved or copied, although the content stays the same.
-        With the renewed marker, later runs can skip the video without hashing it again.
+        The folder's completion marker stores the paths and dates of the input files, so that a run
+        can skip the video without hashing it. Moving or copying a data set changes these paths and
+        dates. This method therefore compares the files' contents, and then rewrites the marker.
 
         Returns:
-            True if all requested results are up to date, so that `run` is not needed. An update of
-            flowpose alone does not make results outdated for this check.
+            True if all requested results are up to date, so that `run` is not needed. Results from
+            an older version of flowpose count as up to date here.
         """
         if not (self._task.folder / HIDDEN).is_dir():
             return False
@@ -555,9 +565,9 @@ class Extraction:
     def _select_frames(self, name: str) -> FramesHeader:
         """Choose the video frames whose optical flow is computed, and the size they are scaled to.
 
-        `name` is the file that the flow is for. "flow.h5" is the full-quality flow, which by
-        default covers every frame. "preview.h5" is a low-resolution flow for the web page of
-        results, and covers the frames selected for pose estimation.
+        `name` is the output file, "flow.h5" or "preview.h5". For "flow.h5", all frames are chosen
+        unless the user has selected fewer. "preview.h5" is a low-resolution flow for the web page
+        of results. For it, the frames are those in which poses are estimated.
         """
         if name == "flow.h5":
             return select_flow_frames(self._video, self._keys.frames, self._keys.max_side)
@@ -591,8 +601,9 @@ class Extraction:
 def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
     """Save each person's pose in the files `names`, such as "pose.bvh", in a folder per person.
 
-    `path` only locates the output folder: for "out/bvh", person 1 gets "out/people/1/pose.bvh". If
-    a pose cannot be written in a format, that file is skipped with a warning.
+    The folders are created under `people` in the parent folder of `path`. For example, with the
+    path "out/bvh", person 1 is saved as "out/people/1/pose.bvh". If a pose cannot be written in a
+    format, that file is skipped with a warning.
     """
     for (number, person), name in product(people.items(), names):
         file = path.parent / "people" / str(number) / name
@@ -605,9 +616,9 @@ def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
 def _save_coco(people: VideoPoses, rgb: FramesHeader | None, path: Path) -> None:
     """Write the 2D keypoints of all people as a COCO JSON file, or nothing if there are no people.
 
-    If the video's frames are exported as images, too, `rgb` has their frame numbers and size, and
-    the COCO file refers to these images. If `rgb` is None, it refers to the frames of the original
-    video.
+    If the video's frames are also exported as image files, pass their frame numbers and size as
+    `rgb`. The keypoints are then given for those images. With `rgb=None`, they are given for the
+    frames of the original video.
     """
     if people:
         write_coco(path, *people.values(), rgb=rgb)
@@ -616,7 +627,7 @@ def _save_coco(people: VideoPoses, rgb: FramesHeader | None, path: Path) -> None
 def _choose_preview_step(header: FramesHeader) -> int:
     """Choose n so that the flow preview on the web page is computed for every n-th frame pair.
 
-    The aim is about six flow fields per second of playback. The page plays a high-speed recording
-    in slow motion, so such a video gets more flow fields per recorded second.
+    The web page shows the results as a video, and should get about six flow fields per second of
+    playback. For example, n is 5 for a video with 30 frames per second.
     """
     return max(1, round(header.fps / compute_slowdown(header.video.fps) / _PREVIEW_RATE_HZ))

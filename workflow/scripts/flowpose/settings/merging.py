@@ -33,7 +33,7 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
 def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
     """Set `frames.step` to 5 in the settings, unless `frames.step` or `frames.rate` is given.
 
-    By default, every fifth frame is thus processed, as in the paper that flowpose reimplements.
+    The default is thus to process every fifth frame of a video, as Arko et al. (2022) do.
 
     Args:
         values: Nested settings as the user wrote them, before validation.
@@ -51,11 +51,12 @@ def get_value(values: Any, name: str) -> Any:
     """Look up a dotted key, such as `flow.model`, in nested dictionaries of settings.
 
     Args:
-        values: The settings before validation. Any other type is treated as having no keys.
+        values: The nested dictionaries. If this is not a dictionary, the result is None.
         name: The keys of the nested sections, joined by dots.
 
     Returns:
-        The value, or None if the key is absent, an empty dictionary, or the string "null".
+        The value, or None if the key is absent. The values `{}` and "null" are also returned as
+        None.
     """
     for part in name.split("."):
         values = values.get(part) if isinstance(values, Mapping) else None

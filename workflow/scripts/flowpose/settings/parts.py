@@ -1,9 +1,9 @@
 """The built-in presets (named groups of settings), and the defaults for a user's own video.
 
-For example, the flow preset "raft-int8" runs RAFT with 6 iterations in 8-bit integers. A method
-combines presets of several kinds, such as one for the flow and one for the pose refinement. The
-code calls these the `parts` of the method. Each preset below lists only the settings that differ
-from the defaults.
+For example, the flow preset "raft-int8" runs RAFT with 6 iterations in 8-bit integers. Other
+presets configure the pose estimator, the finetuning and the pose refinement. A user defines a
+method by choosing one preset for each of these steps, and the code calls these choices the method's
+`parts`. Each preset below lists only the settings that differ from the defaults.
 """
 
 from typing import Any

@@ -68,19 +68,21 @@ class PersonTrack(BoxTrack):
         pose: The person's first pose.
 
     Attributes:
-        size: The longer side of the box, px. It shrinks only slowly, because the person may just be
-            crouching.
+        size: The longer side of the box, px. When the box shrinks, this value follows only slowly,
+            because the person may just be crouching.
         prominence: A score for ranking people by importance: the box's size in px, reduced if the
-            person stands still or is near the image's edge. It falls only slowly, too.
+            person stands still or is near the image's edge. It is smoothed over time when it falls.
         pose: The latest pose, translated along with the box.
         pose_age_s: The time since the pose network estimated that pose, s.
         age_s: The time since the track started, s.
         motion: A moving average of the joints' speed relative to each other, in box sizes per
             second.
-        is_seen: Whether the latest search for this person gave a pose, even one with a low score.
+        is_seen: Whether the pose network found this person the last time it looked for them, even
+            with a low confidence.
         is_slow: Whether the person moves so slowly that the tracker may skip the next frame.
-        is_detected: Whether a user's person detector found this person in its latest run. It is
-            False for a person who is clearly smaller than the most prominent one.
+        is_detected: Whether the optional person detector, which the user supplies, found this
+            person when it last ran. Always False for people who are much smaller than the most
+            prominent person.
     """
 
     def __init__(self, box: BoundingBox, pose: Observation) -> None:
@@ -122,7 +124,8 @@ class PersonTrack(BoxTrack):
         """Predict the track in the next frame, by moving its box and pose with the optical flow.
 
         The shift is the median flow of the joints. With fewer than four valid joints, the box's
-        velocity is used instead. The track's timers, motion, size and prominence are updated, too.
+        velocity is used instead. The track's age, size and other running statistics are updated,
+        too.
 
         Args:
             flow: The optical flow at the 14 main joints, px, shape (14, 2); NaN where unreliable.
@@ -194,12 +197,20 @@ class PersonTrack(BoxTrack):
             self._unconfirmed_s = 0.0
 
     def replace_pose(self, pose: Observation) -> None:
-        """Replace the track's pose in this frame by a better one, and adopt that pose's box."""
+        """Replace the track's pose in this frame by a higher-scoring pose of the same person.
+
+        The track's bounding box is set to the box of the new pose.
+        """
         self.update_pose(pose, is_occluded=False)
         self.correct(pose.box)
 
     def reuse_pose(self) -> None:
-        """Keep the track alive with its previous pose, when the pose network is skipped."""
+        """Update the track in a frame for which its previous pose is reused to save time.
+
+        The tracker skips the pose network for a person who has hardly moved. If the previous pose
+        had a high enough score, it counts as evidence that the person is still there, so the track
+        does not end.
+        """
         if self.pose.is_confident:
             self.correct(self.box)
         if self._is_confirmed_by(self.pose):
@@ -217,9 +228,9 @@ class PersonTrack(BoxTrack):
     def to_observation(self) -> Observation:
         """Return the tracked person's pose and bounding box in the current frame.
 
-        The box encloses both the box of the pose and the box that the tracker maintains. The flag
-        `is_confirmed` says whether a high-scoring pose or a detection supports the track in this
-        frame.
+        The returned box is the smallest one that contains both the pose's own box and the track's
+        smoothed box. The result's flag `is_confirmed` is true if the person was found in this
+        frame, either as a high-scoring pose or by a person detector.
         """
         boxes = np.array([self.box, self.pose.box])
         box = np.concatenate([boxes.min(0)[:2], boxes.max(0)[2:]])

@@ -1,9 +1,10 @@
 """The confidence score of a MediaPipe pose, and the thresholds that the tracker applies to it.
 
-This one score decides where tracks start and end, and which tracks are real people. The landmark
-network's own presence output is high on almost anything, even on a swan or a cloud. But its
-heatmaps have high peaks only on people, so the score multiplies both. A clearly visible person
-scores 0.6 to 0.8, and most objects 0.3 to 0.5. The score is not a probability.
+The tracker uses this score to start and end tracks, and to reject false positives. MediaPipe's
+network outputs a probability that a person is present, but this is high even for a swan or a cloud.
+The peaks of its joint heatmaps are high only for people, so the score is that probability times the
+mean height of selected peaks. A clearly visible person scores 0.6 to 0.8, and most objects 0.3 to
+0.5. The score is not a probability.
 """
 
 import numpy as np
@@ -61,7 +62,7 @@ def compute_pose_confidence(presence: float, peaks: Float[np.ndarray, "35"]) -> 
 def weigh_tilt(up: Float[np.ndarray, "2"]) -> float:
     """Compute a factor that lowers the score of poses that are not upright in the image.
 
-    Most false positives lie on their side.
+    Most false detections of people are roughly horizontal, whereas most real people are upright.
 
     Args:
         up: The vector from the hips to the head, in px of the image, shape (2,).

@@ -48,9 +48,10 @@ def repair_estimate(
 
     - Left/right swaps are undone, in both the keypoints and the pose.
     - Low-confidence keypoints are replaced by positions tracked from neighbouring frames.
-    - Sudden mirrorings of the pose's depth are undone.
+    - Depth flips, in which the pose is suddenly mirrored along the camera's axis, are undone.
     - Keypoints that briefly jump away from where the optical flow predicts them are dropped. This
-      is skipped if the pose comes from MediaPipe, or was lifted from the 2D keypoints.
+      step is skipped if the pose's depth will be predicted from the 2D keypoints, as it is for
+      MediaPipe.
 
     Args:
         estimate: The estimated 3D pose in T frames, in metres and camera coordinates.
@@ -58,8 +59,8 @@ def repair_estimate(
         flow: The optical flow at these keypoints, in the same pixels.
         camera: The intrinsics of each frame.
         time: The time of each frame in seconds, shape (T,).
-        repair: If false, no errors are searched for, and the inputs are only converted to the form
-            of the results.
+        repair: Whether to search for errors and repair them. If false, the same three values are
+            returned without any repair.
 
     Returns:
         Three values. The first is the repaired pose, with its root at the midpoint of the hips. The
@@ -106,13 +107,14 @@ def repair_estimate(
 def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
     """Compute how strongly the refinement holds each joint to its initially estimated position.
 
-    The weight is 1 by default. It is 0.3 in frames whose pose was interpolated or had a left/right
-    swap, and for joints whose keypoint was an outlier or had to be recovered by tracking.
+    The weight is 1 by default, and 0.3 where the initial estimate is unreliable. That applies to
+    all joints of a frame whose pose was interpolated or had left and right swapped. It also applies
+    to a single joint whose 2D keypoint was an outlier, or was filled in by tracking.
 
     Args:
         estimate: The estimated pose in T frames, which tells which frames are interpolated.
-        repairs: The errors that were repaired in the pose and its keypoints, or None if none were
-            searched for.
+        repairs: Masks of the swaps, outliers and filled-in keypoints, from `repair_estimate`. None
+            if the repair was switched off.
 
     Returns:
         The weights of the energy's prior term, shape (T, 14).
@@ -132,12 +134,12 @@ def _repair_keypoints(
 ) -> tuple[Observations, Repairs]:
     """Undo left/right swaps in the 2D keypoints, and recover lost limbs by optical flow tracking.
 
-    The 3D `joints` (relative to the root, in metres) only help to detect the swaps. Swaps that are
-    found in the 3D joints are reported, but not undone.
+    The 3D `joints` (relative to the root, in metres) help to detect the swaps, and are not changed.
 
     Returns:
-        A copy of `observations` with the repaired keypoints, and masks of the swapped and of the
-        recovered joints. The mask of outliers is left all False, for the caller to fill in.
+        A copy of `observations` with the repaired keypoints, and a `Repairs` object. That object
+        has masks of the swapped keypoints, the swapped 3D joints and the recovered keypoints.
+        Outliers are not detected here, so its mask `outliers` is all False.
     """
     keypoints, time = observations.keypoints, observations.time
     swapped, pose_swapped = detect_swaps(joints, keypoints, flow.tracks, camera, time)

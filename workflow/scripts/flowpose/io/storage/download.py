@@ -42,16 +42,16 @@ _log = logging.getLogger(__name__)
 
 
 def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
-    """Download the files of one source into a folder, and write a checksum file that lists them.
+    """Download files, such as network weights, and write a list of their checksums.
 
-    The source is recorded next to the folder. If it has changed since the last call, the files from
-    the old source are deleted first. If the source is the same but the files differ from the
-    previous download, a warning is logged.
+    The download address is saved for the next call. If that call has another address, it first
+    deletes the old files. If it has the same address but finds different file contents, it logs a
+    warning.
 
     Args:
-        manifest: The checksum file to write. The downloaded files go into its folder.
-        download: The source, as keyword arguments for `fetch`, such as `{"url": ..., "sha256":
-            ...}`.
+        manifest: The path of the checksum list. The downloaded files are saved in the same folder.
+        download: Where to get the files, as keyword arguments for `fetch`, such as `{"url": ...,
+            "sha256": ...}`.
 
     Raises:
         FlowposeError: The download failed, or its SHA-256 hash is not the expected one.

@@ -1,6 +1,7 @@
-"""Read and write weights_k.h5, the training record of a finetuned flow network.
+"""Read and write the HDF5 file with the loss curve of a flow network's finetuning.
 
-The file accompanies the weights in weights_k.pt, and holds the loss curve and the hardware used.
+The file also records the hardware used. It is saved next to the finetuned weights: weights_1.h5
+belongs to weights_1.pt, for example.
 """
 
 from collections.abc import Mapping
@@ -20,8 +21,8 @@ def write_loss(
         loss: The training loss before each optimiser step, shape (epochs, frame pairs).
         provenance: The record of how the file was made (rule, parameters, input hashes), which is
             stored in the file's attributes.
-        hardware: A description of where and how the network has run, from `Network.hardware`. Each
-            item becomes an attribute of the file.
+        hardware: Text values that describe the computation, such as the device and the precision.
+            Each item becomes an attribute of the file.
     """
     with hdf5.create(path, provenance) as h5:
         hdf5.add(h5, "loss", loss, axes="epoch pair")
@@ -33,7 +34,7 @@ def read_loss(path: File) -> Losses:
     """Read the loss curve of a flow network's finetuning from an HDF5 file.
 
     Args:
-        path: The training record that accompanies finetuned weights, such as weights_1.h5.
+        path: The HDF5 file that is saved next to the finetuned weights, such as weights_1.h5.
 
     Returns:
         The training loss before each optimiser step, shape (epochs, frame pairs).

@@ -28,10 +28,10 @@ def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
 
 
 def read_truth(path: File) -> GroundTruth:
-    """Read the ground-truth 3D and 2D joints of a sequence from an HDF5 file.
+    """Read the ground-truth 3D and 2D joints of one video from an HDF5 file.
 
     Args:
-        path: The file truth.h5 of the sequence.
+        path: The file that `write_truth` wrote, usually truth.h5.
 
     Returns:
         The 3D joints in metres in camera coordinates, the 2D joints in pixels of the cropped and

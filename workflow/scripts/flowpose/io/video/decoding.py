@@ -338,9 +338,9 @@ class Video:
         and a checksum of its pixels, which were cached when the file was first decoded.
 
         Args:
-            numbers: Frame numbers of cached key frames, ascending. The last one is the target. If a
-                seek misses it, the method seeks to the second last one, and decodes forward from
-                there.
+            numbers: The frame numbers of known key frames, in ascending order. The last one is the
+                target. If seeking overshoots the target, the method seeks to the previous key frame
+                and decodes forward.
         """
         wanted = self._index.key_frames[numbers[-1]]
         for start in reversed(numbers[-2:]):

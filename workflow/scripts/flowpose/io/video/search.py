@@ -59,9 +59,8 @@ def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
 
     Args:
         *paths: Video files, or folders that contain videos at any depth.
-        fps: The frame rate that you will pass in the settings, if any. It is used only for a check:
-            if it seems to be meant for images that were skipped, it would wrongly change the speed
-            of the video files instead.
+        fps: The frame rate that you will pass to `extract_videos`, if any. It does not affect the
+            returned list, and serves only for the check described under Raises.
 
     Returns:
         The path of each video, by its name. The name is the path below the searched folder without
@@ -70,8 +69,8 @@ def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
 
     Raises:
         InputError: A folder has no video, two videos would get the same name, or a file name is not
-            valid UTF-8. Also raised if `fps` is given, a folder of images was skipped, and only
-            video files remain.
+            valid UTF-8. Also raised if `fps` is given but all folders of images were skipped,
+            because `fps` would then only change the speed of the video files.
 
     Examples:
         >>> import tempfile
@@ -109,8 +108,9 @@ def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list
     Args:
         path: A video file or a folder.
         deep: Whether to search subfolders too, and to warn about skipped files.
-        sequences: An output list. The function appends each folder whose images it has skipped
-            although they look like video frames.
+        sequences: A list that this function fills, for the caller's error messages. It gets the
+            folders whose images look like video frames but were skipped, for example because of
+            uneven numbering.
 
     Raises:
         InputError: The folder has neither videos nor evenly numbered images.

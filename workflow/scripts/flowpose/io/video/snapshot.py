@@ -1,7 +1,7 @@
-"""Detect that a video was changed between being opened and being read.
+"""Detect that a video file was edited or replaced after flowpose first opened it.
 
-Results such as the dense optical flow are computed lazily, so a video may be decoded long after the
-call that named it. The frames must then still be the ones that the poses were estimated from.
+flowpose decodes a video more than once: first to estimate the poses, and later to compute the
+optical flow. If the file changed in between, the poses and the flow would not match.
 """
 
 import hashlib

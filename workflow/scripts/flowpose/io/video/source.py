@@ -32,11 +32,11 @@ class VideoSource:
     progress: Progress = iter
 
     def read_images(self, info: VideoInfo, frames: range, size: Size) -> Iterator[RgbImage]:
-        """Decode a range of frames, and check that the video is the one the poses came from.
+        """Decode a range of frames from a video whose poses were estimated earlier.
 
         Args:
-            info: The properties of the video in which the poses were estimated. Only its image size
-                is compared.
+            info: The video's properties at the time of the pose estimation. Its image size is
+                compared with the file's, to catch a wrong video.
             frames: The numbers of the frames to decode.
             size: The width and height in pixels to scale the images to.
 

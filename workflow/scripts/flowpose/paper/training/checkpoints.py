@@ -44,12 +44,13 @@ class Checkpoint:
     optimizer: dict[str, Any] = field(default_factory=dict)
 
     def restore(self, model: nn.Module, optimizer: torch.optim.Optimizer) -> None:
-        """Load the checkpoint into a network and its optimiser, which stay on their device.
+        """Load the checkpoint's weights into a network, and its Adam state into the optimiser.
 
         Args:
-            model: The network whose weights are overwritten.
-            optimizer: The optimiser of that network. It gets the saved moments, if the checkpoint
-                has any, but retains its own options.
+            model: The network whose weights are overwritten. It stays on its device.
+            optimizer: The optimiser of that network. Its moment estimates are restored, but not its
+                options, such as the learning rate. The checkpoint of a finished training leaves it
+                unchanged.
         """
         model.load_state_dict(self.weights)
         if self.optimizer:
@@ -65,15 +66,14 @@ class CheckpointFile:
     changed or deleted, so that later jobs can reuse the weights.
 
     Args:
-        path: The location of the file. The workflow names the file after a hash of the finetuning's
-            inputs, and its folder after a hash of the training code. It must not be the output of a
-            rule, because Snakemake deletes the outputs of an interrupted job.
+        path: The location of the file. Do not declare it as the output of a Snakemake rule, because
+            Snakemake deletes the outputs of an interrupted job.
         hardware: The device and the precision of this job, such as `{"device": "cpu", "precision":
             "float32"}`. They are saved with each checkpoint.
 
     Attributes:
         path: The location of the file.
-        hardware: The device and precision that computed the checkpoint last read or written.
+        hardware: The device and precision stored in the checkpoint that was last read or written.
     """
 
     def __init__(self, path: File, hardware: Mapping[str, str]) -> None:
@@ -170,7 +170,7 @@ class TrainingOptions:
 
     @property
     def is_finished(self) -> bool:
-        """Whether `resume_from` is a finished training, so that no optimiser steps remain."""
+        """Whether the checkpoint `resume_from` was saved after the last step of the training."""
         return self.resume_from is not None and not self.resume_from.optimizer
 
 

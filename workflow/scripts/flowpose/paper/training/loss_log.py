@@ -95,9 +95,10 @@ class LossLog:
             raise DivergenceError(f"the training has diverged: {problem} ({_REMEDY})")
 
     def _record(self, losses: Sequence[float]) -> None:
-        """Append losses to the record and the CSV file, and show their recent mean on the bar.
+        """Append losses to `self.losses` and to the CSV file, and update the progress bar.
 
-        A loss that is not finite raises a DivergenceError.
+        The bar shows the mean loss over the last epoch's worth of steps. A loss that is not finite
+        raises a DivergenceError.
         """
         n_pairs, steps = self._epoch_steps, list(enumerate(losses, len(self.losses)))
         self.losses += losses

@@ -1,10 +1,10 @@
 """Two forward passes for finetuning the optical flow network RAFT: a full and a fast one.
 
 `ExactPass` trains the whole network, as Arko et al. (2022) do. `FastPass` freezes the encoders and
-runs a few recurrent iterations in a window around the person. A "cell" is one position of RAFT's
-coarse grid, and covers 8 x 8 pixels.
+runs a few recurrent iterations in a window around the person. In this module, a "cell" is one
+position of RAFT's coarse grid, and covers 8 x 8 pixels.
 
-Changing the code of this module makes the workflow repeat all finetunings of RAFT.
+Changing the code of this module makes the Snakemake workflow repeat all finetunings of RAFT.
 """
 
 from collections.abc import Sequence
@@ -89,8 +89,8 @@ class FastInputs(NamedTuple):
         frame: The padded first frame, as 8-bit RGB of shape (1, h, w, 3).
         next_frame: The padded second frame, in the same format.
         flow: The padded flow from which RAFT's recurrent iterations start, in pixels.
-        window: The rows and columns in which to predict the flow, in cells of 8 x 8 pixels. None
-            predicts the whole frame, without its padding.
+        window: The image region in which to predict the flow, as rows and columns of RAFT's grid at
+            1/8 resolution. None means the whole frame.
     """
 
     frame: PaddedFrame
@@ -128,25 +128,27 @@ class FastPass(ForwardPass):
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
 
     def load(self, t: int) -> FastInputs:
-        """Load the frames `t` and `t + 1` as inputs for predicting the flow in the whole image.
+        """Load the inputs from which RAFT predicts the full-image flow from frame `t` to `t + 1`.
 
-        The inputs include RAFT's flow from before the finetuning, from which the prediction starts.
+        The inputs are the two frames, and an initial flow for RAFT's recurrent iterations. The
+        initial flow is the one that RAFT estimated before it was finetuned.
         """
         return self._load(t, self._flows[t])
 
     def load_step(self, t: int, target: Flow) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
         """Load the inputs of one finetuning step of RAFT, with a window around the person.
 
-        The target flow is the flow that RAFT estimated before the training, with the skeleton's
-        motion drawn over it. The window is the bounding box of the drawn pixels, plus a margin.
+        The training target is RAFT's own flow from before the finetuning, with the pixels along the
+        person's bones set to the bones' motion. To save time, the step trains only on a window: the
+        bounding box of those pixels, plus a margin.
 
         Args:
             t: The index of the first frame of the pair.
             target: The target flow of the whole frame in pixels, shape (H, W, 2).
 
         Returns:
-            The inputs for `predict`, and the target cropped to the window. If nothing was drawn,
-            the window is the whole frame.
+            The inputs for `predict`, and the target cropped to the window. If the target equals
+            RAFT's own flow everywhere, the window is the whole frame.
         """
         flow = self._flows[t]
         is_drawn = np.any(pad(target != flow), axis=-1)

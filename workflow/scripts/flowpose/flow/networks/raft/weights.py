@@ -68,8 +68,8 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
 def _convert_key(key: str) -> str | None:
     """Translate a tensor's name from the original RAFT repository to torchvision's name.
 
-    The result is None for a tensor that the original checkpoint stores twice, and that can be
-    dropped.
+    The original checkpoints store some normalisation layers under two names. For the redundant
+    name, the result is None.
     """
     key = key.removeprefix("module.")
     # The norm of a block's shortcut is stored twice.
