@@ -36,7 +36,7 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
     check(files, f"threedpw: {folder}", problem, remedy)
     unknown = [name for name in threedpw["videos"] or () if name not in files]
     problem = f"{folder} has no {', '.join(unknown)}; available: {', '.join(files)}"
-    check(not unknown, "threedpw.videos", problem)
+    check(not unknown, "threedpw.videos", problem, "correct the name, or set threedpw.split")
 
     sequences = {}
     for video in threedpw["videos"] or files:

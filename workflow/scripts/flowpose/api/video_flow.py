@@ -126,9 +126,9 @@ def video_flow(
         video_settings = people.settings
         snapshot.check_unchanged()
         is_same = parse_source(video, snapshot.fps, snapshot.rotate).digest == snapshot.digest
-        check(is_same, "people", "poses found in another video", "call video_poses with this one")
+        check(is_same, "people", "the poses are of another video", "run video_poses on this one")
     else:
-        problem = f"expected the result of video_poses or a number from 0, found {people!r:.60}"
+        problem = f"expected the result of video_poses or an integer >= 0, found {people!r:.60}"
         check(people is None or (isinstance(people, Integral) and people >= 0), "people", problem)
         needs_people = settings.crop_area_px or not settings.use_pose_motion
         problem = "crop_area_px and use_pose_motion have no effect without people"
@@ -144,7 +144,7 @@ def video_flow(
     header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
     flows = make_lazy_flow(snapshot, header, poses, settings, device, keys.jobs, network)
     if poses and not flows.has_pose.any():
-        message = "people: nobody has a pose in the frames of this flow, so no pose improves it"
+        message = "people: nobody has a pose in these frames, so the flow is computed without poses"
         logging.getLogger(__name__).warning(message)
     return flows
 
@@ -201,9 +201,9 @@ def parse_video_flow(
     if only_guides(keys):
         keys = {"model": "dis", **keys}
     settings = parse_flow("flow", keys, network)
-    remedy = "to limit the cores of a network, set OMP_NUM_THREADS"
+    remedy = "leave it out; to limit the cores of a network, set OMP_NUM_THREADS"
     check(not (jobs and settings.is_network), "jobs", "no effect with a network", remedy)
-    problem = "only a Clip or a study with Snakemake can start from a folder of flows"
+    problem = "only a Clip or the Snakemake workflow can start from a folder of flows"
     check(not settings.folder, "flow", problem, "choose a flow estimator, such as dis or raft")
     if network is None:
         list_network_files(settings)
@@ -286,7 +286,7 @@ def make_lazy_flow(
         video.check_unchanged(header.frame_range[pairs.start : pairs.start + 2])
         for file, earlier in hashes.items():
             problem = "the file has changed or moved since the flow network was set up"
-            check(hash_file(file) == earlier, file, problem, "start again with the present file")
+            check(hash_file(file) == earlier, file, problem, "restore the file, or start again")
         with load_estimator(settings, network, device, is_lazy=True) as estimator:
             if not settings.is_network:
                 estimator.threads = jobs or _count_jobs(header, backward)

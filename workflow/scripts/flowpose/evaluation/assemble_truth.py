@@ -66,7 +66,7 @@ def assemble_truth(
             labels.source,
             f"the labels cover {first:.2f} to {last:.2f} s of the video, but the selected "
             f"frames cover {header.time[0]:.2f} to {header.time[-1]:.2f} s",
-            "are the labels of another video, or does the video start at another time?",
+            "check that the labels belong to this video, and count time from its first frame",
         )
         label_times = labels.time
         frame_times = header.time

@@ -85,7 +85,7 @@ def finetune(
     """
     has_person = np.isfinite(pose.joints_2d[pose.estimated]).any()
     problem = "no frame has a pose, so there is no motion for the network to learn"
-    check(has_person, "finetuning", problem, "exclude this sequence, or use another estimator")
+    check(has_person, "finetuning", problem, "exclude this video, or use another pose estimator")
     network.model.eval()
     if settings.batch_norm == "train":
         network.train_batch_norm()

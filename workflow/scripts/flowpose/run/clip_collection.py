@@ -54,7 +54,7 @@ class ClipCollection:
     """
 
     def __init__(self, videos: Mapping[str, str], out: Path, keys: ExtractionSettings) -> None:
-        check(videos, "videos", "no video was given")
+        check(videos, "videos", "no video was given", "pass at least one")
         self.out, self.keys, own = out, keys, keys.for_clips()
         self.tasks = {
             name: Task(name, Path(file), out / name, own) for name, file in videos.items()

@@ -427,7 +427,7 @@ class ClipFolder(ResultFolder):
                     names = [n for n, entry in lists.entries.items() if _names_clip(entry, clip)]
                     lists.check_closed(names)
                     for name in names:
-                        self.note(f"Deleted, as a listed clip changes: {lists.describe(name)}.")
+                        self.note(f"Deleted, as it lists a changed clip: {lists.describe(name)}.")
                         lists.delete(name)
 
 

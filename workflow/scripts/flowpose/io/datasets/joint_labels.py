@@ -101,8 +101,9 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
         time = np.array(content["time"], np.float64)
         origins = [content["bodies"][body]["translation"] for body in _OPENSIM_BODIES]
         joints = np.array(origins, np.float64).reshape(len(origins), len(time), 3).swapaxes(0, 1)
-    check(np.isfinite(joints).all(), f"{file}: translation", "some positions are not finite")
-    check((np.diff(time) > 0).all(), f"{file}: time", "the timestamps do not increase")
+    remedy = "export the motion from OpenCap again"
+    check(np.isfinite(joints).all(), f"{file}: translation", "has NaN or inf values", remedy)
+    check((np.diff(time) > 0).all(), f"{file}: time", "the timestamps do not increase", remedy)
     world_mm = 1000 * convert_joints(joints, _OPENSIM_SKELETON, METRO_14)
     labels = _project_to_camera(world_mm, calibration, camera, str(file))
     video_start_s = make_camera_reader(calibration, camera)("start_s")
@@ -229,12 +230,12 @@ def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, sourc
 
     def read_finite(name: str, *shape: int | str) -> Any:
         values = read_array(name, *shape)
-        check(np.isfinite(values).all(), f"{calibration}: {name}", "some values are not finite")
+        check(np.isfinite(values).all(), f"{calibration}: {name}", "has NaN or inf", "recalibrate")
         return values
 
     camera_mm = world_mm @ read_finite("R", 3, 3).T + read_finite("t_mm", 3)
     distortion = read_finite("distortion", "n")
-    problem = f"expected 4, 5, 8, 12 or 14 coefficients, found {len(distortion)}"
+    problem = f"expected 4, 5, 8, 12 or 14 coefficients as in OpenCV, found {len(distortion)}"
     check(len(distortion) in (4, 5, 8, 12, 14), f"{calibration}: distortion", problem)
     points, matrix = camera_mm.reshape(-1, 1, 3), read_finite("K", 3, 3)
     pixels, _ = cv2.projectPoints(points, np.zeros(3), np.zeros(3), matrix, distortion)

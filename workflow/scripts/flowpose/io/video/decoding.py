@@ -112,7 +112,7 @@ class Video:
     def __init__(
         self, path: File, container: InputContainer, threads: int, fps: float | None, rotate: int
     ) -> None:
-        check(bool(container.streams.video), path, "the file has no video stream")
+        check(bool(container.streams.video), path, "the file has no video stream", "is it audio?")
         self._path = path
         self._container = container
         self._threads = threads
@@ -136,7 +136,7 @@ class Video:
         self._frames = self._decode_frames()
         first = next(self._frames, None)
         if first is None:
-            raise DecodingError(f"{path}: no frame of the video can be decoded")
+            raise DecodingError(f"{path}: no frame of the video can be decoded (copy it again)")
         self._first = first
         self._frames = chain([first], self._frames)
         self.size = rotate_size((first.width, first.height), first.rotation + rotate)
@@ -187,7 +187,8 @@ class Video:
             rgb = _to_upright_rgb(frame, unrotated_size, scaler, converter)
             yield index, rotate_image(rgb, self._rotate)
         if damaged:
-            _log.warning("%s: these damaged frames are used as decoded: %s", self._path, damaged)
+            message = "%s: these damaged frames are used anyway, so check their results: %s"
+            _log.warning(message, self._path, damaged)
 
     def skip_to(self, index: int) -> None:
         """Seek close to a frame, so that `read_images` need not decode the video from its start.
@@ -429,7 +430,8 @@ class Video:
                         self._undecodable_timestamps.append(timestamp)
         except av.error.FFmpegError as error:
             check_readable(self._path)
-            raise DecodingError(f"{self._path}: the video is damaged ({error.strerror})") from error
+            problem = f"the video is damaged: {error.strerror} (copy or download it again)"
+            raise DecodingError(f"{self._path}: {problem}") from error
 
     def _check_complete(self) -> None:
         """Raise an InputError if the decoded video is truncated, or has lost frames in the middle.
@@ -520,12 +522,12 @@ def open_video(
         yield ImageFolder(path, fps or 0, rotate)
         return
     if not Path(path).is_file():
-        raise DecodingError(f"{path}: no such video")
+        raise DecodingError(f"{path}: no such video (check the path)")
     try:
         container = _open_container(path)
     except av.error.FFmpegError as error:
         check_readable(path)
-        problem = "not a video that can be opened (truncated, or of an unknown format)"
+        problem = "not a video that can be opened: truncated or unknown format (try another copy)"
         raise DecodingError(f"{path}: {problem}") from error
     with container:
         yield Video(path, container, threads, fps, rotate)

@@ -121,7 +121,7 @@ def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list
     videos = _search(Path(path), deep, skipped, sequences)
     if not videos:
         images = list_frames(Path(path))
-        check(images != [Path(path)], path, "a folder without images or videos")
+        check(images != [Path(path)], path, "a folder without images or videos", "check the path")
         problem = find_break(images)
         check(not problem, path, problem, "keep only the frames in the folder, numbered evenly")
         skipped = sorted(set(skipped) - set(images))
@@ -163,7 +163,7 @@ def _search(
         elif not deep or path.is_file():
             skipped.append(path)
         elif not (path.is_dir() and os.access(path, os.R_OK | os.X_OK)):
-            _log.warning("%s is skipped, as it cannot be read", path)
+            _log.warning("%s is skipped, as it cannot be read (check its permissions)", path)
         elif path.is_symlink() and (path.resolve() in above or path.resolve().parent == above[-1]):
             _log.warning("%s is skipped, as it is only a link to %s", path, path.readlink())
         else:

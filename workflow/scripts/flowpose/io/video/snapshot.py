@@ -106,7 +106,7 @@ class Snapshot:
             InputError: The path refers to the video itself.
         """
         is_video = isinstance(self._given, Path) and path.resolve() == self._given.resolve()
-        check(not is_video, path, "this is the video itself", "give the result another path")
+        check(not is_video, path, "this would overwrite the video itself", "use another path")
 
     def _hash_files(self) -> list[tuple[Path, str]]:
         """List the video's file, or all images of its folder, each with its SHA-256 hash.

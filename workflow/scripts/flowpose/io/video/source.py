@@ -47,7 +47,7 @@ class VideoSource:
         Raises:
             InputError: The video is damaged, is too short, or has another image size than `info`.
         """
-        remedy = "was the pose estimated from a different video?"
+        remedy = "use the video from which the pose was estimated"
         with open_video(self.file, self.threads, self.fps) as source:
             problem = "the video has {} x {} px, expected {} x {}".format(*source.size, *info.size)
             check(source.size == info.size, self.file, problem, remedy)
