@@ -1,8 +1,8 @@
 """Snakemake script: overwrite the optical flow on a person's limbs with the motion of their pose.
 
-This is a baseline for comparisons, called `drawn` in the config. It reads an estimated flow and a
-refined pose, but no images. It thus shows how far the flow's error at the joints can be reduced
-with the pose alone.
+The script reads an estimated flow and a refined pose, but no images. It is a simple method to
+compare others with: it shows how much the pose alone can reduce the flow's error at the joints. The
+config calls this method `drawn`.
 """
 
 from flowpose.evaluation.baselines.draw_pose_flow import draw_pose_flow

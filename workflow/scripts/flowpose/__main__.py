@@ -174,8 +174,9 @@ def _read_config(file: Any) -> dict[str, Any]:
 def _name_options(message: str, options: dict[str, Any]) -> str:
     """Rewrite an error message so that it names command-line options instead of config keys.
 
-    For example, "frames.step: ..." becomes "--step: ...". Only the keys that the user has set with
-    an option are replaced. `options` holds the values of all options, by their names.
+    For example, "frames.step: ..." becomes "--step: ...". `options` maps the name of each
+    command-line option to its value. A key is replaced only if the user has given the corresponding
+    option.
     """
     for parameter in command.params:
         if options.get(str(parameter.name)) not in (None, ()):

@@ -3,11 +3,11 @@
 PyTorch divides each operation among its threads. A thread that has finished its share then waits
 for the others by spinning, that is, in a loop that keeps its core busy. If another program has
 taken the core of the thread that is still working, the spinning thread blocks the only core on
-which that work could continue. Each step of a finetuning has hundreds of such waits.
+which that work could continue. Each training step has hundreds of such waits.
 
-The libraries read these variables once, when they are imported. So the workflow and the command
-set them at their start. The Python API leaves the environment of its caller alone;
-docs/cluster.md tells the caller which variables to set.
+The variables of this module shorten the spinning. PyTorch and NumPy read them only once, on import.
+So the Snakemake workflow and the command `flowpose` set them at their start. The Python API does
+not set them, so its users have to do that themselves (docs/cluster.md).
 """
 
 from collections.abc import Mapping
@@ -34,13 +34,16 @@ _OTHER_LIBRARIES = {
 
 
 def choose_thread_variables(environment: Mapping[str, str]) -> dict[str, str]:
-    """Choose the environment variables that let waiting threads give up their cores soon.
+    """Choose environment variables that shorten the busy-waiting of OpenMP and OpenBLAS threads.
+
+    This keeps flowpose fast when other programs use the same CPU cores.
 
     Args:
         environment: The variables that are set already, usually `os.environ`.
 
     Returns:
-        The variables to add. None of them replaces or overrides a variable in `environment`.
+        The variables to add, by name. Settings that the user has already made in `environment` are
+        respected.
     """
     has_policy = any(name in environment for name in _OPENMP_POLICIES)
     defaults = _OTHER_LIBRARIES if has_policy else _OPENMP | _OTHER_LIBRARIES

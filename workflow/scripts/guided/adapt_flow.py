@@ -1,7 +1,7 @@
 """Snakemake job that re-estimates the optical flow on zoomed crops around the person.
 
-It runs after the 3D pose has been refined. The pose locates the person and proposes a motion for
-each limb.
+It runs after the 3D pose has been refined. The pose determines where to crop, and its limbs' motion
+serves as an additional estimate of the flow.
 """
 
 from flowpose.flow.networks.opening import open_estimator

@@ -1,4 +1,4 @@
-"""The summary that is printed after a run: where the results are, or why jobs have failed."""
+"""The summary printed after a Snakemake run: where the results are, or why jobs have failed."""
 
 import re
 import shlex
@@ -15,12 +15,15 @@ _CRASH = re.compile(r"^Fatal Python error: (.*)", re.M)
 
 
 def describe_results(dataset: Dataset, since: float) -> str:
-    """Compose the summary of a successful run: the main table, and the paths of new results.
+    """Compose the message that is printed after a successful run of the Snakemake workflow.
+
+    The message shows the main table of results, and the paths of the new tables, figures and web
+    pages.
 
     Args:
-        dataset: The sequences and the methods of the config.
-        since: The start of the run, as from `time.time()`. Tables, figures and pages that are older
-            are not mentioned.
+        dataset: The videos and the compared methods, as the workflow's config defines them.
+        since: The time at which the run started, as from `time.time()`. Older files are not
+            mentioned.
 
     Returns:
         The text to print.
@@ -53,25 +56,27 @@ def describe_results(dataset: Dataset, since: float) -> str:
 def tidy_openpose_folders(dataset: Dataset) -> None:
     """Delete Snakemake's hidden timestamp file from every exported folder of OpenPose files.
 
-    Readers such as pose-format would mistake that file for a frame. Without the file, Snakemake
-    uses the modification time of the folder.
+    Such a folder has one JSON file per frame, and libraries that read it, such as `pose-format`,
+    would mistake the timestamp file for a frame. Snakemake does not need the file, as it falls back
+    on the folder's modification time.
     """
     for stamp in Path(dataset.folder).glob("**/openpose/.snakemake_timestamp"):
         stamp.unlink(missing_ok=True)
 
 
 def report_failures(dataset: Dataset, since: float) -> str:
-    """Collect the error messages of a run's failed jobs from their log files.
+    """Collect the error messages of a Snakemake run's failed jobs from their log files.
 
     Snakemake itself only reports that a job has failed, but not why.
 
     Args:
-        dataset: The sequences and the methods of the config.
-        since: The start of the run, as from `time.time()`. Older logs are ignored.
+        dataset: The videos and the compared methods, as the workflow's config defines them.
+        since: The time at which the run started, as from `time.time()`. Older logs are ignored.
 
     Returns:
-        The path of the log and the error for each failed job; empty if there is none. If only some
-        sequences have failed, a last line says how to exclude them.
+        A text with the log's path and the error message for each failed job, or "" if no job has
+        failed. If only some of the videos have failed, a last line says how to leave them out of
+        the next run.
     """
     logs = [
         *Path(dataset.folder).glob("*/logs/**/*.log"),
@@ -89,10 +94,11 @@ def report_failures(dataset: Dataset, since: float) -> str:
 
 
 def _read_error(log: Path, since: float) -> str:
-    """Read from a job's log why the job failed; return an empty string if it did not fail.
+    """Read the error message from a Snakemake job's log, or return "" if the job did not fail.
 
-    A log without a final status line means that the job was killed. Empty logs, and logs older than
-    the time `since`, are ignored.
+    Every job ends its log with a status line. If that line is missing, the job is reported as
+    crashed or killed. An empty log gives "", and so does a log that was last changed before the
+    time `since`.
     """
     if log.stat().st_mtime < since or not (text := log.read_text(errors="replace")):
         return ""

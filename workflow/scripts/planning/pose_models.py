@@ -1,8 +1,8 @@
 """Plan the Snakemake jobs that run a user's own pose estimation models.
 
-The config can define several pose estimators, each a choice of sources for the 2D keypoints and the
-3D pose. If two of them use the same model with the same inputs, the model runs only once per video,
-and they share its output.
+The workflow's config can define several pose estimators, each of which says where its 2D keypoints
+and its 3D pose come from. If two estimators call the same model with the same inputs, that model
+runs only once per video, and both use its output.
 """
 
 import re
@@ -28,9 +28,10 @@ class ModelRun:
         boxes: Whether the model is given the person's bounding box from flowpose's tracker.
         only_used_frames: Whether the model sees only the frames selected for processing, instead of
             all frames of the video.
-        gpu: Whether any of the estimators allows the model to use a GPU.
+        gpu: Whether the job may use a GPU.
         conda: The file of the model's own conda environment, if any.
-        skeletons: The joint layout of each output that is used, under "pose" and "keypoints".
+        skeletons: The joint layout of the model's 3D output under the key "pose", and that of its
+            2D output under "keypoints". Outputs that are not used have no entry.
         files: Other files that the model depends on, including its conda environment file. If one
             of them changes, the model runs again.
     """
@@ -55,18 +56,20 @@ def name_run(settings: PoseModelSettings) -> str:
 
 
 def list_runs(estimators: Mapping[str, EstimateSettings]) -> dict[str, ModelRun]:
-    """List the runs of users' pose models that the config requires, merging identical runs.
+    """List the jobs that are needed to run the user's own pose models, without duplicates.
+
+    The workflow's config can define several pose estimators, each of which may call a user's model.
+    Estimators that call the same model with the same inputs share one job.
 
     Args:
-        estimators: The settings of each pose estimator in the config, by name. Several estimators
-            may use the same model.
+        estimators: The settings of each pose estimator in the config, by name.
 
     Returns:
-        Each run, by the name under which its output is saved.
+        The settings of each job, by the name under which its output is saved.
 
     Raises:
-        InputError: Two estimators give the same model different conda environments, or different
-            skeletons for the same output.
+        InputError: Two estimators that share a job specify different conda environments, or
+            different joint layouts (skeletons) for its output.
     """
     runs: dict[str, ModelRun] = {}
     for name, estimator in estimators.items():

@@ -16,11 +16,12 @@ _version: object = None
 
 
 def keep_networks(version: object) -> None:
-    """Turn on the caching of networks that this process loads through this module.
+    """Make this process cache the neural networks that `load_once` and `open_once` load.
 
     Args:
-        version: Any value that identifies the networks' files, such as their hashes. If it differs
-            from the previous value, all cached networks are released. None turns caching off.
+        version: Any value that changes when the networks' files change, such as their hashes. The
+            cache is emptied whenever this value differs from that of the previous call. None turns
+            caching off.
     """
     global _version
     if version != _version:
@@ -50,8 +51,8 @@ def open_once(
 ) -> AbstractContextManager[_Network]:
     """Wrap a context manager that loads a network, so that the network can be cached.
 
-    If `keep_networks` has turned caching on, the network is loaded only once per key. It then stays
-    open after the `with` block, and its GPU stays reserved.
+    If `keep_networks` has turned caching on, the network is loaded only once per key. It is then
+    not released at the end of the `with` block, but stays in memory for the next call.
 
     Args:
         key: Identifies the network in the cache.

@@ -1,4 +1,4 @@
-"""The class `VideoPoses`, which `video_poses` returns, and which draws all people of a video."""
+"""The class `VideoPoses`: the 3D poses of all people in a video, as `video_poses` returns them."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
@@ -41,7 +41,8 @@ class VideoPoses(dict[int, Person]):
         warnings: The warnings that were logged while the poses were estimated.
         video: The opened video, with a hash that tells whether the file has changed since.
         settings: The validated arguments that describe the video, such as `frames` and `cuts`.
-        span: The numbers of all frames between the chosen start and end, including skipped ones.
+        span: The range of frame numbers between the chosen start and end. It includes every frame,
+            even if only every n-th one was processed.
         header: The frame numbers and timestamps of the processed frames, and the frames at which a
             new shot begins.
 
@@ -89,12 +90,15 @@ class VideoPoses(dict[int, Person]):
         Args:
             path: The file to write, whose suffix chooses the format: `.html` for an interactive
                 page, `.mp4` for the video with the skeletons drawn over it, or `.coco.json` for the
-                2D keypoints. A page also writes its video beside it, with the suffix `.html.mp4`.
+                2D keypoints. A page needs a video file, which is written beside it with the suffix
+                `.html.mp4`.
             flows: An optical flow to show in the page or the video, from `video_flow` for the same
-                frames. A slice such as `flows[::3]` takes a third of the time. The frames in
-                between then show the last computed flow, moved along with the image.
-            links: Files that a page links to, as paths relative to the page's folder. A link into
-                `people/2/` appears beside the joint angles of person 2.
+                frames. To save time, pass a slice such as `flows[::3]`, which computes only every
+                third flow. The skipped frames then show the previous flow, warped to follow the
+                image.
+            links: Files for which the web page shows links, as paths relative to the page's folder.
+                A file in the folder `people/2/`, for example, is linked beside the joint angles of
+                person 2.
 
         Raises:
             InputError: The suffix is unknown, the flows do not fit the poses or the format, or the
@@ -131,9 +135,9 @@ class VideoPoses(dict[int, Person]):
     def _open_panels(self, flows: OpticalFlow, stack: ExitStack) -> FlowPanels:
         """Prepare optical flows for being drawn into an exported video or web page.
 
-        An InputError is raised unless the flows come from the same video as the poses, and cover
-        the same frames. Flows that are computed on demand are first written to a temporary file,
-        because the drawing reads some of them twice. That file is deleted when `stack` is closed.
+        The flows must come from the same video as the poses and cover the same frames, or an
+        InputError is raised. If `flows` computes its fields lazily, they are first saved to a
+        temporary file so that none is computed twice. That file is deleted when `stack` is closed.
         """
         source, pairs, index = flows.source, flows.pairs, self.header.index
         check(pairs and pairs.step > 0, "flows", "the slice is empty, or in reverse order")

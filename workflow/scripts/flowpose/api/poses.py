@@ -48,9 +48,11 @@ class PosePlan(NamedTuple):
     """The user's validated settings for estimating the poses in a video, grouped by purpose.
 
     Attributes:
-        keys: All arguments of `video_poses`, including the choice of people and of the device.
+        keys: All arguments that the user has passed to the function `video_poses`, such as which
+            people to process and on which device.
         video: The settings that describe the video: frames, cuts, crop, camera and detector.
-        estimator: The sources of the initial 2D keypoints and 3D poses.
+        estimator: The settings that say which files or models provide the initial 2D keypoints and
+            3D poses.
         refinement: The settings of the pose refinement.
     """
 
@@ -68,9 +70,9 @@ class PosePlan(NamedTuple):
     def uses_device(self) -> bool:
         """Whether the pose estimation loads a network whose device (CPU or GPU) can be chosen.
 
-        This is true for a person detector other than MediaPipe's, and for a pose model that is
-        allowed to use a GPU. Models that the user has passed as callables do not count, as they are
-        already loaded.
+        This is true if the settings name a person detector other than MediaPipe's, or a pose model
+        that may use a GPU. A detector or model that is passed as a Python object is already loaded,
+        and so does not count.
         """
         models = [item.model for item in self.estimator.models.values() if item.gpu]
         names = [self.keys.detector, *models]
@@ -206,13 +208,14 @@ def run_pose_models(
         video: The opened video.
         header: The metadata of the frames to process, including the video's scene cuts.
         plan: The user's validated settings, which specify the pose models.
-        tracks: The people that flowpose's tracker has found, or None if the tracker was not needed.
+        tracks: The people that flowpose's person tracker has found. None if the tracker was not
+            run.
         chosen: The IDs of the tracked people to process. A top-down model (setting `boxes: true`)
             receives their bounding boxes.
 
     Returns:
-        The output of the models, under the keys "keypoints" and "pose". The result is empty if the
-        settings name no model.
+        A dictionary with the output of the 2D keypoint model under "keypoints", and that of the 3D
+        pose model under "pose". A key is absent if the user has specified no such model.
 
     Raises:
         InputError: A model cannot be loaded, or its output is not valid.
@@ -227,8 +230,8 @@ def refine_poses(
 ) -> dict[int, Person]:
     """Refine the 3D poses of the chosen people, using their 2D keypoints and the optical flow.
 
-    Initial 3D poses without bounding boxes cannot be matched to individual people. In that case,
-    only the most prominent person between each two scene cuts is refined.
+    The initial 3D poses are matched to the people by their bounding boxes. If `poses` has no boxes,
+    only the most prominent person of each shot (the part between two scene cuts) is refined.
 
     Args:
         video: The opened video.
@@ -291,7 +294,11 @@ def _refine_one(
 
 
 def _warn_of_nobody(people: People, settings: VideoSettings) -> None:
-    """Warn that no person was found, with advice if the default detector did the search."""
+    """Log a warning that no person was found in the video.
+
+    If the default detector (MediaPipe) was used, the warning suggests trying another detector or
+    rotating the video.
+    """
     if settings.detector == "mediapipe" and people.shots:
         advice = advise_key("detector", "facebook/detr-resnet-50")
         message = "nobody was found (to try another detector, %s; if the video is upside down, %s)"

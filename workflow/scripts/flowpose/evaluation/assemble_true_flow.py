@@ -48,8 +48,8 @@ def check_true_flows(flows: Flows, frames: Frames, header: FramesHeader, where: 
         flows: The T-1 ground-truth flows in pixels of the cropped and scaled frames, each of shape
             (H, W, 2); NaN where unknown.
         frames: The T RGB frames, each of shape (H, W, 3).
-        header: The metadata of the frames. A crop that follows the person adds motion of its own to
-            the flows, which the check takes into account.
+        header: The metadata of the frames, with their crop. If the crop moves to follow a person,
+            the check allows for the image motion that this causes.
         where: The folder or the argument that the flows came from, for the warning.
     """
     zero = np.zeros((*header.crop.size[::-1], 2), np.float32)

@@ -26,7 +26,8 @@ from flowpose.people.person import Person
 def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHeader) -> None:
     """Write the COCO keypoints of all people in one video to an npz file, in MMAction2's layout.
 
-    The file has these arrays, for T frames and M slots. A slot holds one person at a time:
+    The file stores the people in M slots along the first array axis. A slot holds one person at a
+    time, and can be reused after that person has left. With T frames, the arrays are:
 
     * `keypoint`, shape (M, T, 17, 2): the positions in pixels of the original video.
     * `keypoint_score`, shape (M, T, 17): the confidences; 0 for an unknown keypoint.
@@ -34,8 +35,9 @@ def write_skeletons(path: Path, people: Mapping[int, Person], header: FramesHead
     * `sure`, shape (M, T): false if the slot is empty, or if the detection may be a false positive.
     * `img_shape`: the height and width of the video.
 
-    Most action classifiers read only the first one or two slots. So each person gets the first slot
-    that is free for as long as they are in the video. A video without people has one slot of zeros.
+    Most action classifiers read only the first one or two slots. So the people are placed in order
+    of prominence, each in the lowest slot that is free in all of their frames. A video without
+    people has one slot of zeros.
 
     Args:
         path: The npz file to create or replace.
@@ -85,10 +87,11 @@ def _resample(person: Person, frames: Indices) -> tuple[slice, Float[np.ndarray,
 
 
 def _hold_positions(points: Float[np.ndarray, "T 17 2"]) -> Float[np.ndarray, "T 17 2"]:
-    """Fill each keypoint's gaps (NaN) with its last known position, or else its first known one.
+    """Fill the gaps (NaN) in each keypoint's trajectory by repeating its last known position.
 
-    Zeros would look like a jump to the image corner to a graph convolutional network. A keypoint
-    that is never known is placed at the mean of the other keypoints.
+    A gap at the start gets the first known position. A keypoint that is missing in all frames gets
+    the mean position of the other keypoints. The gaps are not filled with zeros, because an action
+    classifier would see those as jumps to the corner of the image.
     """
     held = pd.DataFrame(points.reshape(len(points), -1)).ffill().bfill()
     points = held.to_numpy(copy=True).reshape(points.shape)

@@ -196,10 +196,13 @@ def _average_colours(thumbnail: RgbImage) -> _Colours:
 def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
     """Decide whether a sudden change in the video is a real cut, and not motion or a flash.
 
-    The change counts as motion if the two frames still correlate after they are aligned by optical
-    flow, or if one of them is blurred and the flow explains their difference. It counts as a flash
-    if mainly the brightness changes, and a frame from before the change resembles one from after
-    it.
+    The change is not a cut in any of these cases:
+
+    * Motion: the two frames next to the change are similar once they are aligned by optical flow.
+    * Motion blur: one of these two frames is blurred, and the flow explains much of their
+      difference.
+    * A flash: mainly the brightness changes, and some frame in `before` resembles some frame in
+      `after`.
 
     Args:
         before: The frames up to the change, in order.
@@ -250,10 +253,12 @@ def _measure_blend(first: _Frame, middle: _Frame, last: _Frame) -> float | None:
 
 
 def _measure_residual(frames: Sequence[_Frame]) -> float:
-    """Measure what fraction of the change across consecutive frames optical flow cannot explain.
+    """Measure which fraction of the image change over some frames is not explained by motion.
 
-    The result is near 0 if the content only moves, and near 1 for a cut or a dissolve. A uniform
-    change of brightness is ignored. Frames that do not change at all give 1.
+    The differences between consecutive frames are summed once with and once without alignment by
+    optical flow, and the result is the ratio of the two. It is near 0 if the content only moves,
+    and near 1 for a scene cut or a dissolve. A uniform change of brightness is ignored. If the
+    frames do not change at all, the result is defined as 1.
     """
     steps = [_subtract_colours(*pair) for pair in pairwise(frames)]
     totals = np.sum(steps, axis=0)
@@ -282,11 +287,11 @@ def _difference(first: _Frame, second: _Frame) -> float:
 
 
 def _correlate_start(frames: Sequence[_Frame]) -> float:
-    """Return the correlation of the first two consecutive frames in a list that are not duplicates.
+    """Measure how similar neighbouring frames normally are, at the start of a list of frames.
 
-    The cut detection uses this as the normal similarity of neighbouring frames, against which it
-    compares the similarity across a suspected cut. Duplicates are skipped because some videos
-    repeat frames. The result is 1 if the first seven frames all look the same.
+    The result is the image correlation of the first pair of consecutive frames that differ, as some
+    videos repeat frames. It is 1 if the first seven frames all look the same. The detection of
+    scene cuts compares the correlation across a suspected cut with this value.
     """
     correlations = (_correlate(*pair) for pair in pairwise(frames[: _MAX_REPEATS + 1]))
     return next((value for value in correlations if value < 1), 1.0)
@@ -312,9 +317,9 @@ def _correlate(first: _Frame, second: _Frame) -> float:
 def _set_contrast(frame: _Frame, contrast: float) -> RgbImage:
     """Return a frame's thumbnail with a normalised brightness and contrast.
 
-    The mean becomes 128. The contrast, measured as the standard deviation of a 16 x 12 pixel copy
-    of the image, becomes `contrast`. It is raised at most tenfold, so as not to amplify the noise
-    of a nearly blank frame.
+    The mean grey level becomes 128. The values are scaled so that their standard deviation,
+    measured on a 16 x 12 pixel copy, equals `contrast`. The scale factor is at most 10, so as not
+    to amplify the noise of a nearly blank frame.
     """
     gain = min(contrast / max(frame.colours.std(), 1), _MAX_GAIN)
     return (128 + gain * (frame.thumbnail - frame.colours.mean())).clip(0, 255).astype(np.uint8)

@@ -35,9 +35,11 @@ class Estimator(ABC):
         threads: The number of CPU threads that the estimator may use.
         precision: The number format in which the network runs. It is empty if there is no network.
         device: The name of the GPU, or "cpu".
-        is_exact: Whether RAFT runs all its iterations, even after the flow has stopped changing.
-        activate: Returns a context manager that applies the PyTorch settings which the network
-            needs. After `open_estimator(..., is_lazy=True)`, compute each flow inside `with
+        is_exact: For the network RAFT, whether early stopping is off. With early stopping, RAFT's
+            iterations end once the flow hardly changes.
+        activate: A function that returns a context manager, inside which PyTorch has the global
+            settings that the network needs. You need it only for an estimator from
+            `open_estimator(..., is_lazy=True)`: compute each of its flows inside `with
             estimator.activate()`.
     """
 
@@ -93,17 +95,19 @@ class Estimator(ABC):
     def continue_flow(
         self, image: Encoded, next_image: Encoded, earlier_flow: Flow, near_person: Mask
     ) -> Flow:
-        """Update an earlier flow estimate, after the network has been finetuned in the mode "fast".
+        """Estimate the flow of an image pair again after finetuning, reusing the earlier flow.
 
-        In that mode, RAFT is trained on a few iterations that start from the earlier flow. The
-        subclass for RAFT overrides this method to run the same iterations. This base implementation
-        ignores `earlier_flow` and `near_person`, and estimates the flow from scratch.
+        This is used with the finetuning setting `mode: fast`, which trains RAFT to improve an
+        existing flow in a few iterations. Only the subclass for RAFT reuses the earlier flow. This
+        base implementation ignores `earlier_flow` and `near_person`, and estimates the flow from
+        scratch.
 
         Args:
             image: The first image, as `encode` has prepared it.
             next_image: The second image, as `encode` has prepared it.
             earlier_flow: The flow from before the finetuning in pixels, shape (H, W, 2).
-            near_person: The mask of the only pixels whose flow RAFT may change, shape (H, W).
+            near_person: The mask of the region around the person, shape (H, W). RAFT updates the
+                flow only there.
 
         Returns:
             The flow from the first image to the second in pixels, shape (H, W, 2).
@@ -113,11 +117,10 @@ class Estimator(ABC):
     def map_pairs(
         self, function: Callable[[int, Encoded, Encoded], Result], images: Frames
     ) -> Generator[Result, None, None]:
-        """Encode the images of a sequence, and call a function on each pair of consecutive images.
+        """Call a function on each pair of consecutive images, after preparing each with `encode`.
 
-        Each thread works on its own pair. That is faster than sharing the work of one pair, because
-        the threads do not wait for each other. If you stop iterating early, close the generator:
-        PyTorch's number of threads is restored only then.
+        Several pairs may be processed in parallel, one per thread. PyTorch may be limited to a
+        single thread until the generator ends. So close the generator if you stop iterating early.
 
         Args:
             function: Called as `function(t, image, next_image)`, with the encoded images t and t +
@@ -147,8 +150,8 @@ class Estimator(ABC):
                 + 1.
             encode: Prepares one item. It is called once for each item.
             items: The items, in order.
-            area_px: The area in pixels of the largest image that will be estimated. A network uses
-                it to choose how many pairs it computes at the same time.
+            area_px: The pixel count (width x height) of the largest image whose flow will be
+                estimated. It determines how many pairs a network processes in parallel.
 
         Yields:
             The results of the function, in order. There is one fewer than there are items.

@@ -62,15 +62,15 @@ class GuidedFlow:
         video: A video file, a folder of images, or images in memory.
         header: The frame numbers, timestamps and crop of the T frames selected for processing. The
             flow is computed between these frames.
-        poses: One tuple per person: the frame numbers and crop used to estimate the pose, and the
-            pose itself. The pose is interpolated to the frames of `header`.
+        poses: A tuple `(pose_header, pose)` for each person, where `pose_header` describes the
+            frames in which the pose was estimated. The pose is interpolated to the frames of
+            `header`.
         settings: The flow settings, of which `crop_area_px`, `use_pose_motion` and `fusion` apply.
         fps: A frame rate in Hz that overrides the video's own.
-        initial: The T-1 flows of the whole frames, in pixels. If None, `run` estimates them, with a
-            flow of zero at each cut between camera shots.
-        is_dis: Whether `initial` comes from OpenCV's dense inverse search (DIS). Such a flow is
-            improved in the whole frame, not only around the people. This requires at least one
-            pose.
+        initial: The T-1 precomputed flows of the whole frames, in pixels. If None, `run` estimates
+            them, and sets the flow to zero across scene cuts.
+        is_dis: Whether `initial` comes from OpenCV's dense inverse search (DIS). If so, and if
+            `poses` is not empty, the fusion network also corrects the flow of the background.
 
     Attributes:
         has_pose: For each pair of frames, whether at least one person has a pose in both frames,
@@ -156,11 +156,11 @@ class GuidedFlow:
                 yield from prefetch_map(finish, filter(None, finishers), estimator.threads)
 
     def _crop_and_encode(self, estimator: Estimator, t: int, image: RgbImage) -> _Images:
-        """Prepare video image t for flow estimation: crop and scale it, and cut out each person.
+        """Prepare frame t of the video for flow estimation, with a zoomed crop of each person.
 
-        `estimator.encode` is run on each person's crop; for RAFT, this computes the feature maps.
-        It is also run on the whole frame, unless the flow of the whole frame was given to the
-        constructor.
+        The result holds the cropped and scaled frame, the crops of the people, and what
+        `estimator.encode` computes for each image (for RAFT, the feature maps). The whole frame is
+        not encoded if its flow is already known.
         """
         frame, crops = np.ascontiguousarray(self._header.crop.at(t).apply(image)), {}
         for n in self._present[t]:
@@ -205,13 +205,13 @@ class _Person:
         pose: The person's pose, in each frame of `span`.
         header: The frame numbers, timestamps and crop of the frames of `span`.
         span: The frames in which the person appears, as indices into all processed frames of the
-            video. The methods' frame arguments use the same indices.
+            video. The methods of this class take such indices, too.
         area_px: The pixel count (width x height) to which the crops are resized. None chooses a
             default.
 
     Attributes:
-        crops: The box of the original video that is cut out in each frame, and the size of the
-            crops.
+        crops: The rectangle that is cut out of the original video in each frame, and the size to
+            which these rectangles are resized.
     """
 
     def __init__(self, pose: Pose, header: FramesHeader, span: range, area_px: int | None) -> None:
@@ -266,8 +266,10 @@ def _resample_pose(pose: Pose, own: FramesHeader, header: FramesHeader) -> Pose:
         header: The frame numbers and crop of the result.
 
     Returns:
-        A pose with only the joints, in the axes of each frame's camera. A frame counts as missing
-        if it is interpolated from a missing one.
+        The pose in the frames of `header`, with its 3D joints in the camera axes of each frame.
+        Only the joints and the root translation are transferred, and not the feet or the
+        confidences. A frame is listed in `missing` if it was interpolated from a frame without an
+        estimate.
     """
     pose = pose.in_moving_camera()
 

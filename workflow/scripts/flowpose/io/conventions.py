@@ -1,7 +1,7 @@
-"""Rules that apply to the keypoints and labels of every external tool and data set.
+"""Shared helpers for reading keypoints and ground truth from external tools and data sets.
 
-The readers of all formats share these functions to compare a file's length with the video's, to
-recognise undetected keypoints, and to convert scores to confidences.
+The functions check that a file has as many frames as the video, recognise the placeholders for
+undetected keypoints, and convert a detector's scores to confidences from 0 to 1.
 """
 
 import numpy as np
@@ -68,11 +68,10 @@ def clip_confidence(
 
     Args:
         scores: The score of each joint, shape (...).
-        points: The positions of the same joints, shape (..., 2) or (..., 3). The scores of
-            undetected joints are not validated, because tools give them arbitrary values such as
-            -1.
-        limits: The lowest and the highest score that the file format allows, such as
-            `PROBABILITIES`.
+        points: The positions of the same joints, shape (..., 2) or (..., 3). They show which joints
+            are undetected. The scores of those joints are not validated, because tools give them
+            arbitrary values such as -1.
+        limits: The lowest and the highest score that the file format allows.
         where: The file and the field in it, for the error message.
 
     Returns:

@@ -47,7 +47,8 @@ class PaperEnergy:
         crop: The square crop around the person in each frame, to which the camera parameters refer.
         keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames.
         flows: The T-1 flow fields, each (H, W, 2), in pixels of the cropped and scaled frames.
-        pixels: The conversion between those pixels and pixels of the original video.
+        pixels: Converts between pixels of the cropped and scaled frames and pixels of the original
+            video.
         weights: The weights of the six terms.
         user_terms: Additional terms by name. Their residuals get the same smooth L1 loss.
     """
@@ -99,10 +100,10 @@ class PaperEnergy:
                 shape (T, 3).
 
         Returns:
-            An unweighted tensor for each built-in and each user-defined term, by name. The first
-            axis is time: T frames, or T-1 frame pairs for a change between frames. `keypoints` and
-            `flow` are in pixels of the original video, and `prior`, `temporal` and `bones` are in
-            metres.
+            A dictionary from the name of each energy term to its unweighted residual, including any
+            terms that the user has defined. The first axis is time, with T frames or T-1 changes
+            between frames. The terms `keypoints` and `flow` are in pixels of the original video.
+            The terms `prior`, `temporal` and `bones` are in metres.
 
         Raises:
             InputError: A joint is too far outside the image to look up the flow, or a user's term
@@ -147,7 +148,8 @@ class PaperEnergy2D:
         has_person: Whether each frame has any detected keypoint, shape (T,). The flow term uses
             only frame pairs in which both frames have one.
         flows: The T-1 flow fields, each (H, W, 2), in pixels of the cropped and scaled frames.
-        pixels: The conversion between those pixels and pixels of the original video.
+        pixels: Converts between pixels of the cropped and scaled frames and pixels of the original
+            video.
         weights: The weights of the terms. Only `prior` and `flow` are used.
     """
 

@@ -1,8 +1,9 @@
-"""Mask the region around the person in each frame, to save time and disk space elsewhere.
+"""Compute a mask of the image region around the person, where the flow must be precise.
 
-The mask is used when the flow is estimated again with a finetuned RAFT. In the fast mode, RAFT
-updates the flow only inside the mask. In the exact mode, RAFT estimates the whole flow, and the
-values outside the mask are rounded so that they compress better.
+The mask saves time or disk space when the flow network RAFT estimates the flow again after its
+finetuning. With the finetuning setting `mode: fast`, RAFT updates the earlier flow only inside the
+mask. With `mode: exact`, RAFT estimates the whole flow, and the values outside the mask are rounded
+so that the file compresses better.
 """
 
 from collections.abc import Iterable, Iterator
@@ -58,8 +59,8 @@ def mask_near_person(initial: InitialEstimate) -> Stream[Mask]:
 def round_far_from_person(flows: Iterable[Flow], initial: InitialEstimate) -> Iterator[Flow]:
     """Round flow fields to multiples of 1/32 pixel, except on and near the person.
 
-    The rounded fields compress to a seventh of the disk space. The pose refinement and the metrics
-    at the joints and limbs are not affected, because they read only the flow near the person.
+    The rounded fields compress to a seventh of the disk space. The flow near the person keeps its
+    full precision, because the pose refinement and the metrics at the joints and limbs read it.
 
     Args:
         flows: The T-1 flow fields, each (H, W, 2), in pixels.

@@ -46,7 +46,7 @@ class Person:
     your own experiments. A person has T frames and J joints: 14, or 18 with the heels and toes.
 
     Args:
-        clip: The `Clip` with the person's initial estimate.
+        clip: The `Clip` that holds the person's video frames and initial, unrefined pose.
         pose: A pose for the frames of that clip, such as the result of `refine_pose`.
 
     Attributes:
@@ -60,20 +60,20 @@ class Person:
         time: The time of each frame in s after the start of the video, shape (T,).
         estimated: Which frames have an estimate, shape (T,). In the other frames, the pose is
             interpolated.
-        confidence: The keypoint detector's confidence in each joint, from 0 to 1, shape (T, J). The
-            value is NaN for joints that the detector does not have, and 0 outside the image and in
-            frames without an estimate.
+        confidence: The keypoint detector's confidence in each joint, from 0 to 1, shape (T, J). It
+            is 0 outside the image and in frames without an estimate. It is NaN for joints that the
+            detector does not provide.
         camera_to_world: The rigid transform from `joints_camera` to `joints_world`, shape (4, 4).
-        carried: Which joints the detector has lost, so that they were tracked by optical flow
-            instead, shape (T, J).
-        pose: The `Pose` that was passed in. Its scale can differ from that of `joints_camera`,
-            which may be rescaled so that all people in a video stand on one ground plane.
+        carried: True where the detector has misplaced a keypoint, so that it was tracked by optical
+            flow instead, shape (T, J).
+        pose: The `Pose` that was passed in. Unlike `joints_camera`, it is not rescaled when the
+            people of a video are placed on a common ground plane.
         header: The frame numbers and timestamps of the T frames, and how they were cropped.
         track: The identity of the person within the video. `track.person` is their number. If the
             keypoints come from another tool, `track.tool_id` is that tool's ID for the person.
         is_refined: Whether `pose` is the result of a refinement, and not the initial estimate.
-        is_lifted: Whether the depth of the joints comes only from MediaPipe or from flowpose's
-            2D-to-3D lifting network, and not from another 3D estimator.
+        is_lifted: Whether the joints' depth is a monocular estimate by MediaPipe or by flowpose's
+            2D-to-3D lifting network. False if it comes from another 3D pose estimator.
 
     Examples:
         >>> clip = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.5})
@@ -147,8 +147,8 @@ class Person:
     def is_cut_off(self) -> FrameMask:
         """Whether the image's edge seems to cut off the upper body in each frame, shape (T,).
 
-        In such frames, the legs are visible but the shoulders are not. MediaPipe then often reports
-        a wrong trunk inside the image.
+        In such frames, the legs are visible but the shoulders are not. The pose estimator MediaPipe
+        then often squeezes the trunk into the image, so the pose is unreliable.
         """
         return find_cut_off_trunks(self.joints_2d, self.track.scores, self.header.video.size)
 
@@ -206,8 +206,8 @@ class Person:
     def sure(self) -> bool:
         """Whether the tracker is confident that this track is a human.
 
-        If this is False, the track may be an animal or an object, and a warning has given the
-        reason.
+        If this is False, the tracker may have followed an animal or an object. The reason for the
+        doubt is logged as a warning during the pose estimation.
         """
         return not self.track.doubt
 
@@ -279,7 +279,7 @@ class Person:
         return self.in_image & self.estimated[:, None]
 
     def place(self, camera_to_world: Transform, scale: float = 1) -> "Person":
-        """Copy the person with another world coordinate system, and optionally another body size.
+        """Return a copy of this person with a new world coordinate system and, optionally, size.
 
         This is used to make all people in a video stand on the same ground plane.
 
@@ -289,8 +289,8 @@ class Person:
                 person becomes larger and more distant, so the 2D joints do not change.
 
         Returns:
-            The copy. Only `joints_camera`, `initial_joints_camera` and the world joints are scaled,
-            and not the attribute `pose`.
+            The copy, with scaled `joints_camera`, `initial_joints_camera` and `joints_world`. Its
+            attribute `pose` keeps the original scale.
         """
         placed = copy(self)
         placed.camera_to_world = camera_to_world
@@ -374,8 +374,8 @@ def read_person(before: File, keypoints: File, after: File) -> Person:
 def _to_single_precision(pose: Pose) -> Pose:
     """Return a copy of a pose with its large arrays in float32, to save memory.
 
-    The 3D joints stay accurate to about a micrometre. The optional array `fused_2d` (projected
-    joints blended with detected keypoints) is dropped.
+    The 3D joints stay accurate to about a micrometre. The copy omits the optional attribute
+    `fused_2d`, which `Person` does not need.
     """
     names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
     arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}

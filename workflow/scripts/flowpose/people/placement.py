@@ -1,7 +1,8 @@
-"""Place a 3D pose in front of the camera, and check that it has the axes that the user stated.
+"""Find a 3D pose's position relative to the camera, and check its coordinate system.
 
-Most estimators give joints relative to the body. The position of the body is found by fitting the
-projected pose to 2D joints.
+Most pose estimators give the joints relative to the body's root. This module finds the root's
+position by fitting the projected pose to the 2D joints. It also checks that the pose really is in
+the coordinate system that the user has declared with the setting `axes`.
 """
 
 import logging
@@ -92,9 +93,9 @@ def turn_from_crop_camera(
 def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, poses: People) -> None:
     """Check that a 3D pose is not mirrored, and is in the coordinate system the user has declared.
 
-    One rotation is fitted for all frames, so that the rotated pose projects onto its 2D joints. For
-    a pose declared to be in camera coordinates, this rotation should be small, and more than 8
-    degrees give a warning. For a pose declared with `axes: world`, any rotation is accepted.
+    One rotation is fitted for all frames, so that the rotated pose projects onto its 2D joints. A
+    pose in camera coordinates should need almost no rotation, so more than 8 degrees give a
+    warning. A pose in world coordinates (setting `axes: world`) may need any rotation.
 
     Args:
         joints_3d: The 14 joints in metres, in the coordinate system in which the pose estimator
@@ -106,7 +107,8 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
             `poses.source` is the name to show in messages.
 
     Raises:
-        InputError: The pose is mirrored, or must be rotated by 45 degrees or more.
+        InputError: The pose is mirrored, or it is declared to be in camera coordinates but needs a
+            rotation of 45 degrees or more.
     """
     # This import is slow, and the poses of flowpose's tracker do not need it.
     from flowpose.geometry.orientation import solve_rotation
@@ -135,11 +137,11 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
 def warn_of_turning_camera(
     background: BackgroundFlow | None, header: FramesHeader, where: str
 ) -> None:
-    """Warn if the camera pans or tilts by more than 8 degrees, for a pose in world coordinates.
+    """Warn if the camera rotates, although the user's 3D pose requires a static camera.
 
-    Call this function only if the user has declared the 3D pose with `axes: world`. Such a pose is
-    converted to camera coordinates by one rotation for the whole video, which is right only for a
-    static camera.
+    Call this function only for a pose that the user has given in world coordinates (setting `axes:
+    world`). flowpose converts such a pose to camera coordinates with one rotation for the whole
+    video. That is wrong if the camera pans or tilts, so a warning is logged beyond 8 degrees.
 
     Args:
         background: The motion of the image background, from which the camera's rotation is
@@ -172,11 +174,13 @@ def fit_root_translation(
         joints_3d: The METRO_14 joints in the axes of the camera, m, shape (T, 14, 3).
         targets: The 2D joints in px of the cropped and scaled frames. Their confidences are the
             weights of the least-squares fit.
-        header: The frames that are processed, with their camera.
-        source: The files or models of the pose and of the 2D joints, for later messages.
+        header: The metadata of the T frames, with their timestamps and the camera's intrinsics.
+        source: The names of the files or models that the inputs came from. They are stored in the
+            result, for use in error messages.
 
     Returns:
-        The root translation, interpolated over the frames in which no position fits.
+        The position of the pose's root in each frame, and a mask of the frames in which the fit has
+        succeeded. The position is interpolated in the other frames.
     """
     camera, time = PinholeCamera.from_header(header), header.time
     found = solve_translation(joints_3d, targets.detected_joints(), targets.confidence, camera)

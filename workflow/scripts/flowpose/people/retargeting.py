@@ -68,9 +68,9 @@ def retarget_pose(
 def _measure_distances(joints: Points3D, skeleton: Skeleton) -> Float[np.ndarray, "J 14"]:
     """Measure the distance from each joint of a skeleton to each of flowpose's 14 standard joints.
 
-    The 14 joints (METRO_14) are derived from `joints` themselves. The result is the median over the
-    frames in metres, shape (J, 14). It is infinite if two joints are never both known in the same
-    frame.
+    `joints` is first converted to the 14 standard joints (METRO_14), so both sets describe the same
+    pose. The result is the median distance over the frames in metres, shape (J, 14). It is infinite
+    for a pair of joints that has no frame in which both are known.
     """
     distances = norm(joints[:, :, None] - convert_joints(joints, skeleton, METRO_14)[:, None])
     return np.asarray(np.ma.median(np.ma.masked_invalid(distances), axis=0).filled(np.inf))
@@ -81,9 +81,10 @@ def _repair(
 ) -> Points3D:
     """Correct left/right swaps and depth flips in a pose estimator's full skeleton of J joints.
 
-    `repairs` says in which frames the refinement of the 14-joint pose (METRO_14) has found these
-    errors. It lists the swaps by body part, such as the legs. Each of the J joints belongs to the
-    body part of the nearest of the 14 joints, according to `distances` (m, shape (J, 14)).
+    The pose refinement finds these errors on a reduced skeleton of 14 joints, and `repairs` lists
+    them by frame and body part (hips, legs or arms). To transfer them, each of the J joints is
+    assigned to the body part of its nearest joint among the 14. `distances` holds the distances
+    between the two sets of joints in m, shape (J, 14).
     """
     repaired, mirror, nearest = joints.copy(), skeleton.mirror_permutation(), distances.argmin(1)
     for members, swapped in zip(LIMB_GROUPS.values(), repairs.pose_swapped.T, strict=True):

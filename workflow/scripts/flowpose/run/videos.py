@@ -1,8 +1,8 @@
 """Processing the videos of a data set in parallel worker processes.
 
-`extract_videos` is the public function. The workflow's rule `extract_shard` calls `extract_clips`
-for its share of the videos. Each worker processes one video at a time with `run/video.py`.
-docs/data-set.md is the user's guide.
+`extract_videos` is the public function. The Snakemake workflow instead divides the videos among
+several jobs, each of which calls `extract_clips`. Each worker processes one video at a time with
+`run/video.py`. docs/data-set.md is the user's guide.
 """
 
 import logging
@@ -92,13 +92,14 @@ def extract_videos(
     Args:
         videos: A mapping from a name for each video to its path, as `list_videos` returns it.
         out: The output folder. It gets the table videos.csv, and a subfolder for each video's name.
-        settings: A dictionary with the same options as the `--config` file of `flowpose`. It takes
-            the arguments of `video_poses`, the arguments `flow` and `max_side` of `video_flow`, and
-            five more options. `jobs` is the number of worker processes. `exports` lists further
-            output formats, such as "denseflow" or "mmaction". `page` says whether to write a web
-            page for each video (by default, only if there are no exports). `bound` is the largest
-            flow in pixels that "denseflow" stores. `labels` is a CSV file with the action classes
-            for "mmaction".
+        settings: A dictionary of options, as in the `--config` file of the command `flowpose`. Its
+            keys are the arguments of `video_poses`, the arguments `flow` and `max_side` of
+            `video_flow`, and the following five. `jobs` is the number of worker processes.
+            `exports` lists further output formats, such as "denseflow" (the flow as JPEG images) or
+            "mmaction" (skeletons for MMAction2). `page` says whether to write a web page for each
+            video (by default, only if `exports` is empty). `bound` is the value in pixels at which
+            "denseflow" clips the flow. `labels` is a CSV file with each video's action class, for
+            "mmaction".
         overwrite: Whether to compute all results again.
 
     Returns:
@@ -106,8 +107,8 @@ def extract_videos(
         video, and holds the message for a failed one.
 
     Raises:
-        InputError: A setting or a class label is not valid, or a file of your own in `out` would be
-            overwritten by videos.csv or by an annotation file for MMAction2.
+        InputError: A setting or a class label is not valid, or videos.csv or an MMAction2
+            annotation file would overwrite a file that flowpose has not created.
         FlowposeError: The disk is full, or a download has failed.
 
     Examples:
@@ -133,8 +134,8 @@ def extract_videos(
 def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[str, Outcome]:
     """Estimate the poses and the optical flow of the named videos of a data set, in parallel.
 
-    The run stops early if a pose model or a flow network fails for five videos before any video has
-    produced a pose, because the remaining videos would probably fail, too.
+    If a pose model or a flow network is broken, every video would fail. So the run stops after five
+    videos have failed with a model error or a crash, unless some video has already produced a pose.
 
     Args:
         data: All videos of the data set, with their settings.
@@ -181,8 +182,9 @@ def _show_progress(
 ) -> Iterator[tuple[Task, Outcome]]:
     """Yield each video's task and outcome as it finishes, while showing a progress bar.
 
-    The first ten errors are printed, as are the first ten messages about outdated results. If a
-    worker process has crashed, its `Death` is converted to an `Outcome` with an error message.
+    Only the first ten errors are printed. The same limit applies to notices that a video's earlier
+    results were outdated. A `Death` in `results` stands for a crashed worker process, and is
+    yielded as an `Outcome` with an error message.
     """
     disk_mb, n_errors, n_notes = 0.0, 0, 0
     with make_progress_bar("Videos")(total=n_tasks, smoothing=0, delay=0) as bar:
@@ -225,8 +227,9 @@ def _mark_failure(task: Task, outcome: Outcome) -> None:
 def _count_workers(keys: ExtractionSettings, cores: int) -> int:
     """Choose the number of worker processes: one per core, as far as the free memory allows.
 
-    If the user has chosen a flow network, a pose model or a person detector in the settings `keys`,
-    the result is 1, because such a network may fill the memory or the GPU.
+    The result is 1 if the user's settings (`keys`) choose a flow network, a pose model or a person
+    detector other than the default. One copy of such a network may already fill the memory or the
+    GPU.
     """
     if keys.has_other_network:
         return 1

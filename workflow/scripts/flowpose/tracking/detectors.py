@@ -56,7 +56,11 @@ def open_detector(detector: str | Detector, device: str) -> AbstractContextManag
 
 @contextmanager
 def _open_hugging_face(name: str, device: str) -> Iterator[Detector]:
-    """Load a detector from Hugging Face, and keep its device reserved within the `with` block."""
+    """Load a person detector from Hugging Face, as a context manager.
+
+    If the detector runs on a GPU, that GPU is reserved for this process until the `with` block
+    ends.
+    """
     with ExitStack() as stack:
         yield HuggingFaceDetector(name, choose_device(device, stack))
 

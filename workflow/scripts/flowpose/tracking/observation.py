@@ -34,17 +34,18 @@ class Observation:
         joints_2d: MediaPipe's 33 landmarks in px, shape (J, 2).
         joints_3d: The landmarks in m, relative to the middle of the hips, shape (J, 3). The axes
             point right (x), down (y) and away from the camera (z).
-        confidence: The confidence of each landmark from 0 to 1, from its visibility and its
-            heatmap's peak, shape (J,). It is 0 for a landmark that lies on a masked occluder.
-        roi: The region of interest for the next frame: the middle of the hips and a point above the
-            head, px, shape (2, 2).
-        main_joints: The 14 joints of the METRO_14 skeleton in px, a subset of the body's joints for
-            comparing poses and for masking people out of the image.
+        confidence: The confidence of each landmark from 0 to 1, based on MediaPipe's visibility
+            score and heatmap, shape (J,). It is 0 where the landmark lies in an image region that
+            was masked out to hide another person.
+        roi: Two points that define where to crop this person in the next frame: the middle of the
+            hips and a point above the head, px, shape (2, 2).
+        main_joints: The 14 main body joints (skeleton METRO_14) in px, shape (14, 2). They are used
+            to compare poses, and to mask this person out of the image.
         box: The person's bounding box as left, top, right and bottom, px.
         colours: The appearance descriptor: the CIELAB colours of four body parts, shape (4, 3).
         score: The confidence score of the whole pose, from 0 to 1.
-        is_confirmed: Whether a high enough score or a detection confirms that the person is really
-            there in this frame.
+        is_confirmed: Whether the person's presence in this frame is confirmed, by a high enough
+            `score` or by a person detector.
         is_detected: Whether a person detector chosen by the user has found this person, in this or
             an earlier frame.
     """
@@ -70,7 +71,7 @@ class Observation:
 
     @property
     def is_confident(self) -> bool:
-        """Whether the pose's score is high enough (0.22) for an existing track to follow it."""
+        """Whether the pose's score is high enough (0.22 or more) to keep tracking this person."""
         return self.score >= MIN_SCORE
 
     @property
@@ -120,9 +121,10 @@ def is_on_body(
             distance suggests a different person who stands in front.
 
     Returns:
-        True if the hips or all joints of the two poses nearly coincide. Also True if at least 70 %
-        of the new joints lie on the tracked body and the colour difference is not large. Always
-        False if the tracked person is clearly smaller than the new pose.
+        False if the tracked person is clearly smaller in the image than the new pose. For all other
+        sizes, the result is True in two cases. First, the two poses nearly coincide at the hips or
+        at all joints. Second, their colours are similar, and at least 70 % of the new joints lie on
+        the tracked person's body.
     """
     own_size, size = (float(np.ptp(x, axis=0).max()) for x in (pose, joints))
     if size < SMALL * own_size or norm(joints[0] - pose[0]) > 2 * size:

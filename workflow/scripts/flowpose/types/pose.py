@@ -35,9 +35,9 @@ class EstimateTraits:
         needs_lifting: Whether the depth of the joints must be predicted from the 2D keypoints by a
             2D-to-3D lifting network. This is the case for MediaPipe's joints, and for joints that
             were detected only in 2D.
-        bad_frames: The indices of the frames in which an imported pose is physically impossible.
-            These frames are also listed in `Pose.missing`. Their wrong joint positions stay in the
-            pose until `bridge_bad_frames` replaces them by interpolation.
+        bad_frames: The indices of the frames in which a pose from an external estimator is
+            physically impossible. These frames are also listed in `Pose.missing`. Their wrong joint
+            positions stay in the pose until `bridge_bad_frames` replaces them by interpolation.
     """
 
     in_crop_camera: bool = False
@@ -47,16 +47,17 @@ class EstimateTraits:
 
 @dataclass(frozen=True)
 class PaperVariables:
-    """Extra data of a pose for the method of "Bootstrapping Human Optical Flow and Pose".
+    """The extra variables that the pose refinement of Arko et al. (2022) stores with a pose.
 
-    That method optimises these variables in addition to, or instead of, the 3D joints.
+    For a 3D pose, their method ("Bootstrapping Human Optical Flow and Pose") optimises a camera
+    together with the joints. If there is no 3D pose, it optimises the 2D keypoints instead.
 
     Attributes:
-        weak_camera: The weak-perspective camera of the pose estimator METRO, which projects the
-            joints to pixels of the original video.
-        keypoints: The 2D keypoints, which are optimised if there is no 3D pose, shape (T, 15, 3): x
-            and y in pixels of the cropped and scaled frames, and the confidence. The joints are the
-            14 of a `Pose` and the nose. Undetected keypoints are 0.
+        weak_camera: The weak-perspective camera of each frame, as in the pose estimator METRO. It
+            projects the 3D joints to pixels of the original video.
+        keypoints: The 2D keypoints, shape (T, 15, 3): x and y in pixels of the cropped and scaled
+            frames, and the confidence. The 15 keypoints are the 14 joints of a `Pose`, and the
+            nose. All three values are 0 for an undetected keypoint.
     """
 
     weak_camera: WeakCamera | None = None
@@ -73,13 +74,13 @@ class Repairs:
     Attributes:
         keypoints_swapped: Where left and right were swapped in the 2D keypoints, shape (T, 3).
         pose_swapped: Where left and right were swapped in the 3D estimate, shape (T, 3).
-        outliers: Which keypoints were ignored as outliers, shape (T, 14). The joints are in their
-            order after the swaps are undone.
-        carried: Which keypoints the detector had placed off their limb, shape (T, 14). They were
-            moved back by tracking them from neighbouring frames with optical flow. The order of the
-            joints is that of `outliers`.
-        depth_mirrored: The frames in which the 3D estimate was mirrored in depth, shape (T,), or
-            None.
+        outliers: Which keypoints were ignored as outliers, shape (T, 14). Left and right refer to
+            the corrected keypoints.
+        carried: Which keypoints were detected away from their limb, and were replaced by positions
+            tracked from neighbouring frames with optical flow, shape (T, 14). Left and right refer
+            to the corrected keypoints.
+        depth_mirrored: The frames in which the 3D estimate was flipped in depth (near and far
+            exchanged), shape (T,). May be None if no frame was flipped.
     """
 
     keypoints_swapped: Bool[np.ndarray, "T 3"]
@@ -130,25 +131,26 @@ class Pose:
         root_translation: The position of the root, a point near the hips, in camera coordinates in
             metres, shape (T, 3).
         joints_2d: The 3D joints projected into the frames, in pixels, shape (T, 14, 2).
-        missing: The indices of the frames without a usable estimate. Their joints are interpolated.
-            An initial estimate may still have wrong joints in some of them (`traits.bad_frames`).
+        missing: The indices of the frames without a usable estimate. Their joints are interpolated,
+            except in the frames listed in `traits.bad_frames`, which still hold the implausible
+            estimate.
         fused_2d: The projected joints blended with the detected keypoints, in pixels, shape (T, 14,
             2), or None.
         feet: The right heel and toe and the left heel and toe, each relative to its ankle in
             metres, shape (T, 4, 3). None if the pose has no feet.
         confidence: The detector's confidence in each joint, from 0 to 1, shape (T, 14), or (T, 18)
-            with the feet. It is NaN for joints that the detector does not have.
+            with the feet. It is NaN for joints that the detector does not provide.
         camera_to_world: The rigid transform from camera to world coordinates, shape (4, 4). In the
             world, y points up, the ground is at y = 0, and the person mostly faces +x. The
             refinement finds this transform, so it is None in an initial estimate.
-        camera_estimate: The estimated focal length of the camera and, after refinement, its
-            rotation if it pans or tilts. With a rotation, the 3D joints of all frames are in the
-            camera axes of the first frame. Without one, they are in each frame's own camera axes.
+        camera_estimate: The camera's estimated focal length, and its rotation in each frame. The
+            rotation is set only by the refinement, and only if the camera pans or tilts. If it is
+            set, the 3D joints of all frames are in the camera axes of the first frame.
         residual: The distance in the image between each refined joint and its keypoint, converted
             to metres at the person's depth, shape (T, 14). It is NaN where there is no keypoint,
             and None in an initial estimate.
         repairs: The left/right swaps and bad keypoints that the refinement has corrected. None if
-            it has not searched for them.
+            the refinement has not looked for such errors.
         traits: The shortcomings of an initial estimate that the refinement has yet to correct.
         paper: Extra variables for the method of "Bootstrapping Human Optical Flow and Pose".
         loss: The energy that the refinement minimises, at the start and after each iteration. None
@@ -217,8 +219,8 @@ class Pose:
     def joints_world(self) -> Joints3D | None:
         """The joint positions in world coordinates, in metres, shape (T, 14, 3).
 
-        y points up, and the ground is at y = 0. The value is None if the pose has no
-        `camera_to_world`, as in an initial estimate.
+        y points up, and the ground is at y = 0. The value is None if the transform
+        `camera_to_world` is unknown, as it is before the pose has been refined.
         """
         if self.camera_to_world is None:
             return None
@@ -247,9 +249,9 @@ class Pose:
         """Round the pose to a precision far finer than its errors, so that its files compress well.
 
         Returns:
-            A copy in which the 3D joints and feet are multiples of about 0.015 mm, the 2D joints of
-            about 0.008 pixels, and the confidences and residuals of about 0.001, all in float32.
-            The root translation is not rounded.
+            A copy with rounded float32 arrays. The rounding step is about 0.015 mm for the 3D
+            joints and feet, 0.008 pixels for the 2D joints, and 0.001 for the confidences and the
+            reprojection errors (`residual`). The root translation is not rounded.
         """
 
         def round_optional(values: np.ndarray | None, unit: str) -> np.ndarray | None:
@@ -285,9 +287,9 @@ class Pose:
     def in_moving_camera(self) -> "Pose":
         """Express each frame's 3D joints in the camera axes of that same frame.
 
-        If the camera pans or tilts, a refined pose stores all frames in the camera axes of the
-        first frame. This method converts it back, so that the 3D joints project onto `joints_2d`.
-        It is the inverse of `in_first_camera`.
+        If the camera pans or tilts, a refined pose stores the joints of all frames in the axes that
+        the camera had in the first frame. This method undoes that, so that each frame's 3D joints
+        project onto `joints_2d`. It is the inverse of `in_first_camera`.
 
         Returns:
             A rotated copy, in which `camera_estimate.rotation` and `camera_to_world` are None. If
@@ -309,7 +311,7 @@ class Pose:
         )
 
     def with_detections(self, detections: Joints2D, confidence: Weights) -> "Pose":
-        """Blend the projected joints with detected 2D keypoints, to get `fused_2d`.
+        """Blend the projected 3D joints with detected 2D keypoints, by a weighted average.
 
         Args:
             detections: The keypoints in pixels of the cropped and scaled frames, shape (T, 14, 2).
@@ -318,7 +320,7 @@ class Pose:
                 1 gives the keypoint.
 
         Returns:
-            A copy of the pose in which only `fused_2d` has changed.
+            A copy of the pose that has the blended positions in its attribute `fused_2d`.
         """
         offset = np.nan_to_num(confidence[..., None] * (detections - self.joints_2d))
         return replace(self, fused_2d=self.joints_2d + offset)
@@ -334,8 +336,8 @@ class Pose:
             camera: The camera that projects to pixels of the cropped and scaled frames.
 
         Returns:
-            The new pose. Its `loss` and `terms`, the energy values of an earlier optimisation, are
-            reset to None. Joints that were NaN in the old pose stay NaN.
+            The new pose. The attributes `loss` and `terms` are reset to None, because they describe
+            the optimisation of the old joints. Joints that were NaN in the old pose stay NaN.
         """
         joints = mask_points(joints, is_finite(self.joints_3d))
         joints_2d = camera.project(joints + root_translation[:, None])
@@ -357,13 +359,14 @@ class Keypoints:
 
     Attributes:
         joints_2d: Positions in pixels of the cropped and scaled frames, shape (T, 14, 2). Joints
-            that the detector does not have are NaN.
+            that the detector does not provide are NaN.
         confidence: The detector's confidence from 0 to 1, shape (T, 14). It is 0 where a joint was
             not detected.
         feet: x, y and the confidence of the right heel and toe and the left heel and toe, shape (T,
             4, 3). None if no feet were detected.
-        raw_confidence: The confidence as it was before it was set to 0 in implausible frames and
-            for keypoints at the edge of the video. None if nothing was removed.
+        raw_confidence: The detector's original confidence, shape (T, 14). It differs from
+            `confidence` where flowpose has discarded keypoints, such as those at the image border.
+            None if no keypoint was discarded.
     """
 
     joints_2d: Joints2D
@@ -383,11 +386,12 @@ class Keypoints:
         return is_finite(self.detected_joints()).astype(np.float64)
 
     def pose_confidence(self) -> Float[np.ndarray, "T J"]:
-        """Combine the confidences of joints and feet into one array, as a `Pose` stores them.
+        """Return the detector's confidences of the 14 joints and of the feet in one array.
 
         Returns:
-            Confidences from 0 to 1, shape (T, 14), or (T, 18) with the heels and toes last. A joint
-            that has no position in any frame is NaN, because the detector does not have it.
+            Confidences from 0 to 1, shape (T, 14), or (T, 18) with the heels and toes last. The
+            value is NaN for a joint that has no position in any frame, such as one that the
+            detector does not provide.
         """
         rows = np.dstack([self.joints_2d, self.confidence])
         if self.feet is not None:
@@ -414,16 +418,16 @@ class Keypoints:
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
         """Undo the left/right swaps and discard the outliers that were found in these 2D keypoints.
 
-        Swapped joints are swapped back, and outliers get the confidence 0. A heel and toe also get
-        the confidence 0 if their ankle was an outlier, or was so misplaced that it had to be
-        tracked by optical flow.
+        Swapped joints are swapped back, and outliers get the confidence 0. If an ankle keypoint was
+        wrong (an outlier, or replaced by optical flow tracking), the heel and toe of that foot get
+        the confidence 0, too.
 
         Args:
             repairs: The errors that the pose refinement has found. With None, the keypoints are
                 returned unchanged.
 
         Returns:
-            A corrected copy, whose `raw_confidence` is None.
+            A corrected copy of the keypoints. Its attribute `raw_confidence` is reset to None.
         """
         if repairs is None:
             return self

@@ -81,9 +81,9 @@ def list_bones(person: Person) -> list[tuple[int, int, str]]:
 def choose_overlay_frames(header: FramesHeader) -> range:
     """Choose which frames of the original video appear in the output video with the skeletons.
 
-    The range runs from the first processed frame to the last. Its step does not depend on which
-    frames were processed: it is the largest step that still gives a playback of at least 24 frames
-    per second, or 1 for a video with fewer.
+    The range runs from the first processed frame to the last. To save time, it skips frames as long
+    as the output still plays at 24 frames per second or more. For example, a video of 60 Hz gets a
+    step of 2, and one of 30 Hz a step of 1.
 
     Args:
         header: The frame numbers of the processed frames, and the video's frame rate.
@@ -127,7 +127,8 @@ def write_overlay(
         path: The video file to create or replace.
         video: The reader of the original video.
         people: The people to draw, by their ID numbers. Each may cover a different range of frames.
-        header: The frame numbers and timestamps of a range that covers all these people.
+        header: The frame numbers and timestamps of the part of the video to write. This part must
+            include the frames of all people.
         title: The title for the file's metadata.
         flows: Colour-coded flow panels to show beside or below the video, if any.
         evaluation: If given, the ground-truth skeleton and the initial estimate are drawn, too.
@@ -135,7 +136,8 @@ def write_overlay(
             HTML viewer plays such a video, and draws the skeletons itself.
 
     Returns:
-        The left, top, width and height in pixels of the video and of each flow panel in the output.
+        The layout of the output image: a rectangle (left, top, width, height) in pixels for the
+        video, followed by one for each flow panel.
 
     Raises:
         InputError: The video is missing, or is not the one that the poses were estimated from.
@@ -183,7 +185,8 @@ def draw_moments(video: VideoSource, people: Mapping[int, Person], header: Frame
     Args:
         video: The reader of the original video.
         people: The people to draw, by their numbers.
-        header: The processed frames, from which the images are taken if there are no people.
+        header: The metadata of the processed frames. If `people` is empty, the three frames are
+            chosen among all processed frames.
 
     Returns:
         The content of the PNG file.
@@ -213,10 +216,10 @@ class Skeletons:
         evaluation: The ground truth to draw beside the pose, or None.
 
     Attributes:
-        rows: The indices into `frames` of the n frames from the person's first appearance to their
-            last.
+        rows: The range of indices into `frames` from the person's first appearance to their last.
+            Its length is n.
         time: The timestamps of these n frames, s.
-        joints: The refined joints in pixels of the drawn image, shape (n, J, 2).
+        joints: The person's final 2D joints in pixels of the drawn image, shape (n, J, 2).
         visible: The mask of the joints to draw, shape (n, J).
         thin: Further skeletons that are drawn with thin lines, each of shape (n, 14, 2): "truth"
             for the ground truth, and "before" for the initial estimate. Either may be absent.
@@ -335,8 +338,8 @@ class _AnglePainter:
 
         Args:
             image: The RGB frame, which is modified in place.
-            row: The index of the frame in the output video, counted from the person's first
-                appearance.
+            row: Which frame of the output video to draw, where 0 is the first frame in which this
+                person appears.
 
         Returns:
             Labels such as "knee 45°", which the caller places and draws. An angle with a large

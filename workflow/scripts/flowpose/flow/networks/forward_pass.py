@@ -44,15 +44,19 @@ class ForwardPass(ABC):
             yield as_array(flow)
 
     def load_step(self, t: int, target: Flow) -> tuple[Any, Float[np.ndarray, "_ _ 2"]]:
-        """Load the inputs of one training step, and select the region of the target to train on.
+        """Load one frame pair for training, and crop the target flow to match the prediction.
+
+        A subclass may train on only a part of the frame. This base implementation uses the whole
+        frame.
 
         Args:
             t: The index of the first frame of the pair.
-            target: The target flow of the whole frame in pixels, shape (H, W, 2).
+            target: The flow that the network should learn, for the whole frame, in pixels, shape
+                (H, W, 2).
 
         Returns:
-            The inputs for `predict`, and the region of the target that the prediction will cover.
-            By default, that is the whole target.
+            The inputs for the method `predict`, and the part of `target` that the predicted flow
+            will cover.
         """
         return self.load(t), target
 
@@ -66,4 +70,7 @@ class ForwardPass(ABC):
 
     @abstractmethod
     def predict(self, inputs: Any) -> Float[Tensor, "1 2 H W"]:
-        """Predict a differentiable flow, in pixels, from the result of `load` or `load_step`."""
+        """Run the flow network on one frame pair, and return the flow in pixels, with gradients.
+
+        `inputs` is the frame pair as the method `load` or `load_step` has prepared it.
+        """

@@ -4,8 +4,9 @@ Corners outside the people are tracked by the Lucas-Kanade method, and a homogra
 them. The corners are tracked from a keyframe, and not from the previous frame, so that errors add
 up only when the keyframe changes.
 
-Captions and logos stay in place while the camera moves, and in a blurred pan they may have the only
-corners that can be tracked. So static corners are used only if most of the image is static, too.
+Captions and logos stay in place while the camera moves, so their corners can falsely suggest a
+static camera. Corners that have not moved are therefore trusted only if most of the image is
+unchanged, too.
 """
 
 from array import array

@@ -3,15 +3,15 @@
 `flowpose.Person` uses both to mark uncertain angles in its tables and exports (docs/exports.md).
 The error estimate needs no ground truth, and has two main parts:
 
-* The distance between a projected 3D joint and its detected 2D keypoint. The 3D pose has to move
-  like a body, so it cannot follow a wrong keypoint. This distance therefore reveals errors better
-  than the detector's confidence does.
+* The distance between a projected 3D joint and its detected 2D keypoint. The 3D pose is constrained
+  to move like a human body, so it stays away from a wrongly detected keypoint. A large distance is
+  a better sign of an error than a low confidence of the detector.
 * The angle's sensitivity to typical errors in depth and in the direction of gravity. The joints are
   shifted along the line of sight, the vertical axis is tilted, and the resulting change of the
   angle is added to the estimate.
 
-The constants were chosen on real video: the half of the data set LAAS Parkour that was set aside
-for development, the six clips of docs/method.md, and one recording of Human3.6M.
+The module's constants were tuned on real videos: half of the LAAS Parkour data set, the six clips
+listed in docs/method.md, and one recording of Human3.6M.
 """
 
 from collections.abc import Mapping
@@ -163,13 +163,13 @@ def estimate_angle_errors(
         residual: The distance of each projected joint from its keypoint, in metres at the person's
             depth, shape (T, 14). NaN or None means unknown, and counts as 0.
         up: The unit vector that points up, in the camera's axes, shape (3,).
-        is_lifted: Whether the depth is known to be estimated from a single camera, by MediaPipe or
-            by flowpose's 2D-to-3D lifting network.
+        is_lifted: Whether the joints' depth is a monocular estimate by MediaPipe or by flowpose's
+            2D-to-3D lifting network.
 
     Returns:
         For each kind of angle in `ANGLES`, such as "flexion", the expected error in degrees at each
-        joint, shape (T, J). Joints that have no angle at all are NaN, and an angle that is
-        undefined gets a large error.
+        joint, shape (T, J). The value is NaN at joints for which flowpose computes no angles, such
+        as the wrists. It is large in frames in which an angle cannot be computed.
     """
     sigma = _RESIDUAL_SIGMA_S / frame_interval(time)
     distances = gaussian_filter1d(_expand_residuals(residual, joints), sigma, axis=0)
@@ -201,8 +201,8 @@ def _find_cartwheels(joints: Points3D, up: Float[np.ndarray, "3"]) -> FrameMask:
     """Find the frames in which a person is upside down by a sideways rotation, as in a cartwheel.
 
     `joint_angles` reports every upside-down trunk as leaning forward, as in a somersault. That is
-    wrong in these frames, so their lean angles are marked as uncertain. `up` is the upward
-    direction in the coordinate system of `joints`.
+    wrong for a cartwheel, so the caller marks the trunk's lean in these frames as uncertain. `up`
+    is the upward direction in the coordinate system of `joints`.
     """
     is_cartwheel = root_relative(joints)[:, NECK] @ up < 0
     for run in find_runs(is_cartwheel):
@@ -216,9 +216,10 @@ def _propagate_errors(
 ) -> dict[str, JointValues]:
     """Compute how much each joint angle changes under typical errors of the depth and the vertical.
 
-    The vertical `up` is tilted in two directions. If `is_lifted`, which means that the depth was
-    estimated from one camera, groups of joints are also moved along the line of sight. These errors
-    are independent, so their effects are combined as the root of the sum of squares.
+    The function perturbs the inputs, and computes the angles again. It tilts the upward direction
+    `up` about two horizontal axes. If the depth is a monocular estimate (`is_lifted`), it also
+    shifts groups of joints along the line of sight. The resulting changes are combined as the root
+    of the sum of their squares.
 
     Returns:
         For each kind of angle in `ANGLES`, the change in degrees at each joint, shape (T, J).

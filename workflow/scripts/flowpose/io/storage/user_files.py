@@ -28,8 +28,8 @@ def suggest_path(path: str) -> str:
         path: The missing path, as the user has typed it.
 
     Returns:
-        "did you mean <similar path>?" if the deepest existing folder on the path has an entry with
-        a similar name, and otherwise "not in <that folder>".
+        "did you mean <path>?" if a file or folder with a similar name exists. Otherwise "not in
+        <folder>", where <folder> is the last folder along `path` that exists.
     """
     missing = Path(path)
     while not missing.parent.exists():
@@ -102,16 +102,16 @@ def digest_network(
 
 
 def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[str]:
-    """List the files in `paths`, and the Python source files of a user's own model.
+    """List all files that a user's own model depends on: its Python code and further files.
 
-    These are the files whose changes make a result outdated.
+    The model's results are recomputed when one of these files changes.
 
     Args:
         key: The config key that names the files, for error messages.
-        model: A user's function such as `my.py:build`, whose file is listed with all local modules
-            that it imports. Any other value, such as the name of a built-in model, adds no files.
-        paths: Files, or folders whose files are listed recursively. Items that are None or empty
-            are skipped.
+        model: The function that builds the model, such as `my.py:build`. Its file is listed, and so
+            are the local modules that it imports. The name of a built-in model adds no files.
+        paths: Further files, such as weights. A folder stands for all files below it. Items that
+            are None or empty are skipped.
 
     Returns:
         The paths of all these files, relative to the working directory.
@@ -131,9 +131,11 @@ def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[s
 
 
 def _shorten_path(path: Path) -> str:
-    """Make a path relative to the working directory, so that moving a project keeps results valid.
+    """Make a path relative to the working directory.
 
-    On Windows, a file on another drive has no relative path, so its absolute path is returned.
+    The paths of input files are recorded with the results. Relative paths stay the same when the
+    project folder is moved, so nothing has to be recomputed. On Windows, a file on another drive
+    has no relative path, and its absolute path is returned.
     """
     try:
         return os.path.relpath(path)

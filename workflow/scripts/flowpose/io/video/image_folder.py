@@ -58,7 +58,7 @@ class ImageFolder:
         self.info = replace(info, fingerprint=fingerprint_video(self._files, rotate))
 
     def probe(self) -> FramesHeader:
-        """Return the frame numbers, timestamps and video properties for all images, uncropped."""
+        """Return the folder's metadata: the frame numbers, timestamps and size of all images."""
         return FramesHeader.for_all_frames(self.info, self.times)
 
     def skip_to(self, index: int) -> None:

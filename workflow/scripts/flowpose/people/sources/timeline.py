@@ -1,7 +1,8 @@
-"""Map the frame numbers in another tool's file to the frames of the video.
+"""Map the frame numbers in an external pose estimator's output to the frames of the video.
 
-Each format defines how it counts frames, and the user can state an offset and a step with the
-file's config key `frames`. If the mapping is ambiguous, the file is refused: nothing is guessed.
+File formats differ in how they count frames, for example from 0 or from 1. A file may also cover
+only some of the frames. The user then gives an offset and a step in the config key `frames`. If the
+mapping remains ambiguous, an error is raised.
 """
 
 import logging
@@ -42,7 +43,7 @@ class Timeline:
     frames: Mapping[str, int] | None = None
 
     def check_fingerprint(self, source: File, fingerprint: str) -> None:
-        """Check that a file which flowpose has written earlier was made from the current video.
+        """Check that a result file from an earlier flowpose run belongs to the current video.
 
         The check compares the video's hash with the hash stored in the file. Comparing the image
         size and the frame count would not be enough, because they are equal for synchronised
@@ -51,7 +52,8 @@ class Timeline:
         Args:
             source: The name of the file, for messages.
             fingerprint: The hash stored in the file (`VideoInfo.fingerprint`), or "" if it has
-                none. If one of the two hashes is missing, a warning is logged instead of an error.
+                none. If only the file or only the video has a hash, they cannot be compared, and a
+                warning is logged.
 
         Raises:
             InputError: The file was made from another video.
@@ -74,21 +76,20 @@ class Timeline:
     ) -> Indices:
         """Convert the frame numbers in a file of pose estimates to frame numbers of the video.
 
-        The function also checks that the file and the video have the same number of frames. A
-        difference of up to two frames is ignored. Beyond that, a longer file is always an error. A
-        shorter file is handled by the first rule that applies:
+        The function also checks that the file has as many frames as the video, give or take two. A
+        longer file raises an error. A shorter file raises an error, too, with two exceptions:
 
-        1. If `is_array` is true, it is an error.
-        2. If the user has given a frame offset or step (config key `frames`), it is accepted.
-        3. If `length` is None and the file covers more than half of the video, it gets a warning.
-        4. Otherwise, it is an error.
+        * It is accepted if the user has stated which frames it covers (config key `frames`).
+        * It is accepted with a warning if it does not state its `length`, and its detections reach
+          into the second half of the video. The people may simply have left the scene.
 
         Args:
             source: The name of the file, for messages.
             numbers: The file's frame number of each detection, counted from 0, shape (n,).
-            length: How many frames the tool has processed, if the file says so.
-            is_array: Whether the file is an array with one entry for each frame. Such a file must
-                always reach the end of the video.
+            length: The number of frames that the pose estimator has processed, or None if the file
+                does not state it.
+            is_array: Whether the file is an array with one entry for each frame. If so, the two
+                exceptions do not apply.
 
         Returns:
             The frame number in the video of each detection, shape (n,).
@@ -119,18 +120,18 @@ class Timeline:
     ) -> Indices:
         """Convert the per-frame file names of a pose estimation tool to frame numbers of the video.
 
-        Normally, the frame number is read from the end of each name, as in `walk_000012`. If the
-        video is a folder of images with the same names, each name is looked up among these images
-        instead. That lookup is skipped if the user has given a frame offset or step (config key
-        `frames`).
+        Normally, the frame number is read from the end of each name, as in `walk_000012`. But the
+        video may be a folder of images whose names the tool has reused. Each name then gets the
+        frame number of the matching image, unless the user has given a frame offset or step (config
+        key `frames`).
 
         Args:
             source: The name of the file or the folder, for messages.
             names: One name for each frame, without a suffix, such as `walk_000012`.
             first: The number that the tool gives to the first frame of a video, 0 or 1. None if the
                 tool reuses the names of its input images, whose numbering may start anywhere.
-            has_all: Whether `names` also includes the frames without people. The highest number
-                then shows how many frames the tool has processed.
+            has_all: Whether the tool writes a file for every frame, even for frames without people.
+                If so, the highest number is checked against the length of the video.
 
         Returns:
             The frame number of each name, or -1 for an image that is no longer in the video's
@@ -156,11 +157,15 @@ class Timeline:
 
 
 def _match_images(names: Sequence[str], images: Sequence[str], source: File) -> Indices:
-    """Look up the position of each name in the list of a video's image names, or -1 if absent.
+    """Find the frame number of each per-frame result file, by matching its name to an image.
+
+    `names` are the names of a pose estimator's result files, and `images` are the names of the
+    video's images in frame order. A name without a matching image gets -1.
 
     Raises:
-        InputError: Each list has names that the other lacks, which suggests another numbering. The
-            message names `source`.
+        InputError: Some results have no image, and some images have no result, so the two are
+            probably numbered differently. The message begins with `source`, the path of the
+            results.
     """
     # Either may be a subset of the other. If neither is, they may be numbered differently.
     extra, missing = sorted(set(names) - set(images)), sorted(set(images) - set(names))
@@ -175,7 +180,7 @@ def _parse_numbers(names: Sequence[str], source: File) -> Indices:
 
     Raises:
         InputError: A name does not end in a number, or two names have the same number. The message
-            names `source`.
+            begins with `source`, the file or folder that the names came from.
     """
     matches = [re.search(r"\d+$", name) for name in names]
     numbers = np.array([int(match[0]) for match in matches if match], int)

@@ -78,8 +78,8 @@ class _Prepare(nn.Module):
         """Compute the initial hidden state of RAFT's GRU, and the GRU's constant inputs.
 
         `encoded` is the output of RAFT's context encoder. The result is the hidden state, followed
-        by one tensor for each convolution of the GRU. Every iteration adds this tensor to that
-        convolution's output.
+        by one tensor for each convolution of the GRU. Each such tensor is the context's
+        contribution to that convolution's output, which is the same in all iterations.
         """
         hidden_state = encoded[:, : self.hidden_size].tanh()
         context = encoded[:, self.hidden_size :].relu()
@@ -139,10 +139,10 @@ class _Upsample(nn.Module):
         self.mask_predictor = model.mask_predictor
 
     def forward(self, hidden_state: HiddenState, flow: CellFlow) -> tuple[Tensor]:
-        """Upsample a flow in cells of 8 x 8 pixels to a flow in pixels, shape (1, h, w, 2).
+        """Upsample RAFT's coarse flow by a factor of 8, to a flow in pixels of shape (1, h, w, 2).
 
-        The large RAFT predicts the upsampling weights from the hidden state. The small RAFT
-        interpolates bilinearly.
+        The large variant of RAFT predicts the upsampling weights from the GRU's `hidden_state`. The
+        small variant interpolates bilinearly.
         """
         mask = None if self.mask_predictor is None else self.mask_predictor(hidden_state).float()
         return (upsample_flow(flow, mask).permute(0, 2, 3, 1),)

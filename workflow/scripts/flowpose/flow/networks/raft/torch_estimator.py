@@ -22,12 +22,12 @@ class TorchEstimator(RaftEstimator):
     Args:
         raft: The RAFT network in evaluation mode, with its number of iterations and its precision.
         threads: The number of CPU threads.
-        encoders: The object that encodes the frames, such as an int8 version. None runs RAFT's own
-            encoders.
+        encoders: A replacement for RAFT's feature and context encoders, such as a version quantised
+            to int8. None uses RAFT's own encoders.
 
     Attributes:
-        modules: RAFT's six sub-networks as plain PyTorch modules, which the conversion to int8
-            needs.
+        modules: RAFT, split into six PyTorch modules. They are exposed so that they can be
+            quantised to int8.
     """
 
     def __init__(self, raft: Network, threads: int = 1, encoders: Encoders | None = None) -> None:
@@ -67,9 +67,10 @@ class TorchEstimator(RaftEstimator):
     def _share_threads(self, area_px: int) -> Iterator[int]:
         """Decide how many image pairs to process in parallel, and yield that number.
 
-        On a CPU, small images (`area_px` pixels each) get one thread per pair, and PyTorch is
-        limited to one thread inside the `with` block. That limit is global, so only one such block
-        may be open at a time. Large images and GPUs process one pair at a time.
+        `area_px` is the pixel count of one image. On a GPU, or for large images, the number is 1.
+        For small images on a CPU, it is the number of threads, and PyTorch is then set to
+        single-threaded inside the `with` block. This setting affects the whole process, so two such
+        blocks must not overlap.
         """
         n_pairs = count_parallel_pairs(self.threads, area_px) if self._device.type == "cpu" else 1
         with ExitStack() as stack:
