@@ -27,4 +27,4 @@ with logged(snakemake):
     if failed := list(filter(None, table["error"])):
         total = format_count(len(table), "video")
         problem = f"{len(failed)} of {total} failed; the first error is: {failed[0]}"
-        check(False, Path(keys.out, "videos.csv"), problem)
+        check(False, Path(keys.out, "videos.csv"), problem, "this table lists all errors")

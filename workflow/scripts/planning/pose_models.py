@@ -105,4 +105,5 @@ def check_models(name: str, estimator: EstimateSettings) -> None:
         where = f"estimators.{name}.{kind}"
         check_user_code(where, keys.model, keys.files)
         if keys.conda:
-            check(Path(keys.conda).is_file(), f"{where}.conda: {keys.conda}", "no such file")
+            hint = "give the path of a conda environment's YAML file"
+            check(Path(keys.conda).is_file(), f"{where}.conda: {keys.conda}", "no such file", hint)

@@ -140,7 +140,8 @@ class VideoPoses(dict[int, Person]):
         temporary file so that none is computed twice. That file is deleted when `stack` is closed.
         """
         source, pairs, index = flows.source, flows.pairs, self.header.index
-        check(pairs and pairs.step > 0, "flows", "the slice is empty, or in reverse order")
+        problem = "the slice is empty, or in reverse order"
+        check(pairs and pairs.step > 0, "flows", problem, "use a forward slice, such as flows[::3]")
         header = source.header.select(range(len(source.header.index))[pairs.start : pairs.stop + 1])
         frames = header.frame_range
         covers = frames[0] <= index[0] and index[-1] < frames[-1] + frames.step

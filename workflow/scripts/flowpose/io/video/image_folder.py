@@ -47,7 +47,7 @@ class ImageFolder:
         entries = frozenset(entry.name for entry in os.scandir(folder))
         self._files = _list_images(Path(folder), entries)
         problem = f"a folder without images ({', '.join(IMAGE_SUFFIXES)}) cannot be read as a video"
-        check(bool(self._files), folder, problem)
+        check(bool(self._files), folder, problem, "give the folder that directly holds the images")
         self.size = rotate_image(_read_image(self._files[0]), rotate).shape[1::-1]
         names = tuple(path.name for path in self._files)
         with Image.open(self._files[0]) as first:

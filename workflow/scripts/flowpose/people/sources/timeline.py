@@ -97,7 +97,7 @@ class Timeline:
         Raises:
             InputError: The file has no detections, or has too many or too few frames for the video.
         """
-        check(len(numbers), source, "the file contains no people")
+        check(len(numbers), source, "the file contains no people", "check the tool's output")
         first, step = (self.frames["first"], self.frames["step"]) if self.frames else (0, 1)
         n_frames = self.header.video.n_frames
         expected, found = len(range(first, n_frames, step)), length or int(numbers.max()) + 1
@@ -190,5 +190,5 @@ def _parse_numbers(names: Sequence[str], source: File) -> Indices:
     check(not unnumbered, source, problem, remedy)
     are_unique = len(set(numbers)) == len(names)
     problem = "several file names end in the same frame number"
-    check(are_unique, source, problem, "are videos mixed up?")
+    check(are_unique, source, problem, "are videos mixed up? Keep only the files of one video")
     return numbers
