@@ -1,4 +1,4 @@
-"""Resample a sequence's ground-truth joints to the processed frames, and save them as HDF5."""
+"""Snakemake script: resample a video's ground-truth joints to the processed frames, as HDF5."""
 
 from dataclasses import replace
 

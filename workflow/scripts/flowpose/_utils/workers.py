@@ -158,7 +158,8 @@ def _serve(pipe: Connection) -> None:
 def _exit_with_parent() -> None:
     """Wait until the parent process ends, and then terminate this worker process.
 
-    Otherwise, the worker of a killed run would go on holding the lock on its video's output folder.
+    This runs in a background thread of each worker. It ensures that no worker stays behind and
+    keeps an output folder locked if the parent process is killed.
     """
     if parent := multiprocessing.parent_process():
         parent.join()

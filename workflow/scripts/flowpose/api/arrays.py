@@ -85,9 +85,9 @@ def parse_frames(frames: ArrayLike, fps: float | None, rotate: int = 0) -> Image
 
     Args:
         frames: RGB images of shape (T, H, W, 3), or grey ones of shape (T, H, W) or (T, H, W, 1).
-            Integers range from 0 to 255. Floats range from 0 to 1, unless any value is above 2, in
-            which case they range from 0 to 255.
-        fps: The frame rate in Hz. None is refused with a message that asks for the rate.
+            Integers range from 0 to 255. Floats are read as 0 to 1, or as 0 to 255 if any value is
+            above 2.
+        fps: The frame rate in Hz. It is required, so None raises an error.
         rotate: The clockwise rotation to apply to each image, in degrees.
 
     Returns:
@@ -130,8 +130,8 @@ def parse_keypoints(keypoints: ArrayLike, skeleton: Skeleton, n_frames: int) -> 
         n_frames: The expected number of frames, T.
 
     Returns:
-        The array "joints_2d" of shape (T, K, 2) and, if confidences were given, the array
-        "confidence" of shape (T, K). These are the names that flowpose's npz format uses.
+        A dictionary with the positions under "joints_2d", shape (T, K, 2). If confidences were
+        given, they are under "confidence", shape (T, K).
 
     Raises:
         InputError: The keypoints are not numbers, or have another shape.

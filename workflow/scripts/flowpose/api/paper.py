@@ -30,8 +30,8 @@ class Cycles(NamedTuple):
 
     Attributes:
         flows: The initial flow, and the flow of the finetuned network after each cycle.
-        poses: The initial pose, and the pose after each cycle. As in the paper, the last of several
-            cycles only finetunes the network, so its pose is that of the cycle before.
+        poses: The initial pose, and the pose after each cycle. If there are two or more cycles, the
+            last one does not optimise the pose, so the last two poses are the same.
         network: The flow network after the last finetuning, as a `torch.nn.Module`.
 
     Examples:
@@ -61,23 +61,23 @@ def bootstrap(
     """Improve a clip's optical flow and 3D pose in turns, with the method of Arko et al. (2022).
 
     Each cycle finetunes the flow network so that its flow on the person agrees with the motion of
-    the pose, and then optimises the pose against the new flow. As in the paper, the last of several
-    cycles leaves out the pose optimisation. This function needs PyTorch. docs/paper.md explains the
-    method.
+    the pose, and then optimises the pose against the new flow. If there are two or more cycles, the
+    last one skips the pose optimisation, as in the published method. This function needs PyTorch.
+    docs/paper.md explains the method.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/own-network.md). The module replaces the keys `model` and `weights` of
-            `flow`. A copy is trained, so your module does not change.
+            their flow (docs/own-network.md). If given, it is used instead of the network that the
+            argument `flow` selects. A copy is trained, so your module does not change.
         cycles: The number of cycles, at least 1.
-        flow: The flow network, and how it is run: "raft" (RAFT with the weights for Sintel),
-            "raft-int8" (quantised, and faster on a CPU), "raft-exact" (run as by the paper's
-            authors), or a dictionary or `FlowSettings` with keys such as `model`, `weights` and
-            `iterations`.
-        finetuning: How the network is trained: "fast" (a short training of a part of the network,
-            feasible on a CPU), "exact" (the authors' recipe), or a dictionary or
+        flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
+            "raft-int8" is a quantised version, which is faster on a CPU. "raft-exact" runs RAFT
+            exactly as Arko et al. did. You can also pass a dictionary or `FlowSettings` with keys
+            such as `model`, `weights` and `iterations`.
+        finetuning: The training settings. "fast" briefly trains a part of the network, which is
+            feasible on a CPU. "exact" trains as Arko et al. did. You can also pass a dictionary or
             `FinetuningSettings` with keys such as `epochs`.
         refinement: The settings of the pose optimisation: "paper" (as published),
             "paper-without-flow" (an ablation without the flow term), or a dictionary or
@@ -141,23 +141,25 @@ def finetune(
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
-        pose: The pose whose motion is drawn into the target: `clip.pose`, or a refined pose.
+        pose: The pose that provides the limbs' motion for the training target: `clip.pose`, or a
+            refined pose.
         network: The network to start from, as a `torch.nn.Module` that takes two images and returns
             their flow (docs/own-network.md). A copy is trained, so your module does not change.
-            With None, the network that `flow` names is loaded.
-        flows: This network's flow for the clip before the training, such as the result of
-            `estimate_flow`. Passing it only saves time. With None, the flow is computed.
-        flow: The flow network, and how it is run: "raft" (RAFT with the weights for Sintel),
-            "raft-int8" (quantised, and faster on a CPU), "raft-exact" (run as by Arko et al.), or a
-            dictionary or `FlowSettings` with keys such as `model`, `weights` and `iterations`.
-        finetuning: How the network is trained: "fast" (a short training of a part of the network,
-            feasible on a CPU), "exact" (the authors' recipe), or a dictionary or
+            With None, the network is chosen by the argument `flow`.
+        flows: The flow fields that the network estimates for the clip before the training, such as
+            the result of `estimate_flow`. If None, they are computed, which takes longer.
+        flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
+            "raft-int8" is a quantised version, which is faster on a CPU. "raft-exact" runs RAFT
+            exactly as Arko et al. did. You can also pass a dictionary or `FlowSettings` with keys
+            such as `model`, `weights` and `iterations`.
+        finetuning: The training settings. "fast" briefly trains a part of the network, which is
+            feasible on a CPU. "exact" trains as Arko et al. did. You can also pass a dictionary or
             `FinetuningSettings` with keys such as `epochs`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
         The finetuned network. To use it later, write its `state_dict()` to a file with
-        `torch.save`, and name that file in the key `weights` of `flow`.
+        `torch.save`, and pass `flow={"weights": path, ...}`.
 
     Raises:
         InputError: A setting is not valid, or the pose is empty or belongs to another clip.
@@ -205,12 +207,13 @@ def estimate_finetuned_flow(
     Args:
         clip: The clip on which the network was finetuned.
         network: The finetuned network, which `finetune` has returned.
-        flows: The clip's flow from before the finetuning: an `OpticalFlow`, or an array of shape
-            (T-1, H, W, 2) in pixels of either the original video or the clip's frames.
-        flow: How the network is run: "raft", "raft-int8", "raft-exact", or a dictionary or
-            `FlowSettings`. Pass the value that you passed to `finetune`.
-        finetuning: How the network was trained: "fast", "exact", or a dictionary or
-            `FinetuningSettings`. Pass the value that you passed to `finetune`.
+        flows: The flow fields that were estimated for the clip before the finetuning: an
+            `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either the original
+            video or the clip's frames.
+        flow: The settings of the flow network: "raft", "raft-int8", "raft-exact", or a dictionary
+            or `FlowSettings`. Pass the value that you passed to `finetune`.
+        finetuning: The training settings: "fast", "exact", or a dictionary or `FinetuningSettings`.
+            Pass the value that you passed to `finetune`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:

@@ -81,19 +81,20 @@ _log = logging.getLogger(__name__)
 
 
 class _Fit(NamedTuple):
-    """Statistics of how well the image content moves together with labelled 2D joints.
+    """Statistics of how well the image content moves together with ground-truth 2D joints.
 
-    Each array has one value for each tested version of the labels, such as projections with
-    different focal lengths. A motion is the displacement of one labelled point between two frames.
+    Several versions of the joints can be tested at once, such as projections with different focal
+    lengths. Each array has one value for each version.
 
     Attributes:
-        n_motions: The number of tested point motions: those that are large enough, and that begin
-            and end inside the image.
-        still: The fraction of these motions during which the image does not change at either end,
-            which means that the label moves over a static background.
-        gain: How much better an image patch matches the later frame at the point's new position
-            than at its old one, on average. The range is from -1 (perfect match at the old
-            position) to 1 (perfect match at the new one).
+        n_motions: The number of tested displacements of a body point between two frames.
+            Displacements that are small or leave the image are not tested.
+        still: The fraction of these displacements for which the image stays unchanged at both the
+            old and the new position. A high value means that the joints move over a static
+            background.
+        gain: The mean score of the displacements, from -1 to 1. For each, the image patch around
+            the point is compared with the later frame. The score is 1 if the patch reappears at the
+            point's new position, and -1 if it stays at the old position.
     """
 
     n_motions: Float[np.ndarray, "candidates"]
@@ -106,17 +107,17 @@ def check_truth(
 ) -> None:
     """Log a warning if ground-truth joints are anatomically implausible or do not match the video.
 
-    The checks look for swapped left and right sides, impossible bone lengths, 3D and 2D labels that
-    disagree, and labels that do not move with the image content. Only the first problem is
-    reported. If there are no 2D labels, the 3D labels are projected with a range of focal lengths,
-    and the best projection is tested.
+    The checks look for swapped left and right sides, impossible bone lengths, 3D and 2D joints that
+    disagree, and joints that do not move with the image content. Only the first problem is
+    reported. If the ground truth is only 3D, it is projected with many focal lengths, and the
+    projection that fits the images best is tested.
 
     Args:
-        truth: The labelled 3D and 2D joints in the T frames selected for processing.
+        truth: The ground-truth 3D and 2D joints in the T frames selected for processing.
         header: The frame rate, the crop and the camera of these frames.
         frames: The T RGB images, each of shape (H, W, 3). If None, the comparison with the images
             is skipped.
-        where: The file and the field that the labels came from, for the warning.
+        where: The file and the field that the ground truth came from, for the warning.
     """
     joints_3d, joints_2d = truth.joints_3d, header.crop.to_video(truth.metro_joints_2d())
     rays = mask_points(joints_3d, joints_3d[..., 2] > 0)
@@ -199,19 +200,21 @@ def _compare_labels(rays: Joints2D, pixels: Joints2D) -> str:
 
 
 def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: Frames) -> str:
-    """Check whether ground-truth joint labels move together with the image content.
+    """Check whether ground-truth 2D joints move together with the image content.
 
-    A problem is reported if the labels lie outside the images, often move over a static background,
+    A problem is reported if the joints lie outside the images, often move over a static background,
     or fit clearly better when shifted in time.
 
     Args:
-        candidates: Alternative 2D projections of the labels, such as with different focal lengths,
-            in pixels of the original video. The one that fits the images best is judged.
+        candidates: One or more versions of the ground-truth joints in pixels of the original video,
+            shape (versions, T, 14, 2). If the focal length is unknown, each version is a projection
+            with another focal length. Only the version that fits the images best is checked.
         header: The frame rate and the crop of the frames.
         frames: The T cropped and scaled RGB images.
 
     Returns:
-        A description of the problem, or "" if there is none or the person moves too little to tell.
+        A description of the problem, or "" if none was found. The result is also "" if the person
+        moves too little for this test.
     """
     step = max(1, round(_INTERVAL_S * header.fps))
     if len(frames) <= step or not is_finite(candidates).any():
@@ -246,21 +249,21 @@ def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: 
 
 
 def _measure_fit(candidates: _Candidates, header: FramesHeader, frames: Frames, step: int) -> _Fit:
-    """Measure how well the image content moves together with labelled 2D joints.
+    """Measure how well the image content moves together with ground-truth 2D joints.
 
     A patch around each joint and bone midpoint is compared with two patches in a later frame: one
-    at the point's new position, and one at its old position. For correct labels, the patch at the
-    new position is the more similar one. Only a sample of the frames is tested.
+    at the point's new position, and one at its old position. If the ground truth is correct, the
+    patch at the new position is the more similar one. Only a sample of the frames is tested.
 
     Args:
-        candidates: Alternative versions of the 2D labels, such as projections with different focal
-            lengths, in pixels of `frames`.
+        candidates: One or more versions of the ground-truth joints, such as projections with
+            different focal lengths, in pixels of `frames`, shape (versions, T, 14, 2).
         header: The metadata of the frames, of which the crop is used.
         frames: The cropped and scaled RGB images.
         step: The number of frames between the two compared images.
 
     Returns:
-        The statistics of the comparison, with one value for each version of the labels.
+        The statistics of the comparison, with one value for each version of the joints.
     """
     heights = np.array([person_height(joints) for joints in candidates])
     sums = np.zeros((3, len(candidates)))

@@ -52,8 +52,9 @@ def convert_to_coco(person: Person) -> CocoKeypoints:
         person: The person's estimated pose over time.
 
     Returns:
-        The keypoints in pixels of the original video, with their confidences and flags. The face
-        keypoints are NaN if the detector provides none.
+        The keypoints in pixels of the original video, with their confidences, and masks that tell
+        which were reliably detected and which were tracked by optical flow. The face keypoints are
+        NaN if the detector provides none.
     """
     header, face = person.header, person.track.face
     if face is None:

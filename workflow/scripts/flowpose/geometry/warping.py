@@ -48,8 +48,8 @@ def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, 
     Each pixel of the result is read from the position to which the flow moves that pixel.
 
     Args:
-        image: The second image, or any array of its size, shape (H, W) or (H, W, c). Its border is
-            replicated.
+        image: The second image, or any array of its size, shape (H, W) or (H, W, c). A position
+            outside the image gets the value of the nearest border pixel.
         flow: The flow from the first image to the second in pixels, shape (H, W, 2).
 
     Returns:

@@ -78,7 +78,8 @@ class WeakCamera:
             function: Takes an array whose first axis is the frames, and returns the new array.
 
         Returns:
-            A camera with the new parameters, crop scales and crop positions.
+            A new camera, made of the function's results for `parameters`, `crop.scale` and
+            `crop.start`.
         """
         crop = SquareCrop(function(self.crop.scale), function(self.crop.start), self.crop.size)
         return WeakCamera(function(self.parameters), crop)

@@ -62,18 +62,19 @@ def refine_pose(
         initial: One person's estimated 3D pose and 2D keypoints in T frames, with the timestamps,
             the optical flow tracked at the keypoints (sparse flow), and the motion of the
             background.
-        settings: The standard deviations that weight the terms of the fit, the 2D-to-3D lifting
-            network to use, and whether to repair and to follow the flow.
+        settings: The standard deviations that weight the terms of the fit, and the 2D-to-3D lifting
+            network that corrects the initial depths. They can also switch off the repair of gross
+            errors, and the flow term.
         height: The person's body height in metres, which scales the joints and the root trajectory.
             If None, the estimate keeps its size.
         error_mm: The typical mean joint position error (MPJPE) of the pose estimator, in mm. The
-            smaller the error, the less the pose changes. None means 110 for a pose that is from
-            MediaPipe or lifted from keypoints, and 60 for any other.
+            smaller the error, the less the pose changes. If None, 110 mm is assumed for a pose from
+            MediaPipe or one lifted from 2D keypoints, and 60 mm for other poses.
         flows: The T-1 dense flow fields, each of shape (H, W, 2), in pixels of the cropped and
             scaled frames. If None, the sparse flow in `initial` is used.
-        fb_errors: T-1 maps of the forward-backward error of `flows`, in the same pixels, at any
-            resolution. The flow counts less where this error is large. If None, the dense flow has
-            its full weight everywhere.
+        fb_errors: T-1 maps of the forward-backward error of `flows`, in pixels of the cropped and
+            scaled frames. The maps may have a lower resolution than the flow. The flow counts less
+            where this error is large. If None, the dense flow has its full weight everywhere.
         progress: Wraps the solver's loop over windows of frames to show progress, like `tqdm`.
 
     Returns:
@@ -139,17 +140,18 @@ def refine_pose(
 
 
 def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: float) -> PoseSettings:
-    """Adapt to the pose estimator's accuracy how far the refinement may deviate from its pose.
+    """Loosen or tighten the refinement's pose prior according to the pose estimator's error.
 
-    Two standard deviations are scaled. `sigma_prior_m`, for the displacement of the joints, is
-    proportional to the estimator's error. `sigma_rotation_deg`, for the tilt of the whole pose, is
-    proportional to the cube of the error.
+    The less accurate the estimator, the further the refined pose may deviate from the estimate. Two
+    standard deviations of the prior are scaled:
+
+    * `sigma_prior_m`, for the joint positions, by `error_mm / default_error_mm`.
+    * `sigma_rotation_deg`, for the tilt of the whole pose, by `(error_mm / 60) ** 3`.
 
     Args:
         settings: The settings as the user has given them.
-        error_mm: The typical mean joint position error of the estimator.
-        default_error_mm: The error at which `sigma_prior_m` stays unchanged. For
-            `sigma_rotation_deg`, that error is always 60 mm.
+        error_mm: The typical mean joint position error of the estimator, in mm.
+        default_error_mm: The estimator error that the unscaled `sigma_prior_m` is meant for, in mm.
 
     Returns:
         A copy of the settings with the scaled `sigma_prior_m` and `sigma_rotation_deg`.
@@ -160,10 +162,10 @@ def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: flo
 
 
 def _round(initial: InitialEstimate) -> InitialEstimate:
-    """Quantise the joint positions and their flow as float32, and shift the time to start at 0.
+    """Round the joint positions and their optical flow, and store them as float32 to save memory.
 
-    The rounding steps, about 0.015 mm and 0.008 px, are far below the errors of any estimate.
-    Single precision halves the memory that a long video needs.
+    3D positions are rounded to about 0.015 mm, and 2D positions to about 0.008 px. That is far
+    below the error of any estimate. The timestamps are also shifted to start at zero.
     """
     keypoints, flow = initial.keypoints, initial.joint_flow
     return replace(
@@ -207,8 +209,9 @@ def _build_pose(
     """Build the refined `Pose` from the joints and the root translation that the solver has found.
 
     The result is a copy of `estimate` with the new 3D joints (in metres) and their 2D projection.
-    Its field `residual` is the reprojection error of each joint against `keypoints`, converted to
-    metres at the person's depth. The joints keep the dtype of `estimate`.
+    Its field `residual` is the distance of each projected joint from its detected position in
+    `keypoints`. This distance is converted from pixels to metres using the person's distance from
+    the camera. The joints keep the dtype of `estimate`.
     """
     pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root.copy(), camera)
     joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)

@@ -40,7 +40,8 @@ def choose_person_crop(
     """Choose a crop that contains a person: a fixed box, or a box that follows them over time.
 
     A person who walks far would be small in a fixed box once that box is scaled down to `max_side`.
-    The crop follows the person if that shows them at least 1.25 times as large.
+    So a moving box is chosen if the person appears at least 1.25 times as large in it as in the
+    fixed box.
 
     Args:
         person: The 2D keypoints of one person.
@@ -155,9 +156,9 @@ def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np
     Args:
         required: The smallest width and height that contain the person at n successive times, in
             px, shape (n, 2).
-        max_side: The longer side of the output frames in px. Smaller boxes are enlarged to this
-            size, to avoid upsampling. But no box becomes wider or higher than the maxima of
-            `required`.
+        max_side: The longer side of the output frames in px. A smaller box would have to be
+            upsampled, so it is enlarged to this size. The enlargement stops at the largest width
+            and height in `required`.
 
     Returns:
         The new widths and heights in px, shape (n, 2).

@@ -1,9 +1,12 @@
-"""Convert one person's detections into arrays with one entry for each processed frame.
+"""Convert one person's detections into arrays with one entry for each processed video frame.
 
-The input is a `People` table. It covers only the frames in which the person was found, and has the
-pose estimator's own joints, in px of the original video. The outputs cover every frame that is
-selected for processing, and have flowpose's standard joints, in px of the cropped and scaled
-frames.
+The input is a `People` table, with a row for each frame in which the person was detected. The
+conversion does three things:
+
+* It adds the frames in which the person was not detected.
+* It maps the pose estimator's joints to flowpose's standard skeleton.
+* It converts 2D positions from pixels of the original video to pixels of the cropped and scaled
+  frames.
 """
 
 import logging
@@ -62,17 +65,17 @@ def check_any_frame(people: People, header: FramesHeader) -> None:
 def select_keypoints(person: People, header: FramesHeader) -> Keypoints:
     """Extract one person's 2D keypoints of the body and the feet for each processed frame.
 
-    Some detectors report a joint that is outside the image at the image's edge. For these
-    (`person.clamped_to_image`), keypoints near the edge get the confidence 0. The detector's
-    original values are kept in the result's `raw_confidence`.
+    Some detectors place a joint at the image's edge when it is really outside the image. If
+    `person.clamped_to_image` marks such a detector, keypoints near the edge get the confidence 0.
+    The original confidences are kept in the result's `raw_confidence`.
 
     Args:
         person: A table of one person's detections, with at most one for each frame.
         header: The numbers and the crop of the T video frames that are processed.
 
     Returns:
-        The 14 METRO_14 keypoints, and the feet if any were detected, in px of the cropped and
-        scaled frames.
+        The 14 body keypoints (skeleton `METRO_14`), and the feet if any were detected, in px of the
+        cropped and scaled frames.
     """
     points, raw = select_points(person, header, WITH_FEET, person.confidence)
     inside = np.where(_is_at_edge(person), 0, person.confidence)
@@ -92,11 +95,12 @@ def select_points(
         person: The person's n detections, one per frame, each with K joints.
         header: The numbers and the crop of the T video frames that are processed.
         skeleton: The skeleton to convert to, with J joints.
-        scores: The confidence of each of the person's joints, shape (n, K).
+        scores: The confidence of each of the person's joints, shape (n, K). It is used instead of
+            `person.confidence`.
 
     Returns:
-        The joints in px of the cropped and scaled frames, shape (T, J, 2), and their scores, shape
-        (T, J). Frames in which none of these joints is detected have NaN and the score 0.
+        The joints in px of the cropped and scaled frames, shape (T, J, 2), and their confidences,
+        shape (T, J). In frames without a detection, the joints are NaN and the confidences are 0.
     """
     converted = convert_confidence(scores, person.skeleton, skeleton)
     rows = np.isin(person.frames, header.index) & converted.any(1)
@@ -109,7 +113,7 @@ def select_points(
 
 
 def select_pose_rows(poses: People, header: FramesHeader) -> People:
-    """Keep only those of a person's 3D poses that are in a processed frame and are not empty.
+    """Remove a person's 3D poses that are empty, or whose frames are not selected for processing.
 
     A pose is empty if it has none of the 14 main joints (the skeleton METRO_14) in 3D. If the
     estimator also gives 2D joints, a pose with none of the 14 joints in 2D counts as empty, too.
@@ -135,7 +139,8 @@ def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, Fram
     joints all lie on one point is treated as missing.
 
     Args:
-        poses: A table of one person's poses, only in processed frames (see `select_pose_rows`).
+        poses: A table of one person's estimated poses, with one row per frame. It must contain only
+            frames that are in `header`.
         header: The numbers and times of the T video frames that are processed.
 
     Returns:
@@ -164,16 +169,18 @@ def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, Fram
 def resample_projection(
     poses: People, header: FramesHeader, joints_3d: Joints3D
 ) -> tuple[Joints2D | None, WeakCamera | None]:
-    """Get the image positions of a 3D pose's joints, as given by the tool that estimated the pose.
+    """Get the 2D joints that belong to an estimated 3D pose, for each processed video frame.
 
-    If the tool provides a weak-perspective camera, as METRO does, `joints_3d` is projected with it.
-    Otherwise, the 2D joints that the tool has stored are used. Frames without a pose are
-    interpolated.
+    If the pose estimator predicts a weak-perspective camera, as METRO does, `joints_3d` is
+    projected with that camera. If it does not, the estimator's own 2D joints are used. Frames
+    without an estimate are filled by linear interpolation.
 
     Args:
-        poses: A table of one person's poses, only in processed frames (see `select_pose_rows`).
+        poses: A table of one person's estimated poses, with one row per frame. It must contain only
+            frames that are in `header`.
         header: The numbers, times and crop of the T video frames that are processed.
-        joints_3d: The interpolated METRO_14 joints of these poses, m, shape (T, 14, 3).
+        joints_3d: The 3D joints of these poses in all T frames, from `resample_joints`, in m, shape
+            (T, 14, 3).
 
     Returns:
         The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2), and the
@@ -195,8 +202,9 @@ def _is_at_edge(person: People) -> Bool[np.ndarray, "n K"]:
     """Find the keypoints that a detector may have pushed to the edge of the image.
 
     A heatmap detector cannot place a joint outside the image, so it places it at the edge. A
-    keypoint counts if it is within 3 % of the person's size of an edge, on either side of it. For a
-    source that is not `clamped_to_image`, no keypoint counts.
+    keypoint is flagged if its distance from an edge is below 3 % of the person's size. If
+    `person.clamped_to_image` is false, the detector does not have this problem, and nothing is
+    flagged.
     """
     points, size = person.keypoints, person.header.video.size
     has_points = is_finite(points).any(1)

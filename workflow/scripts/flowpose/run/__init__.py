@@ -1,8 +1,8 @@
 """The implementation of the command `flowpose`, which writes the poses and flows of videos.
 
-A repeated run reuses each result whose inputs are unchanged, and deletes the outdated ones. In this
-package, a *clip* is one video of a data set, and a *result* is a named group of files, such as
-"tracks.h5" or "bvh".
+When the command is run again, it reuses the output files whose inputs are unchanged, and deletes
+the outdated ones. In this package, a *clip* is one video of a data set. A *result* is an output
+file or a group of them, such as tracks.h5 or the BVH files.
 
 For one video, `video.py` takes these steps:
 
@@ -11,7 +11,7 @@ For one video, `video.py` takes these steps:
 3. Choice: draw all people with their IDs (people.png), and choose whose pose to compute.
 4. Models: run the user's own pose models, if there are any (model.h5).
 5. Poses: refine each pose, and write the pose files (people/1/ and so on).
-6. Flow: estimate the optical flow, and write the web page and the flow files.
+6. Flow: estimate the optical flow, and write the HTML report and the flow files.
 
 The modules for one video, in the order in which a run needs them:
 
@@ -22,7 +22,7 @@ The modules for one video, in the order in which a run needs them:
 
 The modules for a data set:
 
-* `clip_collection`: lists the clips with their labels, and tells which are finished.
+* `clip_collection`: lists the clips with their annotations, and tells which are already processed.
 * `videos`: `extract_videos`, which processes the unfinished clips in worker processes.
 * `lists`: writes videos.csv and the files for MMAction2 at the end.
 """

@@ -95,9 +95,8 @@ def measure_colour_change(
 ) -> float:
     """Measure how much the colours of a tracked person's clothes change between two periods.
 
-    A large change is a sign of an identity switch. The scatter within each period is subtracted,
-    because the colours of one person can vary widely, for example while a dancer turns and the
-    estimated pose misses her thin limbs.
+    A large change suggests that the track has switched to another person. The measured colours of
+    one person also fluctuate from frame to frame, so this scatter is subtracted from the change.
 
     Args:
         before: The CIELAB colours of four body parts in the frames of the first period, shape (n,

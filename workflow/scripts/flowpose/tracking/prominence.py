@@ -75,9 +75,9 @@ def measure_travel(
 ) -> Values:
     """Measure how fast a whole person moves relative to the background.
 
-    This finds people who move although their limbs are still, as in a wheelchair or on skis. A
-    spectator whom a camera pan sweeps through the image gets 0, but a rider whom the camera keeps
-    in the middle does not. The result is also 0 where the background's motion is unknown.
+    This detects people who move although their limbs are still, as in a wheelchair or on skis. The
+    camera's motion is subtracted. So a standing spectator has the speed 0 even while the camera
+    pans, and a skier has a high speed even if the camera follows them.
 
     Args:
         steps: The displacement of each joint from each of a track's n frames to the next, px, shape
@@ -87,9 +87,9 @@ def measure_travel(
         camera: The homographies of the background from frame to frame.
 
     Returns:
-        Half of the speed in box sizes (the box's longer side) per second, shape (n,). The halving
-        makes it comparable with the limbs' motion from `measure_motion`. Speeds of up to 0.2 box
-        sizes per second give 0.
+        A motion score for each frame, shape (n,). It is half of the speed in box sizes (the box's
+        longer side) per second, which puts it on the same scale as `measure_motion`. The score is 0
+        for speeds of up to 0.2 box sizes per second, and where the background's motion is unknown.
     """
     centres, elapsed_s = box_centre(boxes)[:-1, None], np.diff(time)[:, None]
     into = np.searchsorted(camera.time, time[:-1], "right").clip(1, len(camera.time) - 1)
@@ -113,7 +113,8 @@ def measure_velocity(
         time: The timestamps of the frames, s, shape (n,).
 
     Returns:
-        Velocities in px/s, shape (n, K, 2). They fall to 0 over the last 0.3 s of the sequence.
+        Velocities in px/s, shape (n, K, 2). The points are assumed to stand still after the last
+        frame, so the velocities fall to 0 during the last 0.3 s.
     """
     later = np.searchsorted(time, time + _MOTION_S).clip(max=len(time) - 1)
     elapsed_s = np.maximum(time[later] - time, _MOTION_S)[:, None, None]
@@ -127,12 +128,14 @@ def measure_prominence(
 
     Args:
         boxes: The person's bounding boxes, px, shape (..., 4).
-        motion: The person's motion in box sizes per second, as from `measure_motion`, shape (...).
+        motion: The person's motion from `measure_motion`, shape (...). The unit is box sizes (the
+            box's longer side) per second.
         image_size: The width and height of the image, px.
 
     Returns:
-        The longer side of each box in px, shape (...). It is reduced by a factor of up to 4 near
-        the left or right edge of the image, and again by up to 4 if the person does not move.
+        A score for each box, shape (...); higher means more likely. The score is the box's longer
+        side in px, multiplied by two weights from 0.25 to 1. One weight is low near the left and
+        right edges of the image. The other is low if the person hardly moves.
     """
     offset = np.abs(2 * box_centre(boxes)[..., 0] / image_size[0] - 1)
     is_central = np.interp(offset, _OFFSETS, [1, _MIN_WEIGHT])

@@ -9,9 +9,10 @@ slow detector therefore runs only a few times per second. In each frame, `Tracke
 4. runs the network again on the track's box if the pose fits badly or belongs to someone else,
 5. and starts tracks for new people, found by the detector or in a moving image region.
 
-Each pose has a confidence score (scores.py). Tracks with high scores are called "sure", and are
-processed first. Before the detector searches for new people, only the sure ones are masked out of
-the image. So a false positive cannot hide a real person.
+Each pose has a confidence score (scores.py). The code calls tracks with high scores "sure", and
+processes them first. Before the detector searches for new people, the people of the sure tracks are
+masked out of the image. Low-confidence tracks are not masked out, because they may be false
+positives that cover a real person.
 """
 
 from collections.abc import Iterator
@@ -176,8 +177,8 @@ class Tracker:
     def _move_tracks(self, pyramid: Pyramid, elapsed_s: float) -> None:
         """Move every track from the previous frame to the current one by optical flow.
 
-        The method also updates `self._main`, the most prominent person among the high-confidence
-        tracks. Other people count as small or large relative to that person.
+        Afterwards, the video's main subject (`self._main`) is chosen anew. It is the
+        high-confidence track that ranks highest by size, closeness to the image centre, and motion.
         """
         size = self._search.image.shape[1], self._search.image.shape[0]
         for track in self._tracks.values():
@@ -191,8 +192,9 @@ class Tracker:
 
         Returns:
             The displacements in px, shape (14, 2). A joint is NaN if it fails the forward-backward
-            check, or if it may be occluded by the most prominent person. All joints are NaN if the
-            person was not found in the previous frame.
+            check, or if it may be occluded. A joint counts as occluded if it belongs to a small
+            person and lies in the bounding box of the video's main subject. All joints are NaN if
+            the person was not found in the previous frame.
         """
         joints, size = track.pose.main_joints, float(box_size(track.box))
         if not track.is_seen:
@@ -346,9 +348,10 @@ class Tracker:
     def _is_worth_tracking(self, box: BoundingBox) -> bool:
         """Decide whether to start a track for a detected person, or to ignore them to save time.
 
-        A person is always tracked if they have at least 80 % of the size of the most prominent
-        person. Smaller people are ignored once there are 16 high-confidence tracks. They may also
-        be ignored once three small people who hardly move, such as an audience, are being tracked.
+        Only small people can be ignored: those below 80 % of the size of the video's main subject.
+        They are ignored if there are already 16 high-confidence tracks. They may also be ignored if
+        the video seems to show an audience, which means that at least three tracked people are
+        small and hardly move.
         """
         tracks = [track for track in self._tracks.values() if track.is_sure]
         main = self._main
@@ -360,8 +363,9 @@ class Tracker:
     def _start_from_box(self, box: BoundingBox) -> None:
         """Start a track for a newly detected box, if the pose network finds somebody in it.
 
-        The box comes from the user's own person detector. The pose must fit the box. This test is
-        stricter if the box is clearly smaller than the most prominent person.
+        The box comes from the user's own person detector. The track is started only if the
+        estimated pose fits the box. If the box is clearly smaller than the video's main subject,
+        the pose's own bounding box must also overlap it with an IoU above 0.4.
         """
         is_large = not self._is_small(box_size(box))
         poses = self._observe_box(box, may_rotate=is_large)
@@ -408,12 +412,12 @@ class Tracker:
 
         The first of these cases that applies is used:
 
-        1. The person already has a pose in this frame. The new pose replaces the old one if its
-           score is clearly higher, and is discarded if not.
-        2. The pose lies on another person's body. It is discarded, unless it has a high confidence
-           and the other person's track does not.
-        3. The pose is near a track that has lost its person. It continues that track.
-        4. The pose starts a new track.
+        1. The pose shows a person who already has a pose in this frame. The new pose replaces the
+           old one only if its confidence is clearly higher.
+        2. The pose lies on the body of another tracked person. It is discarded as a false
+           detection. An exception is made for a high-confidence pose on a low-confidence track.
+        3. The pose is near a track whose person has disappeared. The pose continues that track.
+        4. In all other cases, the pose starts a new track.
         """
         for i, known in self._search.people.items():
             is_covered = is_on_body(pose.main_joints, known.main_joints)

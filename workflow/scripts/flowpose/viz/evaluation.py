@@ -1,7 +1,7 @@
-"""The ground truth and the per-frame errors that are shown with the results of a video.
+"""Prepare a video's ground truth and per-frame errors for display next to the estimated pose.
 
-They appear on the web page of results and in the video with the drawn skeletons. Only the Snakemake
-workflow computes them; the command `flowpose` does not.
+They are shown on the video's HTML report, and in the rendered video with the skeleton overlay. This
+module is used only when flowpose runs as a Snakemake workflow.
 """
 
 from collections.abc import Iterator, Sequence
@@ -45,8 +45,9 @@ class Evaluation:
         truth: The ground-truth joints; NaN where they are unknown.
         scores: The metric values of the initial pose, followed by those of the refined pose. There
             is only one entry if the pose was not refined.
-        repairs: The errors in its input that the pose refinement has corrected, such as left/right
-            swaps and outlier keypoints. None if the refinement does not look for such errors.
+        repairs: The corrections that were made to the keypoints and the initial pose before the
+            refinement, such as undoing left/right swaps. None if the method makes no such
+            corrections.
     """
 
     truth: GroundTruth
@@ -57,8 +58,9 @@ class Evaluation:
         """Compute the joint angles of the ground truth, to plot beside the estimated ones.
 
         Args:
-            person: The estimated person, who provides the vertical direction and the camera's
-                rotation. So the true and the estimated angles refer to the same vertical.
+            person: The estimated pose of the same person. Its vertical direction and camera
+                rotation are applied to the ground truth, so that the true and the estimated angles
+                are comparable.
 
         Returns:
             The angles in degrees, each of shape (T,), by names such as "left knee flexion". Jumps
@@ -126,10 +128,11 @@ def read_evaluation(pose: File, truth: File, scores: Sequence[File]) -> Evaluati
     """Read the ground truth and the errors of a method in one video from their HDF5 files.
 
     Args:
-        pose: The file of the method's final pose, which records the repairs of its inputs.
+        pose: The file of the method's final pose, from which only the list of corrections (such as
+            left/right swaps) is used.
         truth: The file of the ground-truth joints.
-        scores: The score files of the initial estimate and of the method, in this order. Both may
-            be the same file.
+        scores: The two files with the metric values of the initial estimate and of the method, in
+            this order. If the method does not refine the pose, pass the same file twice.
 
     Returns:
         The data for the error charts and the ground-truth curves of the video's web page.

@@ -64,16 +64,14 @@ def find_seen_angles(seen: JointMask) -> dict[str, FrameMask]:
 def find_peaks(angle: Angle, uncertain: FrameMask) -> list[Peak]:
     """Find the prominent local maxima of a joint angle over time.
 
-    The angle must rise to a peak and fall again by at least half of its range of motion. The rise
-    and the fall must also be at least 20 degrees, or 40 degrees where the angle is uncertain. For
-    example, a knee that bends from 10 to 90 degrees and straightens again has one peak. A knee that
-    stays bent has none.
-
-    Unlike `scipy.signal.find_peaks`, this search gives one peak for two maxima of the same height
-    with a small dip between them.
+    A maximum counts as a peak if the angle rises to it and then falls again, each time by a minimum
+    amount. That amount is half of the angle's range over the whole curve, but at least 20 degrees.
+    In frames that are marked as `uncertain`, it is at least 40 degrees. For example, a knee that
+    bends from 10 to 90 degrees and straightens again has one peak.
 
     Args:
-        angle: The angle in degrees, shape (T,). NaN marks a gap, which no rise or fall may span.
+        angle: The angle in degrees, shape (T,). NaN marks a gap. The stretches between gaps are
+            searched separately.
         uncertain: The mask of the frames in which the angle has a large expected error, shape (T,).
 
     Returns:

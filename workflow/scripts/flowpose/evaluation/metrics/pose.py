@@ -1,8 +1,11 @@
 """Metrics of an estimated human pose, with and without ground truth.
 
-`mpjpe`, `pa_mpjpe` and `n_mpjpe` work on plain arrays. The columns of the result tables are the
-private functions that `POSE_METRICS.define` registers: each takes a `PoseCase`, and its docstring
-is its definition in docs/results.md. `score_pose` computes all of them for one video.
+`mpjpe`, `pa_mpjpe` and `n_mpjpe` compute the standard 3D errors from arrays of joints. `score_pose`
+computes all pose metrics for one video.
+
+To add a metric, write a function that takes a `PoseCase` (the estimated and the true joints), and
+decorate it with `POSE_METRICS.define`. The function's docstring is copied to docs/results.md as the
+metric's definition.
 """
 
 from dataclasses import dataclass
@@ -363,8 +366,9 @@ def score_pose(
             the 2D joints, so that errors are in pixels of the original video.
 
     Returns:
-        The values of each metric, mostly per frame and joint, and masks of the frames that were
-        scored, interpolated or repaired.
+        The values of each metric, mostly per frame and joint, and per-frame masks. The masks tell
+        where the 3D pose was scored, where it was interpolated, and where swapped or outlier
+        keypoints were corrected.
 
     Raises:
         InputError: `pose` lacks joints that `initial` has. Or the ground truth has another number

@@ -57,7 +57,8 @@ class TextTable:
     """A result table whose cells are already text, ready to be written as Markdown or LaTeX.
 
     Attributes:
-        kind: A short identifier, such as "means". It ends the table's LaTeX label.
+        kind: A short identifier, such as "means". It is the last part of the LaTeX label, as in
+            "tab:h36m-means".
         title: The section heading above the table in Markdown.
         texts: The left-aligned columns that name each row.
         numbers: The right-aligned columns with the formatted values.
@@ -77,9 +78,9 @@ class TextTable:
     def cells(self) -> pd.DataFrame:
         """The table's numeric columns, as a DataFrame of formatted strings.
 
-        If the means in the table cover different numbers of videos, labels such as "n = 5" are
-        added. The columns have a MultiIndex with one level per line of the heading, such as title
-        and unit.
+        If the means in the table cover different numbers of videos, the headings and cells state
+        these numbers, as in "n = 5". The columns have a MultiIndex with one level per line of the
+        heading, such as title and unit.
         """
         return pd.DataFrame(state_counts(self.numbers))
 
@@ -113,12 +114,15 @@ class TextTable:
 def write_text_tables(
     study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File, latex: File
 ) -> None:
-    """Write the methods' mean errors and paired differences as Markdown and LaTeX tables.
+    """Write an experiment's result tables as Markdown and LaTeX.
+
+    One table has each method's mean errors. Another has the paired differences: a method's errors
+    minus those of the method that it is compared with, on the same videos.
 
     Args:
-        study: The methods and sequences of the experiment.
-        means: The mean of each metric for each method and sequence, from `read_means`.
-        summary: Each method's statistics over the sequences, from `build_summary`.
+        study: The description of the experiment, with its methods and videos.
+        means: The mean of each metric for each method and video, from `read_means`.
+        summary: Each method's statistics over the videos, from `build_summary`.
         markdown: The Markdown file to write, usually table.md.
         latex: The LaTeX file to write, usually table.tex.
     """
@@ -134,16 +138,17 @@ def write_main_table(
 ) -> None:
     """Write a short Markdown table of the methods' mean errors, to print at the end of a run.
 
-    To keep the table short, ablations are left out. An ablation is a method that is compared with
-    another method rather than with the unrefined input. There are two exceptions:
+    To keep the table short, ablations are left out. A method counts as an ablation if the
+    experiment compares it with another method, and not with the initial estimate. If at least half
+    of the methods are ablations, nothing is left out.
 
-    * If at least half of the methods are ablations, all of them are shown.
-    * An ablation with zero finetuning steps is always shown, as the reference for a finetuned flow.
+    A method with `finetuning.max_steps: 0` is always shown, because the effect of finetuning the
+    flow network is measured against it.
 
     Args:
-        study: The methods and sequences of the experiment.
-        means: The mean of each metric for each method and sequence, from `read_means`.
-        summary: Each method's statistics over the sequences, from `build_summary`.
+        study: The description of the experiment, with its methods and videos.
+        means: The mean of each metric for each method and video, from `read_means`.
+        summary: Each method's statistics over the videos, from `build_summary`.
         markdown: The file to write, usually main_table.md.
     """
     methods = {row.name for row in study.compared}
@@ -163,9 +168,11 @@ def _tabulate_means(
 ) -> list[TextTable]:
     """Build the table of the methods' mean errors, with its caption, and return it in a list.
 
-    If `metrics` includes `epe_reference`, the list has a second table. That metric is the flow's
-    end-point error as the original implementation of the method computes it. Like that
-    implementation, the second table averages over all frames instead of over videos.
+    The errors are averaged within each video, and then over the videos.
+
+    If `metrics` includes `epe_reference` (the flow's end-point error as defined in the code of Arko
+    et al., 2022), the list has a second table for comparison with their results. In that table, the
+    errors are averaged over the frames of all videos at once.
     """
     texts = _name_rows(study, [study.methods[name] for name in summary["method"]])
     if len(set(summary["precision"]) - {""}) > 1:
@@ -198,11 +205,12 @@ def write_tables(
 ) -> None:
     """Write formatted result tables to a Markdown file and to a LaTeX file.
 
-    Both files get a prominent notice if sequences are missing, or if an input file does not match
-    its video.
+    Both files get a warning if some videos of the experiment have no results. They also get one if
+    an input file, such as the ground truth, does not match its video.
 
     Args:
-        study: The experiment, which provides the dataset's name and these notices.
+        study: The description of the experiment, with the data set's name and the content of these
+            warnings.
         tables: The tables, in the order in which they appear.
         markdown: The Markdown file to write.
         latex: The LaTeX file to write, with one `table*` environment for each table.
@@ -325,7 +333,11 @@ def _format_difference(
 def _describe_frames(
     study: StudyDescription, means: pd.DataFrame, columns: Sequence[Column]
 ) -> Iterator[str]:
-    """Yield the caption sentences that say which sequences and frames the means cover."""
+    """Yield sentences for a table's caption that say how many videos and frames were evaluated.
+
+    Further sentences count the frames without a usable pose estimate, and list the videos that were
+    left out or in which nobody was found.
+    """
     totals = means[["n_frames", "n_scored", "n_interpolated"]].groupby("method").sum()
     n_frames, n_shown = totals["n_frames"].max(), len(means.index.unique("sequence"))
     frames = format_count(n_frames, "frame")
@@ -349,9 +361,10 @@ def _describe_frames(
 def _explain_cycles(summary: pd.DataFrame) -> Iterator[str]:
     """Yield a sentence for a table's caption that explains why two rows have equal pose errors.
 
-    The algorithm "paper" alternates between finetuning the flow and refining the pose, in cycles.
-    Runs with one and with two cycles both refine the pose only once, so their poses are the same.
-    Nothing is yielded unless the table has both runs.
+    The method of Arko et al. (2022) runs in cycles. Its first cycle finetunes the flow network and
+    refines the pose. If the second cycle is the last, it only finetunes the network. So the results
+    after one and after two cycles have the same pose errors. The sentence is yielded only if
+    `summary` has both results.
     """
     rows = summary[(summary["algorithm"] == "paper") & summary["cycles"].isin([1, 2])]
     alike = rows.groupby([part for part in PARTS if part != "cycles"], dropna=False)

@@ -1,7 +1,8 @@
-"""Compute the initial 3D pose for the refinement, which also serves as the refinement's prior.
+"""Compute the 3D pose from which the least-squares pose refinement starts.
 
-`initialise_pose` corrects the depth of an estimated pose with a 2D-to-3D lifting network, rotates
-the pose into the camera's axes, and scales it to the person's height.
+The refinement also uses this pose as its prior, and penalises deviations from it. `initialise_pose`
+takes a pose estimator's output, corrects the joints' depths with a 2D-to-3D lifting network,
+rotates the pose into the camera's axes, and scales it to the person's height.
 """
 
 import numpy as np
@@ -43,9 +44,11 @@ def initialise_pose(
 
     The steps are:
 
-    1. Correct the depth with the lifting network, which predicts 3D joints from 2D keypoints. A
-       pose from MediaPipe or from 2D keypoints alone gets the full correction, and constant bone
-       lengths. A pose from another tool gets only a fraction of it, which grows with `error_mm`.
+    1. Correct the joints' depths with a lifting network, which predicts 3D joints from 2D
+       keypoints. A pose from MediaPipe is replaced by the network's prediction, and its bone
+       lengths are made constant. The same is done if there are only 2D keypoints. A pose from any
+       other estimator is moved only part of the way to the prediction: the larger `error_mm`, the
+       further.
     2. If the pose was estimated in a crop around the person, rotate it into the real camera's axes.
     3. Scale the pose to the person's height.
     4. Fit the root translation to the 2D keypoints.
@@ -56,8 +59,8 @@ def initialise_pose(
         observations: The 2D keypoints with their confidence, and the times of the frames.
         camera: The intrinsics of each frame.
         height: The person's body height in metres. If None, the estimate keeps its size.
-        network: Whether to use the lifting network, or the path of other weights for it. A pose
-            from keypoints alone is lifted even if this is false.
+        network: True to use the lifting network with its built-in weights, or the path of a file
+            with other weights. False skips the network, unless there are only 2D keypoints.
         error_mm: The typical mean joint position error (MPJPE) of the pose estimator, in mm.
 
     Returns:
@@ -100,14 +103,15 @@ def initialise_pose(
 def _compute_correction(
     joints: Joints3D, root: Vectors, camera: PinholeCamera, time: Times, weights_file: File
 ) -> Joints3D:
-    """Compute a correction of another tool's 3D joints with flowpose's 2D-to-3D lifting network.
+    """Compute a correction of estimated 3D joints with flowpose's 2D-to-3D lifting network.
 
     The joints are projected into the image, and the network lifts them back to 3D. The lifted pose
     is rotated and scaled to match the original pose, and the correction is the difference between
     the two. So it changes the posture, but not the body's orientation or size.
 
     Args:
-        joints: The tool's joints relative to the root, in metres, shape (T, 14, 3).
+        joints: The joints from an external pose estimator, relative to the root, in metres, shape
+            (T, 14, 3).
         root: The root translation in camera coordinates, in metres, shape (T, 3).
         camera: The intrinsics of each frame.
         time: The time of each frame in seconds, shape (T,).
@@ -162,9 +166,10 @@ def compute_height_scale(joints: Joints3D, height: float) -> float:
 def equalise_bone_lengths(joints: Joints3D, estimated: FrameMask) -> Joints3D:
     """Make the limb lengths and the widths of hips and shoulders constant over a pose sequence.
 
-    Estimators make people smaller when they sit, which the refinement would take for a change of
-    distance. Each bone keeps its direction, and gets its median length over the frames and over
-    both sides of the body. Neck and head do not move.
+    Pose estimators tend to shrink a person who sits down. The later fit to the 2D keypoints would
+    misread this as a change in the distance from the camera. To prevent that, each bone is set to
+    its median length, and keeps its direction. The median is taken over the frames and over both
+    sides of the body. Neck and head do not move.
 
     Args:
         joints: The 3D joints in metres, shape (T, 14, 3).

@@ -1,4 +1,4 @@
-"""Read frames.h5, which holds the cropped and scaled frames of a sequence, and their metadata.
+"""Read frames.h5, which holds the cropped and scaled frames of a video, and their metadata.
 
 The metadata is called the header. It consists of the frame numbers, the timestamps, the crop and
 scale, and the properties of the original video. Other result files, such as pose_0.h5, contain a
@@ -19,7 +19,7 @@ from flowpose.io.storage import hdf5
 
 
 def add_header(h5: h5py.Group, header: FramesHeader) -> None:
-    """Store the frame numbers, timestamps, crop and video properties of a sequence in an HDF5 file.
+    """Store the frame numbers, timestamps, crop and video properties in an HDF5 file.
 
     Args:
         h5: An HDF5 file or group that is open for writing.
@@ -53,7 +53,7 @@ def add_header(h5: h5py.Group, header: FramesHeader) -> None:
 
 
 def read_header(path: File) -> FramesHeader:
-    """Read a sequence's frame numbers, timestamps, crop and video properties from an HDF5 file.
+    """Read a video's frame numbers, timestamps, crop and other properties from an HDF5 file.
 
     Args:
         path: The file frames.h5, or another result file with a copy of this metadata, such as
@@ -76,7 +76,7 @@ def read_header(path: File) -> FramesHeader:
 
 @contextmanager
 def open_frames(path: File) -> Iterator[Frames]:
-    """Open the stored frames of a sequence in a `with` block, to load one frame at a time.
+    """Open a video's frames in an HDF5 file, in a `with` block, to load one at a time.
 
     Args:
         path: The file frames.h5, which holds the frames either as arrays or as JPEG images.

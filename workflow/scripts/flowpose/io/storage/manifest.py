@@ -35,28 +35,31 @@ def write_manifest(manifest: Path, files: Iterable[Path]) -> None:
 
 
 def locate_source(manifest: Path) -> Path:
-    """Return the path of the hidden JSON file that records where a download came from.
+    """Return the path of the hidden JSON file that stores the source (URL) of downloaded files.
 
     Args:
-        manifest: The checksum file in the download's folder.
+        manifest: The checksum file that lists the downloaded files. It lies in the download folder.
 
     Returns:
-        The path `.<folder name>.source.json` next to that folder. The file need not exist.
+        A path next to the download folder, such as "data/.raft.source.json" for the folder
+        "data/raft". The file need not exist.
     """
     # The file is outside the folder, so it survives if a user deletes the folder to download again.
     return manifest.parent.with_name(f".{manifest.parent.name}.source.json")
 
 
 def has_other_source(manifest: Path, download: Mapping[str, str]) -> bool:
-    """Check whether the files in a download folder came from another source than is configured now.
+    """Check whether the URL or checksum in the config has changed since files were downloaded.
 
     Args:
-        manifest: The checksum file that lists the downloaded files, which are in its folder.
-        download: The currently configured source, such as `{"url": ..., "sha256": ...}`.
+        manifest: The checksum file that lists the downloaded files. It lies in the download folder.
+        download: The source of the files according to the current config, such as `{"url": ...,
+            "sha256": ...}`.
 
     Returns:
-        True if the recorded source differs. False if it is equal or if none is recorded, as with
-        files that the user has put there by hand.
+        True if `download` differs from the source that was saved when the files were downloaded.
+        False if the two are equal. Also False if no source was saved, as for files that the user
+        has copied into the folder by hand.
     """
     source = locate_source(manifest)
     return source.exists() and json.loads(source.read_bytes())["download"] != download
@@ -69,10 +72,10 @@ def _read_manifest(manifest: Path) -> dict[Path, str]:
 
 
 def check_folder(manifest: Path) -> None:
-    """Verify that all files of a download still exist and have their recorded SHA-256 hashes.
+    """Verify that all downloaded files still exist and have their recorded SHA-256 hashes.
 
     Args:
-        manifest: The checksum file that lists the downloaded files, which are in its folder.
+        manifest: The checksum file that lists the downloaded files. It lies in the download folder.
 
     Raises:
         InputError: A listed file is missing or has changed.
@@ -84,20 +87,19 @@ def check_folder(manifest: Path) -> None:
 
 
 def unpack_download(manifest: Path, member: str, output: Path) -> None:
-    """Extract one file or one folder from a download, and copy it to where the workflow needs it.
-
-    To extract a folder such as "images", pass "images/FOLDER.sha256" as `member`. That file is not
-    in the download: this function writes it, with the checksums of the extracted files. Files that
-    an earlier download has left in the folder are deleted.
+    """Extract a file or a folder from downloaded data, such as a data set's zip archives.
 
     Args:
-        manifest: The checksum file that lists the downloaded files, which are in its folder.
-        member: The relative path of the wanted file in the download or in one of its zip archives,
-            or `<folder>/FOLDER.sha256` for a folder.
-        output: The path to write that file to. It must end with `member`.
+        manifest: The checksum file that lists the downloaded files. It lies in the download folder.
+        member: The relative path of the wanted file, either in the download folder or inside one of
+            the downloaded archives. To extract a whole folder such as "images", pass
+            "images/FOLDER.sha256".
+        output: The destination path, which must end with `member`. When a folder is extracted, its
+            files are put next to `output`, and `output` itself is written as a list of their
+            checksums. Files left there from an earlier download are deleted.
 
     Raises:
-        FlowposeError: The download has no such file or folder, or an archive is damaged.
+        FlowposeError: The downloaded data has no such file or folder, or an archive is damaged.
     """
     path = Path(member)
     target = output.parents[len(path.parts) - 1]
@@ -114,19 +116,19 @@ def unpack_download(manifest: Path, member: str, output: Path) -> None:
 
 
 def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
-    """Copy a file or folder out of a download, also from within its zip archives and Python wheels.
+    """Copy a file or folder out of downloaded data, looking inside zip and wheel archives, too.
 
     Args:
-        manifest: The checksum file that lists the downloaded files, which are in its folder.
-        member: The relative path of the wanted file or folder in the download or in one of its
-            archives. "." selects everything.
+        manifest: The checksum file that lists the downloaded files. It lies in the download folder.
+        member: The relative path of the wanted file or folder, either in the download folder or
+            inside one of the downloaded archives. "." selects everything.
         target: The destination folder, in which the files keep their relative paths.
 
     Returns:
         The paths of the new copies.
 
     Raises:
-        FlowposeError: The download has no such file or folder, or an archive is damaged.
+        FlowposeError: The downloaded data has no such file or folder, or an archive is damaged.
     """
     copies = []
     target.mkdir(parents=True, exist_ok=True)

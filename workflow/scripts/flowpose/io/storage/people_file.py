@@ -34,11 +34,12 @@ def write_people(path: File, groups: Mapping[str, People], provenance: Provenanc
 
     Args:
         path: The file to write, such as people.h5.
-        groups: The tables of people by the name of their HDF5 group: "tracks" for the tracker's
-            result, and "pose" or "keypoints" for the output of a pose model. The frames' metadata
-            is stored once, from the first table.
-        provenance: The record of how the file was made (rule, parameters, input hashes), which is
-            stored in the file's attributes.
+        groups: The tables to write, each with one row per person and frame. The key of a table
+            becomes the name of its HDF5 group: "tracks" for the tracker's result, and "pose" or
+            "keypoints" for the output of a pose model. All tables must have the same frame metadata
+            (`header`).
+        provenance: The record of how the file was made (Snakemake rule, parameters, input hashes),
+            which is stored in the file's attributes.
     """
     with hdf5.create(path, provenance) as h5:
         add_header(h5, next(iter(groups.values())).header)

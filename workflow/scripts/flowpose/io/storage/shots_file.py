@@ -15,7 +15,8 @@ def tabulate_shots(header: FramesHeader) -> pd.DataFrame:
     """Make a table with the first and last frame of each shot (a stretch between cuts) of a video.
 
     Args:
-        header: The numbers and timestamps of consecutive frames, with the video's cuts.
+        header: The video's metadata: the numbers and timestamps of consecutive frames, and the
+            frame numbers of the cuts.
 
     Returns:
         One row per shot, indexed by the shot's number from 1. The columns are `first_frame` and
@@ -32,7 +33,8 @@ def write_shots(path: File, header: FramesHeader) -> None:
 
     Args:
         path: The file to write, usually shots.csv.
-        header: The numbers and timestamps of consecutive frames, with the video's cuts.
+        header: The video's metadata: the numbers and timestamps of consecutive frames, and the
+            frame numbers of the cuts.
     """
     write_text(path, tabulate_shots(header).to_csv(float_format="%.6f", lineterminator="\n"))
 

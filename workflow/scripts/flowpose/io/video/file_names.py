@@ -79,7 +79,9 @@ def fold_name(name: str) -> str:
 
 
 def name_sequence(video: Path | str) -> str:
-    """Derive a name that is safe for Snakemake from a video's path: "a_1_" for "clips/a(1).mp4".
+    """Derive a name from a video's path that is safe to use in the file paths of Snakemake rules.
+
+    For example, "clips/a(1).mp4" gives "a_1_".
 
     Args:
         video: A video file or a folder of images.
@@ -109,9 +111,8 @@ def list_frames(video: Path) -> list[Path]:
 def hash_video(video: Path) -> str:
     """Hash every byte of a video with SHA-256, to decide whether cached results are still valid.
 
-    Any edit changes this hash, but computing it reads the whole video. In contrast,
-    `fingerprint_video` reads only a few samples, which is cheap enough for every opening of a
-    video, and suffices to tell different videos apart.
+    This detects any edit, but has to read the whole video. `fingerprint_video` is a faster
+    alternative that reads only a few parts of it.
 
     Args:
         video: A video file, or a folder of images. For a folder, the hash covers the names and the

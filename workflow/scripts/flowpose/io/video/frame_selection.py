@@ -36,9 +36,9 @@ def select_indices(
     """Compute the numbers of the video frames that the settings select for processing.
 
     Args:
-        settings: The config section `frames`, with the time interval (`start`, `end`), the offset
-            `first`, the `step` or target `rate`, and the maximum `count`. Without a step or a rate,
-            no frame is skipped.
+        settings: The settings that select the frames: a time interval (`start`, `end`), the number
+            of frames to skip at its beginning (`first`), the subsampling (`step`, or a target frame
+            `rate`), and the maximum number of frames (`count`).
         times: The timestamps of all F frames of the video in seconds, shape (F,).
         frame_range: If given, only the selected frames between its start and stop are retained, for
             example those in which the person is visible.
@@ -68,8 +68,9 @@ def select_span(settings: FrameSettings, times: VideoTimes) -> range:
     5` and `count: 3`, the frames 0, 5 and 10 are selected, and the result is `range(0, 11)`.
 
     Args:
-        settings: The config section `frames`, with the time interval (`start`, `end`), the offset
-            `first`, the `step` or target `rate`, and the maximum `count`.
+        settings: The settings that select the frames: a time interval (`start`, `end`), the number
+            of frames to skip at its beginning (`first`), the subsampling (`step`, or a target frame
+            `rate`), and the maximum number of frames (`count`).
         times: The timestamps of all F frames of the video in seconds, shape (F,).
 
     Returns:
@@ -82,15 +83,17 @@ def select_span(settings: FrameSettings, times: VideoTimes) -> range:
 
 
 def select_used(video: VideoInput, whole: FramesHeader, settings: FrameSettings) -> FramesHeader:
-    """Select the frames to process according to the settings alone, without cropping them.
+    """Select the video frames to process, and return their numbers and timestamps.
 
-    The selection does not depend on where or when a person is visible.
+    Only the settings decide which frames are selected. Unlike `select_frames`, this function does
+    not compute a crop.
 
     Args:
         video: The video, used only to name it in messages.
         whole: The frame numbers, timestamps and properties of the whole video, from `probe_video`.
-        settings: The config section `frames`, with the time interval (`start`, `end`), the offset
-            `first`, the `step` or target `rate`, and the maximum `count`.
+        settings: The settings that select the frames: a time interval (`start`, `end`), the number
+            of frames to skip at its beginning (`first`), the subsampling (`step`, or a target frame
+            `rate`), and the maximum number of frames (`count`).
 
     Returns:
         The numbers and timestamps of the selected frames, with the video's properties.
@@ -116,9 +119,9 @@ def select_frames(
         video: The video, used only to name it in messages.
         whole: The frame numbers, timestamps and properties of the whole video, from `probe_video`.
         settings: The config section `frames`, which selects the frames and sets their size.
-        crop: A fixed box (x, y, width, height) in pixels of the original video, or None for the
-            whole image. It may also be a function that computes the crop. The function is called
-            with the selected frame numbers and `whole`, and returns a fixed box or a moving crop.
+        crop: The image region to keep. It is a box (x, y, width, height) in pixels of the original
+            video, None for the whole image, or a function `crop(frame_numbers, whole)`. Such a
+            function returns either one box, or a `TrackingCrop` with a box for each frame.
         frame_range: If given, selected frames whose numbers are outside this interval are dropped.
 
     Returns:
@@ -150,10 +153,10 @@ def select_frames(
 def warn_of_slow_motion(video: VideoInput, whole: FramesHeader) -> None:
     """Log a warning if a video's metadata suggests that it is a slow motion or a time lapse.
 
-    Android phones store the frame rate at which they recorded. If it differs from the playback rate
-    by a factor of 1.5 or more, all times and speeds are wrong. They are not corrected
-    automatically, because the metadata also survives an edit that slows down only a part of the
-    video.
+    Android phones store the frame rate at which they recorded. The warning is logged if this rate
+    differs from the playback rate by a factor of 1.5 or more, because the computed times and speeds
+    would then be wrong. The timestamps are not corrected automatically, as possibly only a part of
+    the video is slowed down.
 
     Args:
         video: The video, used only to name it in messages.

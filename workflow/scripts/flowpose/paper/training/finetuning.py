@@ -56,16 +56,16 @@ def train(
     A checkpoint is passed to `options.save` after each epoch.
 
     Args:
-        forward: The network together with the frames that it runs on. The network is trained in
-            place, and is left in evaluation mode.
+        forward: An object that holds the network and the video's frames, and runs the forward pass
+            on a frame pair. The network is trained in place, and is left in evaluation mode.
         plan: The frame pair and the learning rate of each optimiser step.
         targets: The target flow of each frame pair in pixels, each of shape (H, W, 2).
         loss_name: The loss between the predicted and the target flow: "smooth_l1", "l1" or "l2".
         options: The checkpoint to resume from, and how to save checkpoints and report progress.
 
     Returns:
-        The loss before each step, shape (epochs, pairs), indexed by epoch and frame pair. Pairs
-        that an incomplete last epoch has not reached are NaN.
+        The loss before each step, shape (epochs, pairs), indexed by epoch and frame pair. If the
+        training stops in the middle of an epoch, the remaining pairs of that epoch are NaN.
 
     Raises:
         FlowposeError: The network has no parameters, fewer than 1 % of them get a gradient, a loss
@@ -124,10 +124,10 @@ def plan_steps(n_pairs: int, settings: FinetuningSettings, fast_learning_rate: f
     linearly toward zero.
 
     Args:
-        n_pairs: The number of pairs of consecutive frames in the sequence.
+        n_pairs: The number of pairs of consecutive frames in the video.
         settings: The mode, the number of epochs, the step limit and the learning rate.
-        fast_learning_rate: The peak rate of the fast mode if `settings` gives no learning rate.
-            Each kind of network has its own.
+        fast_learning_rate: The peak learning rate in the mode "fast". It is used only if
+            `settings.learning_rate` is not set.
 
     Returns:
         The plan for `train`.

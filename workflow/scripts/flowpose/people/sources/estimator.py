@@ -1,11 +1,12 @@
-"""Get a video's initial 2D keypoints and 3D poses: from files, a user's models or the tracker.
+"""Get the initial 2D keypoints and 3D poses of the people in a video.
 
-The setting `estimator` says where they come from. For example, `{keypoints: {format: coco, file:
-walk.json}}` reads the keypoints from a file. This example names no source for the 3D poses, so
-flowpose's built-in tracker provides them.
+There are three possible sources: files that another tool has written, the user's own pose models,
+and flowpose's built-in MediaPipe tracker. The setting `estimator` chooses among them. For example,
+with `{keypoints: {format: coco, file: walk.json}}`, the keypoints are read from a file, and the 3D
+poses come from the tracker, which is the default.
 
-Call `read_estimates` for the files, then `run_models` for the models, and then `complete_estimates`
-to fill in the rest from the tracker.
+Call `read_estimates` to read the files, and `run_models` to run the models. Then
+`complete_estimates` takes whatever is still missing from the tracker.
 """
 
 from collections.abc import Mapping, Sequence
@@ -33,8 +34,8 @@ def read_estimates(
 
     Args:
         video: The video that the files belong to.
-        header: The frames selected for processing, and the video's cuts. The numbering of the
-            people starts anew after each cut.
+        header: The video's metadata, with the frames selected for processing and the positions of
+            the scene cuts. Person IDs start anew after each cut.
         estimator: The settings that give the format and the path of each file.
         kinds: The estimates to read: "keypoints", "pose", or both.
 
@@ -68,13 +69,14 @@ def run_models(
 
     Args:
         video: A video file, a folder of images, or images in memory.
-        header: The frames selected for processing, and the video's cuts. The numbering of the
-            people starts anew after each cut.
+        header: The video's metadata, with the frames selected for processing and the positions of
+            the scene cuts. Person IDs start anew after each cut.
         estimator: The settings that name the model for the keypoints and the model for the poses.
-        settings: The video's settings, of which `frames` and `fps` are used.
+        settings: The video's settings, of which the frame selection (`frames`) and the frame rate
+            (`fps`) are used.
         tracks: The people whom flowpose's tracker has found. Their bounding boxes are passed to a
             model if its setting `boxes` is true. Other models find the people themselves.
-        chosen: The numbers of the tracked people whose boxes the models get.
+        chosen: The IDs of the people in `tracks` whose bounding boxes are passed to the models.
         device: The device for models whose setting `gpu` is true: "cpu", "cuda" or "auto".
         progress: Shows the progress of the loop over the frames.
 
@@ -123,8 +125,9 @@ def complete_estimates(
         tracks: The people whom the tracker has found, or None if the tracker was not needed.
 
     Returns:
-        The keypoints and the poses of all people. The poses are None if the settings say `pose:
-        {format: none}`. The 3D poses are then predicted from the keypoints later.
+        The keypoints and the poses of all people. If the settings turn off the 3D source with
+        `pose: {format: none}`, the second value is None. A later step then lifts the keypoints to
+        3D.
     """
     tracked = {kind: tracks for kind in ESTIMATE_KINDS if tracks and not getattr(estimator, kind)}
     complete = {**tracked, **estimates}
