@@ -108,7 +108,8 @@ def parse_frames(frames: ArrayLike, fps: float | None, rotate: int = 0) -> Image
     is_video = images.ndim == 4 and images.shape[3] in (1, 3) and images.shape[2] > 4
     problem = f"expected the shape (T, H, W, 3) or (T, H, W), found {shape}"
     check(is_video and images.size, "frames", problem, "put the time first, and the colours last")
-    check(images.dtype.kind in "uif", "frames", f"expected numbers, found {images.dtype}")
+    problem = f"expected numbers, found {images.dtype}"
+    check(images.dtype.kind in "uif", "frames", problem, "convert the images to uint8 or float")
     low, high = images.min(), images.max()
     white = 1 if images.dtype.kind == "f" and high <= 2 else 255
     problem = f"expected values from 0 to 255, or floats from 0 to 1, found {low:g} to {high:g}"

@@ -446,7 +446,7 @@ def _check_person_size(true: Points2D, keypoints: Points2D) -> None:
     true_height = person_height(mask_points(true, in_both))
     ratio = true_height / person_height(mask_points(keypoints, in_both))
     problem = f"the labelled person is {ratio:.2g} times as large as the detected one in the image"
-    remedy = "is the ground truth or its calibration for a different resolution?"
+    remedy = "scale the 2D ground truth or its calibration to the resolution of the video"
     is_plausible = np.isnan(ratio) or 1 / _MAX_SIZE_RATIO < ratio < _MAX_SIZE_RATIO
     check(is_plausible, "truth", problem, remedy)
 
@@ -456,6 +456,6 @@ def _check_axes(true: Points3D, keypoints: Points2D) -> None:
 
     The usual cause is ground truth in world coordinates instead of camera coordinates.
     """
-    remedy = "give them in camera coordinates: x right, y down, z forward"
+    remedy = "give the ground truth in camera coordinates: x right, y down, z forward"
     is_wrong = correlate_with_image(true, keypoints) < _MIN_CORRELATION
     check(not is_wrong, "truth", "the 3D labels do not match the person in the video", remedy)

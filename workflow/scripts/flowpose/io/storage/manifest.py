@@ -140,7 +140,8 @@ def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
                 if (name := source.relative_to(folder)).is_relative_to(member):
                     (target / name).parent.mkdir(parents=True, exist_ok=True)
                     copies.append(Path(shutil.copyfile(source, target / name)))
-    check(copies, manifest.parent, f"no file or folder {member} in this download")
+    remedy = "check that path, and the source of the download in the config"
+    check(copies, manifest.parent, f"no file or folder {member} in this download", remedy)
     return copies
 
 

@@ -208,7 +208,7 @@ def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
     x, y, width, height = transform.box
     right, bottom = x + width, y + height
     problem = f"the crop extends to {right, bottom}, but the video has {size[0]} x {size[1]} px"
-    remedy = "change the crop, or is it another video?"
+    remedy = "choose a crop inside the image, and check that this is the right video"
     check(right <= size[0] and bottom <= size[1], video, problem, remedy)
     problem = f"the cropped and scaled frames would be {transform.size[0]} x {transform.size[1]} px"
     remedy = f"at least {_MIN_SIDE_PX} px are needed: use a larger crop or size"

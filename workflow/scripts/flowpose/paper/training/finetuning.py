@@ -72,7 +72,8 @@ def train(
             or a weight is not finite, or the disk is full.
     """
     model, checkpoint = forward.model, options.resume_from
-    check(list(model.parameters()), "flow.model", "the network has no parameters to finetune")
+    problem = "the network has no parameters to finetune"
+    check(list(model.parameters()), "flow.model", problem, "choose a trainable PyTorch network")
     device = next(model.parameters()).device
     on_cpu = device.type == "cpu"
     n_pairs, order, learning_rates = plan
