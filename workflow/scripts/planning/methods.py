@@ -33,20 +33,23 @@ Output = str | Callable[[Mapping[str, Any]], Any]
 class Algorithm:
     """The declaration of an algorithm for the Snakemake workflow: its options and its output paths.
 
-    Each algorithm's file of Snakemake rules adds one instance to `ALGORITHMS`. Most options select
-    a preset, which is a named group of settings, such as `flow: raft`. The paths contain the
-    wildcard `{sequence}` for the video's name, and a wildcard such as `{flow}` for each option on
-    which they depend.
+    The file with an algorithm's Snakemake rules registers one instance in the dictionary
+    `ALGORITHMS`. Users can then select the algorithm in the config, with options such as `flow:
+    raft`. The output paths contain wildcards: `{sequence}` stands for the video's name, and
+    `{flow}`, for example, for the value of the option `flow`.
 
     Attributes:
         parts: The algorithm's options with their defaults. `estimator` (the pose estimator) is
-            required. The other possible options are `flow`, `crop_flow`, `finetuning`, `refinement`
-            and `cycles`.
-        pose: The path of the final pose, or a function that maps the chosen options to this path.
-        flow: The path of the final flow, or such a function. Required if `parts` has `flow`.
-        refinement: The settings class of the algorithm's refinement presets. Required if `parts`
-            has `refinement`.
-        losses: A function that maps the chosen options to the paths of the training losses.
+            required. The others can be `flow` (the flow estimator), `crop_flow` (the flow estimator
+            for crops of the person), `finetuning`, `refinement` and `cycles` (how often flow and
+            pose are improved in turn).
+        pose: The path of the final pose file, or a function that maps the chosen options to this
+            path.
+        flow: The path of the final flow file, in the same form. Required if `parts` has `flow`.
+        refinement: The class that validates the settings of the algorithm's pose refinement.
+            Required if `parts` has `refinement`.
+        losses: A function that maps the chosen options to the paths of the files with the training
+            losses.
     """
 
     parts: Mapping[str, Any]
@@ -63,19 +66,18 @@ class Algorithm:
 
 @dataclass(frozen=True)
 class Method:
-    """One row of the results table: an algorithm with a specific choice of presets.
-
-    A preset is a named group of settings, such as `raft` under the config key `flows`.
+    """An algorithm with a specific choice of options, evaluated as one row of the results table.
 
     Attributes:
         algorithm: The name of the algorithm, such as "guided".
-        parts: The chosen presets and the number of cycles, such as `{"estimator": "mediapipe",
-            "flow": "raft", "cycles": 2}`.
-        label: The `name` from the config, or else the algorithm's name. All methods that come from
-            one config entry with lists can have the same label.
-        name: The unique name in the table: the label, followed by the presets that distinguish this
-            method from others with the same label, as in "paper, 2 cycles".
-        compared_with: The name of the baseline row, if the config gives one.
+        parts: The chosen options, such as `{"estimator": "mediapipe", "flow": "raft", "cycles":
+            2}`.
+        label: The base name: the `name` that the config gives, or else the algorithm's name.
+            Several methods can have the same label.
+        name: The unique name in the table. It is the label, followed by the options that
+            distinguish this method from others with that label, as in "guided, 2 cycles".
+        compared_with: The name of the method to use as this one's baseline, if the config gives
+            one.
     """
 
     algorithm: str
@@ -103,37 +105,37 @@ class Method:
         return re.sub(r"[^\w.+]+", "-", self.name).strip("-.")
 
     def has(self, part: str) -> bool:
-        """Tell whether the method has a processing step, such as "flow" or "finetuning".
+        """Tell whether this method uses the processing step `part`, such as "flow" or "finetuning".
 
-        The result is False if its algorithm has no such step, or if the config sets the step to
-        `none`.
+        The result is False if the method's algorithm has no such step, or if the config turns the
+        step off, as in `finetuning: none`.
         """
         return self.parts.get(part, NONE) != NONE
 
 
 class Study:
-    """The methods that a config file asks to compare. Each is one row of the results table.
+    """The set of pose and flow methods that a config file asks to run and compare.
 
-    A method is an algorithm with a choice of presets (named groups of settings). A config entry
-    with lists, such as `flow: [dis, raft]`, gives one method per combination. The unrefined pose
-    and flow from which the methods start are added as methods too, called initial estimates.
-    `study[id]` returns a method by its ID.
+    A method is an algorithm with a choice of options, such as `flow: raft`. It becomes one row of
+    the results table. A config entry with lists, such as `flow: [dis, raft]`, gives one method per
+    combination. The unrefined input poses and flows are also represented as methods, so that they
+    appear in the table as baselines. `study[id]` returns a method by its ID.
 
     Args:
         config: The validated config.
         algorithms: The algorithms that the Snakemake rule files have declared, by name.
 
     Attributes:
-        methods: The added initial estimates, followed by the methods in the order of the config.
+        methods: The unrefined baselines, followed by the config's methods in their order.
         shown: The method whose web page and exported files are put at the top level of each video's
             output folder.
-        by_folder: Each method by the subfolder of its exports, such as `methods/guided/`. The
-            method `shown` is also listed under the empty string.
-        refinements: The validated settings of each refinement preset that a method uses, by name.
+        by_folder: Maps each output subfolder, such as `methods/guided/`, to the method whose files
+            it holds. The empty string maps to `shown`.
+        refinements: The validated settings of each pose refinement that a method uses, by name.
 
     Raises:
-        InputError: A method refers to an unknown algorithm, preset or method, its presets are
-            incompatible, or its `compared_with` matches several methods.
+        InputError: An entry of the config's `methods` has an unknown name or incompatible options,
+            or the name in its `compared_with` is ambiguous.
     """
 
     def __init__(self, config: Config, algorithms: Mapping[str, Algorithm]) -> None:
@@ -155,38 +157,41 @@ class Study:
         return self._by_id[method_id]
 
     def list_main(self) -> list[Method]:
-        """List the methods to compare, without the ablations.
+        """List the configured pose and flow methods, leaving out the ablations.
 
-        A method counts as an ablation if the config sets its `compared_with`. If this would leave
-        only the unrefined initial estimates, all methods are returned instead.
+        An ablation is a method that names its own baseline with the config key `compared_with`. If
+        the config has nothing but ablations and unrefined baselines, all methods are returned.
         """
         main = [method for method in self.methods if not method.compared_with]
         return main if any(method.algorithm != INITIAL for method in main) else self.methods
 
     def list_names(self, *parts: str) -> list[str]:
-        """List the distinct values, other than `none`, that the methods have for some options.
+        """List the distinct values that the config's `methods` choose for the given options.
+
+        For example, if one method has `flow: raft` and another has `flow: dis`, then
+        `list_names("flow")` returns `["raft", "dis"]`.
 
         Args:
-            *parts: The names of the options, such as "flow" and "crop_flow".
+            *parts: The names of the options, such as "flow" and "finetuning".
 
         Returns:
-            The values, such as `["raft", "dis"]` for the option "flow", in the order of the
-            methods.
+            The values in the order of the methods. The value `none` is left out.
         """
         names = (item.parts[part] for item in self.methods for part in parts if item.has(part))
         return list(dict.fromkeys(names))
 
     def get_initial_estimate(self, method: Method) -> Method:
-        """Find the initial estimate of a method: the unrefined pose and flow from which it starts.
+        """Find the baseline that represents a method's input: its unrefined pose and flow.
 
-        Initial estimates are rows of the results table too, and so are represented as methods.
+        These unrefined estimates are evaluated like any other method, so they are `Method` objects
+        too.
 
         Args:
-            method: Any method. If it is an initial estimate, it is returned itself.
+            method: Any method. For an unrefined baseline, the result is that baseline itself.
 
         Returns:
-            The initial estimate with the same pose estimator and flow estimator. If `method` uses
-            no flow, only the pose estimator has to match.
+            The unrefined baseline with the same pose estimator and flow estimator as `method`. If
+            `method` uses no flow, only the pose estimator has to match.
         """
         parts = ("estimator", "flow") if method.has("flow") else ("estimator",)
         return next(
@@ -217,9 +222,9 @@ class Study:
         """Collect the settings of a method's flow estimators, finetuning and pose refinement.
 
         Returns:
-            A dictionary of settings for each of the steps "flow", "crop_flow", "finetuning" and
-            "refinement" that the method has. The pose estimator is left out, because its settings
-            can differ between videos.
+            A dictionary of settings for each processing step that the method uses. The possible
+            steps are "flow" (on whole frames), "crop_flow" (on crops of the person), "finetuning"
+            and "refinement".
         """
         config = self._config
         sections = {
@@ -278,12 +283,16 @@ class Study:
             yield method
 
     def _complete(self, parts: dict[str, Any]) -> dict[str, Any]:
-        """Fill in the options of a method that depend on its other options, and return `parts`.
+        """Fill in those options of a method that depend on its other options.
 
-        `crop_flow`, the flow estimator for crops of the person, defaults to the estimator `flow`.
-        If `flow` is a folder of precomputed flows, the default is `none` instead. If `finetuning`
-        or `crop_flow` is `none`, the flow is never improved, so `cycles` (the number of flow and
-        pose iterations) is set to 1.
+        The dictionary of options, `parts`, is changed in place and returned. Two options are
+        affected:
+
+        * `crop_flow`, the flow estimator for crops of the person, defaults to the value of `flow`.
+          It defaults to `none` if `flow` is a folder of precomputed flows.
+        * `cycles`, how often flow and pose are improved in turn, becomes 1 if `finetuning` or
+          `crop_flow` is `none`. The flow then never changes, so further cycles would only repeat
+          the first.
         """
         if parts.get("crop_flow", NONE) is None:
             flow = self._config.flows.get(parts["flow"])
@@ -323,9 +332,9 @@ class Study:
     def _add_refinement(self, method: Method, where: str) -> None:
         """Validate a method's pose refinement settings, and store them in `refinements`.
 
-        The method selects the settings by a name, such as "gaussian". Each algorithm accepts
-        different keys, so an InputError is raised if two algorithms read the same name as different
-        settings. `where` is the config key for error messages.
+        The method selects the settings by a name, such as "gaussian". An InputError is raised if
+        two algorithms use this name but would get different settings from it. `where` is the config
+        key for error messages.
         """
         algorithm, name = self._algorithms[method.algorithm], method.parts["refinement"]
         default = algorithm.parts["refinement"]
@@ -342,15 +351,14 @@ class Study:
         check(is_same, where, f"another algorithm uses the preset {name}", "define one for each")
 
     def _find_baseline(self, method: Method) -> Method | None:
-        """Find the method with which a given method is compared in the results table.
+        """Find the baseline with which a method is compared in the results table.
 
-        By default, this baseline is the unrefined estimate from which the method starts. An
-        unrefined estimate itself has no default baseline, which gives None.
+        By default, the baseline is the method's own input: the pose and flow before any refinement.
+        If `method` itself represents such an input, the default is None.
 
-        The config key `compared_with` selects another baseline by its name. It may also give a
-        label that several methods share, such as "guided" for "guided, 1 cycle" and "guided, 2
-        cycles". Exactly one of them must then use the same pose estimator as `method`, and that one
-        is returned.
+        The config key `compared_with` selects another method as the baseline, by its name. A
+        shortened name, such as "guided" for "guided, 2 cycles", is accepted if it matches exactly
+        one method with the same pose estimator as `method`.
         """
         name, where = method.compared_with, f"{method.name}: compared_with"
         if not name:
@@ -396,10 +404,11 @@ def _check_name(name: str, known: Iterable[str], where: str) -> None:
 
 
 def _list_initial_estimates(methods: list[Method]) -> list[Method]:
-    """Create a `Method` for each unrefined pose and flow from which the given methods start.
+    """Create the baselines that represent the unrefined input poses and flows of the given methods.
 
-    These initial estimates are added to the results table, to show what each method improves. Those
-    that are already among `methods` are left out. The result may have duplicates.
+    The baselines are added to the results table, to show how much each method improves its input. A
+    baseline that is already among `methods` is left out. The same baseline may be returned several
+    times.
     """
     starts = [(method.parts["estimator"], method.parts.get("flow", NONE)) for method in methods]
     with_flow = {estimator for estimator, flow in starts if flow != NONE}
@@ -417,8 +426,8 @@ def _drop_repeats(methods: list[Method]) -> list[Method]:
     """Remove duplicate methods: those with the same label, algorithm and options as an earlier one.
 
     Raises:
-        InputError: Two duplicates differ in `compared_with`, the method to compare them with.
-            Dropping one would lose a comparison.
+        InputError: Two duplicates name different baselines in `compared_with`. Dropping one of them
+            would lose a comparison that the user has asked for.
     """
     rows: dict[tuple[str, str], Method] = {}
     for method in methods:
@@ -429,12 +438,12 @@ def _drop_repeats(methods: list[Method]) -> list[Method]:
 
 
 def _free_baseline_of_grid(method: Method, methods: list[Method]) -> Method:
-    """Return a method without its `compared_with` if that would compare the method with itself.
+    """Clear a method's baseline (`compared_with`) if it would be compared with itself.
 
-    For example, the config entry `{cycles: [1, 2], compared_with: "guided, 1 cycle"}` gives two
-    methods. "guided, 2 cycles" is compared with "guided, 1 cycle", whose own `compared_with` is
-    cleared. A method is returned unchanged unless another one with the same label is compared with
-    it.
+    This happens when one config entry expands into several methods. For example, `{cycles: [1, 2],
+    compared_with: "guided, 1 cycle"}` gives both "guided, 1 cycle" and "guided, 2 cycles" the same
+    baseline. For the first of them, a copy without `compared_with` is returned. The second is
+    returned unchanged.
     """
     grid = [row for row in methods if (row.label, row.compared_with) == (method.label, method.name)]
     return replace(method, compared_with=None) if method in grid and len(grid) > 1 else method
@@ -443,12 +452,13 @@ def _free_baseline_of_grid(method: Method, methods: list[Method]) -> Method:
 def _name_methods(methods: list[Method]) -> list[Method]:
     """Give each method a unique name for the results table.
 
-    Methods that share a label get the options in which they differ appended, as in "guided, 1
-    cycle" and "guided, 2 cycles". Each name also determines the name of the method's output folder.
+    If several methods have the same base name, the options in which they differ are appended, as in
+    "guided, 1 cycle" and "guided, 2 cycles". The name of each method's output folder is derived
+    from its name.
 
     Raises:
-        InputError: A name is "true flow", which is reserved. Or its folder name is empty, or equals
-            that of another method.
+        InputError: A name gives an empty folder name, or the same folder name as another method. Or
+            the name is "true flow", which the table uses for the ground-truth flow.
     """
     by_folder: dict[str, Method] = {}
     for method in methods:
@@ -469,10 +479,11 @@ def _name_methods(methods: list[Method]) -> list[Method]:
 
 
 def _list_words(method: Method) -> dict[str, str]:
-    """Describe each option of a method by a short phrase, for its name in the results table.
+    """Turn each option of a configured method into a short phrase for the method's display name.
 
-    An example is `{"algorithm": "guided", "flow": "dis", "crop_flow": "raft on crops", "cycles": "2
-    cycles"}`. The phrase for `crop_flow` is empty if it is the same estimator as `flow`.
+    For example, `cycles: 2` becomes "2 cycles", and `finetuning: none` becomes "no finetuning". The
+    result maps "algorithm" and each option's name to its phrase. A phrase that would only repeat
+    another is empty.
     """
     words = {"algorithm": method.algorithm}
     for part, value in method.parts.items():

@@ -20,8 +20,8 @@ from flowpose.io.video.search import list_sequences
 def check_same_video(video: str, earlier: str, results: str) -> None:
     """Prevent a video from overwriting the results of a different video with the same file name.
 
-    For example, `a/clip.mp4` and `b/clip.mp4` would both get the results folder `clip`. Call this
-    function if a video's content differs from the one that the saved results were computed from.
+    For example, `a/clip.mp4` and `b/clip.mp4` would both get the results folder `clip`. The
+    function does not compare the videos' contents; the caller has already found that they differ.
 
     Args:
         video: The path of the video in the current config.
@@ -29,8 +29,8 @@ def check_same_video(video: str, earlier: str, results: str) -> None:
         results: The folder of the existing results.
 
     Raises:
-        InputError: The two paths differ, but both give the name of the results folder, and that
-            folder already has results.
+        InputError: The two videos have different paths but the same results folder, and that folder
+            already has results.
     """
     names = {name_sequence(video), name_sequence(earlier), Path(results).name}
     if video != earlier and len(names) == 1 and any(Path(results).glob("*.h5")):

@@ -26,10 +26,11 @@ class SourceFiles(dict[str, SourceKeys]):
 
     @cached_property
     def files(self) -> dict[str, str]:
-        """The paths of all these input files and folders, as named inputs for a Snakemake rule.
+        """The paths in this dictionary, flattened into the named inputs of a Snakemake rule.
 
         For example, `{"pose": {"format": "npz", "file": "walk.npz"}}` gives `{"pose_file":
-        "walk.npz"}`. For a downloaded folder, the path is that of the manifest file in the folder.
+        "walk.npz"}`. A folder that the workflow downloads is represented by the manifest file
+        inside it, because the download rule outputs only files.
         """
         paths = {}
         for kind, source in self.items():
@@ -61,14 +62,15 @@ class SourceFiles(dict[str, SourceKeys]):
 
 @dataclass(eq=False)
 class VideoSequence:
-    """One person in one video, with the settings and input files that the config gives for it.
+    """One item to process, called a sequence: a person in a video, with its settings and files.
 
     Attributes:
         name: The name of the sequence, such as "S9 Walking 1".
         folder: The folder for the sequence's results.
-        entry: The sequence's own entry in the config's `sequences`, as a dictionary. For the data
-            sets Human3.6M and 3DPW, flowpose generates this entry.
-        settings: The config's global settings, overridden by those of `entry`.
+        entry: This sequence's section under the config key `sequences`, as a dictionary. It has the
+            path of the video, and any settings for this video alone.
+        settings: The settings that apply to this sequence: the config's global ones, overridden by
+            those in `entry`.
         picked: The names of the pose estimators that the config's `methods` use.
     """
 
@@ -80,7 +82,7 @@ class VideoSequence:
 
     @property
     def video(self) -> str:
-        """The path of the sequence's video, or of its folder of images."""
+        """The path of the input video, which is a video file or a folder of images."""
         return self.entry["video"]
 
     @property
@@ -102,13 +104,13 @@ class VideoSequence:
         return bool(getattr(self, kind).files)
 
     def select(self, *keys: str, estimator: str | None = None) -> dict[str, Any]:
-        """Return some of the sequence's settings as plain values that can be written as JSON.
+        """Return some of this video's settings as plain values that can be written as JSON.
 
         Args:
             *keys: The names of the settings, such as "frames" and "crop".
-            estimator: The name of a pose estimator, or None. If this estimator can only ever give
-                one person, choosing a person has no effect. The result then has the default
-                "largest" for `person`.
+            estimator: The name of a pose estimator, or None. If this estimator's file format holds
+                only one person, the setting `person` is irrelevant, and is returned with its
+                default value "largest".
 
         Returns:
             The value of each setting, by name.
@@ -186,12 +188,11 @@ class VideoSequence:
         """Locate the file of tracked people from which a user's pose model gets its bounding boxes.
 
         Args:
-            model: The name under which the pose model's output is saved, which is a key of
-                `models`.
+            model: The pose model's key in the dictionary `self.models`.
 
         Returns:
-            The file's format and path, under the key "keypoints". The dictionary is empty if the
-            model finds the people itself.
+            The file's format and path, under the key "keypoints". The dictionary is empty for a
+            model that takes no bounding boxes.
         """
         return SourceFiles(keypoints=self._tracks) if self.models[model].boxes else SourceFiles()
 
@@ -229,10 +230,10 @@ class VideoSequence:
 
     @property
     def followed(self) -> str | None:
-        """The name of the pose estimator whose keypoints serve to crop or trim the video, or None.
+        """The name of the pose estimator whose keypoints are used to crop or trim the video.
 
-        This is the setting `follow`. If that is not set, the value is "mediapipe" for `crop:
-        person`, and None for any other crop.
+        The user chooses this estimator with the setting `follow`. The default is "mediapipe" if the
+        frames are cropped around the person (`crop: person`), and None otherwise.
         """
         return self.settings.follow or ("mediapipe" if self.settings.crop == "person" else None)
 
@@ -240,17 +241,17 @@ class VideoSequence:
     def follows_tracker(self) -> bool:
         """Whether the video is trimmed to the time in which flowpose's tracker sees the person.
 
-        This is the case if the pose estimator named by `followed` is flowpose's own tracker, rather
-        than another tool.
+        This is True if the video is set to follow a person (`follow` or `crop: person`), and that
+        person's keypoints come from flowpose's built-in tracker.
         """
         return bool(self.followed) and self.get_estimator(self.followed).are_tracked
 
     @property
     def followed_sources(self) -> SourceFiles:
-        """The format and path of the 2D keypoints used to crop or trim the video to the person.
+        """The format and path of the 2D keypoints that tell where and when the person appears.
 
-        The dictionary is empty if the video is neither cropped around the person nor trimmed to the
-        time in which they appear.
+        These keypoints are used to crop the frames around the person, or to trim the video to the
+        time in which the person appears. The dictionary is empty if the settings ask for neither.
         """
         if not (self.follows_tracker or self.settings.crop == "person"):
             return SourceFiles()

@@ -44,11 +44,11 @@ class Content:
 
     Attributes:
         values: The settings that the job's script reads.
-        paths: The files that the config names, by the names of the job's inputs. A user's file is
-            tracked by its content, so moving the file reruns nothing.
+        paths: The paths of the input files, by the names under which the job's script gets them.
+            Changes of a user's file are detected by a hash of its content.
         code: The hashes of flowpose's modules and of the rule's .smk file, by path.
         user_code: The user's own functions that the step calls, such as `my.py:build` for a flow
-            network. Each is mapped to a list of the other files that it reads.
+            network. The value for each function lists the additional files on which it depends.
     """
 
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -68,18 +68,21 @@ def locate_settings(folder: str, key: str) -> str:
 
 
 def format_settings(dataset: Dataset, key: str, uses_conda: bool) -> str:
-    """Generate the JSON text of a settings file, which tracks a job's settings, files and code.
+    """Generate the JSON text that records the settings, input files and code of a workflow step.
+
+    The text is saved in a file that is an input of the step's Snakemake jobs. So the jobs run again
+    whenever the text changes.
 
     Args:
-        dataset: The sequences and the methods of the config.
-        key: The name of the settings file, such as "flows/raft" or "code/paper/finetune".
+        dataset: The videos and the methods that the config defines.
+        key: Identifies the step, such as "flows/raft" for the flow estimator "raft".
         uses_conda: Whether the jobs run in conda environments, which then fix the package versions.
 
     Returns:
         The settings, and the hashes of the code and of the input files, as JSON.
 
     Raises:
-        InputError: There is no settings file with this key.
+        InputError: The key identifies no step of the workflow.
     """
     content = _describe(dataset, key, uses_conda)
     files = {name: _identify(dataset, path) for name, path in content.paths.items()}
@@ -230,9 +233,9 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
 def _describe_model(sequence: VideoSequence, name: str) -> Content:
     """Collect the settings and files on which the output of a user's pose model depends.
 
-    Snakemake reruns the model if any of them changes. By default, a model processes the whole
-    video, so the choice of frames is not among them. It is included only if the model has the
-    setting `only_used_frames`.
+    Snakemake reruns the model if any of them changes. The setting `frames`, which selects a part of
+    the video, is included only for a model with `only_used_frames: true`. Other models always
+    process the whole video.
     """
     run, frames = sequence.models[name], sequence.select("frames")["frames"] | _UNSCALED
     if sequence.follows_tracker:
@@ -292,8 +295,8 @@ def _identify(dataset: Dataset, path: str) -> dict[str, Any]:
     """Compute a fingerprint of an input file, by which the workflow notices that it has changed.
 
     For a file that the user provides, this is the SHA-256 of its content. A file that the workflow
-    creates or downloads may not exist yet. Its fingerprint is its path and the source of the
-    download, if any.
+    itself creates or downloads may not exist yet. The fingerprint of such a file is its path,
+    together with the download's source for a downloaded file.
     """
     if not (dataset.is_made(path) or dataset.is_module):
         return {"sha256": digest_file(path)}

@@ -38,14 +38,15 @@ class LogHandler(LogHandlerBase):
     """A handler for Snakemake's log that shows one progress bar for all jobs of a run.
 
     When the run ends, the handler prints Snakemake's own errors, and the errors of jobs that failed
-    before they could start their log. The other failed jobs are reported by the workflow itself.
+    before they wrote a log file. For jobs with a log file, the workflow prints the error instead.
 
     Attributes:
         bar: The progress bar, or None before the first job starts.
         planned: The number of planned jobs of each rule, and their sum under "total".
         running: The rule of each running job, by job ID.
         reasons: The error messages to print at the end.
-        last_exit: How the most recent failed command ended, such as "failed".
+        last_exit: A few words on how the most recent failed job ended, such as "ended by a signal
+            (Killed)".
         is_interrupted: Whether the user has interrupted the run.
         has_ended: The event that stops the thread that refreshes the bar.
         output: The captured stderr of the jobs.

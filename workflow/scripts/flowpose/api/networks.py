@@ -42,7 +42,8 @@ def load_network(
         network: A PyTorch module to use instead of the checkpoint in `flow`, or None. The module is
             copied, not modified.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
-        frames: The clip's frames. RAFT caches their features on disk for later calls.
+        frames: The clip's frames. If the network is RAFT, its encoder outputs for these frames are
+            cached on disk.
 
     Returns:
         A context manager that provides the loaded `Network`.
@@ -72,10 +73,11 @@ def load_estimator(
         network: A PyTorch module to use instead of the checkpoint in `flow`, or None. The module is
             copied, not modified.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
-        frames: The frames whose RAFT features are cached on disk for a later finetuning, or None.
-        is_lazy: Set this if flows are computed on demand, with other code running in between. The
-            caller must then wrap each computation in the estimator's `activate` context. The
-            estimator then uses all CPU cores.
+        frames: The frames that will be processed, or None. If given, RAFT's encoder outputs for
+            them are cached on disk, so that a later finetuning can reuse them.
+        is_lazy: Set this if flows are computed on demand, with other code running in between. Each
+            computation must then be inside `with estimator.activate()`. This option also makes the
+            estimator use all CPU cores.
 
     Returns:
         A context manager that provides the estimator. When a data set is processed, each worker
@@ -94,17 +96,17 @@ def load_estimator(
 
 
 def locate_file(path: str) -> File:
-    """Return the location of an input file, downloading it if it is one of flowpose's defaults.
+    """Return the local path of a file, and download it first if it is one that flowpose supplies.
 
-    The default weights and the demo video have paths below resources/downloads. If such a file is
-    missing there, it is downloaded once into the user's cache folder.
+    flowpose supplies default network weights and a demo video. The settings refer to them by paths
+    in resources/downloads. If such a file is not there, a copy in the user's cache folder is used,
+    which is downloaded on the first call.
 
     Args:
         path: The path as given in the settings.
 
     Returns:
-        The path in the cache folder if a default file is missing at `path`. In all other cases,
-        `path` unchanged.
+        The path of the copy in the cache folder if that copy is used, and otherwise `path`.
 
     Raises:
         FlowposeError: The download has failed.

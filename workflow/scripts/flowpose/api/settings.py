@@ -179,10 +179,10 @@ def list_keys(name: str, value: str | Model | Keys, kind: type[Model]) -> Keys:
 def _name_model(network: Module, flow: FlowSettings) -> str:
     """Choose the value of the setting `flow.model` for a flow network passed as a PyTorch module.
 
-    The value tells flowpose how to call the network. It is, for example, "raft_large" for
-    torchvision's RAFT, "ptlflow:gma" for a model of the package ptlflow, and a placeholder for any
-    other module. If `flow.model` already names a ptlflow model or a user's Python file, it is
-    returned unchanged.
+    The value tells flowpose how to call the network. Examples are "raft_large" for torchvision's
+    RAFT, and "ptlflow:gma" for the model GMA of the package ptlflow. A module of unknown origin
+    gets a placeholder value. If the user has already set `flow.model` to a ptlflow model or to
+    their own Python file, that value is kept.
     """
     name = type(network).__name__
     problem = f"expected a torch.nn.Module, found {name}"

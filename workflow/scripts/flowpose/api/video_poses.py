@@ -49,27 +49,28 @@ def video_poses(
         video: The path of a video file or of a folder of images, or the frames as an array or a
             tensor. Frames have the shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey. Their
             values are from 0 to 255, or are floats from 0 to 1.
-        people: The maximum number of people per frame who get a pose. The most prominent people are
-            chosen first. A chosen person is followed for as long as they are visible, so the limit
-            may be exceeded for a while. By default, the limit is five, and spectators (small people
-            who hardly move) are left out.
+        people: How many people to process at a time. Large, central and moving people are chosen
+            first. A chosen person is followed for as long as they are visible, so this number may
+            be exceeded for a while. The default is five, without spectators (small people who
+            hardly move).
         person: Estimate the pose of only the person with this number, counted from 1.
         heights: The body heights of person 1, person 2 and so on, in m. They give the poses their
             true scale. With `person`, give only that person's height.
         frames: Which frames to process, as a dictionary or `FrameSettings`. `start` and `end` are
-            times in s, `first` skips some frames after the start, `step` takes every n-th frame,
-            and `rate` takes about this many frames per second. The default is the whole video at
-            about 30 frames per second.
+            times in s, `first` is the number of frames to skip after `start`, `step` takes every
+            n-th frame, and `rate` takes about this many frames per second. The default is the whole
+            video at about 30 frames per second.
         cuts: The frames at which a new shot (an uninterrupted take) begins, counted from 0. "auto"
-            detects the cuts, and `[]` treats the video as one shot. Each shot has its own people,
-            camera and ground plane.
+            detects the cuts, and `[]` treats the video as one shot. The people, the camera and the
+            ground plane are estimated separately for each shot.
         crop: The region in which people are searched: x, y, width and height in pixels of the
             video. The default is the whole image.
         fps: The frame rate in Hz. A folder of images and an array of frames need this argument. For
-            a video file, it replaces the file's own rate, which gives a slow motion its true times.
-        rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
-            shows it. All pixel coordinates in the other arguments and in the results then refer to
-            the rotated video.
+            a video file, it overrides the rate stored in the file; use this to give the capture
+            rate of a slow-motion video.
+        rotate: The angle by which to rotate the video clockwise: 0, 90, 180 or 270 degrees. With 0,
+            the video is oriented as in a video player. All pixel coordinates in the other arguments
+            and in the results then refer to the rotated video.
         focal_length: The camera's focal length with its unit: "1500 px" in pixels of the video, or
             "26 mm" as the 35 mm equivalent. By default, it is read from the video file, or is
             assumed to be 0.85 times the longer side of the image.
@@ -78,7 +79,7 @@ def video_poses(
         detector: The person detector: "mediapipe", the name of a model on Hugging Face, a function
             in a file such as "my.py:build", or a callable that maps an image to bounding boxes
             (docs/detectors.md).
-        landmarks: The file of another of MediaPipe's landmark networks, such as
+        landmarks: The model file of MediaPipe's pose landmark network, such as
             pose_landmark_heavy.tflite. The default is the network of medium size,
             pose_landmark_full.tflite.
         estimator: The source of the initial 2D keypoints and 3D poses. "mediapipe" runs MediaPipe
@@ -89,12 +90,12 @@ def video_poses(
             of built-in settings. "guided-sparse" uses the optical flow at the keypoints.
             "guided-without-flow" is for comparison: it ignores the flow, and does not repair errors
             such as left/right swaps.
-        device: Where a pose model or a detector runs, if it is given by name: "cpu", "cuda", or
-            "auto" for a GPU if there is one. MediaPipe always runs on the CPU.
+        device: Where flowpose runs a custom pose model or detector that it loads itself: "cpu",
+            "cuda", or "auto" to use a GPU if available. MediaPipe always runs on the CPU.
 
     Returns:
-        A dictionary with a `Person` for each number, counted from 1. A person whose pose estimation
-        fails is left out, with a warning.
+        A dictionary that maps each person's number (1, 2, ...) to a `Person`, which holds their
+        poses over time. A person whose pose estimation fails is left out, with a warning.
 
     Raises:
         InputError: A setting is not valid or has no effect, or the video is missing or damaged.

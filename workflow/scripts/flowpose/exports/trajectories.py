@@ -27,10 +27,10 @@ def measure_fps(header: FramesHeader) -> float:
 
 
 def uniform_frames(header: FramesHeader) -> Indices:
-    """Return the frame numbers of a constant-rate timeline that spans the processed frames.
+    """Number the frames of a video as if its frame rate were constant, for motion capture files.
 
-    Frame k of this timeline is at the time k / fps, where fps is the video's mean frame rate. The
-    numbers equal the video's own, unless its frame rate varies, as when a phone films in the dark.
+    The number k stands for the time k / fps, where fps is the video's mean frame rate. For a video
+    with a constant frame rate, the result is simply the video's own frame numbers.
 
     Args:
         header: The frame numbers and timestamps of the processed frames.

@@ -1,8 +1,9 @@
 """Interpolate the optical flow at the joints, for the pose optimisation of Arko et al. (2022).
 
-`FlowSampler` interpolates with the same quirks as the authors' code (docs/paper.md, bugs B6 and
-B7). The flow is in pixels of the cropped and scaled frames, but the optimisation works in pixels of
-the original video. `VideoPixels` converts between the two.
+`FlowSampler` does the interpolation. To reproduce the authors' results, it copies the way their
+code treats points at and beyond the image border (see docs/paper.md). The flow is in pixels of the
+cropped and scaled frames, but the optimisation works in pixels of the original video. `VideoPixels`
+converts between the two.
 """
 
 from typing import NamedTuple, Self
@@ -23,9 +24,8 @@ class VideoPixels(NamedTuple):
     """A conversion between pixels of the cropped and scaled frames and of the original video.
 
     The pose optimisation of Arko et al. (2022) works in pixels of the video, so that the weights of
-    its terms do not depend on how the frames were cropped or scaled. If the video's pixels are not
-    square, its coordinates are stretched to the aspect ratio at which it is displayed. For frames
-    that are neither cropped nor scaled, the conversion leaves all values exactly as they are.
+    its terms do not depend on how the frames were cropped or scaled. Non-square video pixels are
+    stretched to square ones, as a video player does.
 
     Attributes:
         scale: Frame pixels per video pixel in x and y, for each frame, shape (T, 1, 2).
@@ -126,9 +126,10 @@ class FlowSampler:
 
         Two quirks of the code of Arko et al. (2022) are reproduced on purpose:
 
-        - A point outside the image, or in its last row or column, gets the flow 0.
-        - As an exception, a point with integer coordinates reads its pixel directly, if x < width
-          and y < height. Negative integers wrap around, as in NumPy's indexing.
+        - A point with non-integer coordinates gets the flow 0 if it is outside the image, or in the
+          image's last row or column.
+        - A point with integer coordinates is used as a NumPy index, so negative coordinates wrap
+          around. Beyond the right or bottom edge, its flow is 0.
 
         Args:
             points: x and y in the first frame of each frame pair, in pixels, shape (T-1, J, 2).
@@ -137,9 +138,8 @@ class FlowSampler:
             The flow at the points in pixels, with the shape and dtype of `points`.
 
         Raises:
-            InputError: There is not one flow field for each frame pair, or a point with integer
-                coordinates is more than one image size to the left of or above the image, where the
-                authors' code fails.
+            InputError: The number of flow fields is not T-1. Or a negative integer coordinate is
+                too large to wrap around, which also makes the authors' code fail.
         """
         n_flows = len(self._flows)
         problem = f"found {format_count(n_flows, 'field')} for {format_count(len(points), 'pair')}"
@@ -185,9 +185,10 @@ class FlowSampler:
         return [values.take(indices + offset, axis=0) for offset in (0, 1, side, side + 1)]
 
     def _load_patches(self, t: int, centers: Int[np.ndarray, "J 2"]) -> None:
-        """Cache a square patch of flow field `t` around each of the pixels `centers` (x, y).
+        """Cut square patches out of the t-th flow field, and keep them in memory for fast lookups.
 
-        Where a patch reaches beyond the image, the border pixels are repeated.
+        `centers` has the pixel (x, y) at the centre of each patch. Where a patch reaches beyond the
+        image, the border pixels are repeated.
         """
         self._top_left[t] = centers - self._margin
         xy = self._top_left[t, :, None] + np.arange(self._side)[:, None]

@@ -118,7 +118,7 @@ def check_pose_fits_keypoints(
 
     * The median error is above 6 % of the person's height.
     * One joint is far from its 2D position in most frames.
-    * The error drops clearly when left and right are swapped.
+    * The error is clearly smaller if the left and right 2D joints are swapped.
 
     Args:
         joints: The 14 joints in metres in the axes of the camera, with any origin; NaN in frames
@@ -128,8 +128,8 @@ def check_pose_fits_keypoints(
         where: The files or models of the pose and the 2D joints, for the messages.
 
     Raises:
-        InputError: The error reaches 10 % of the person's height, or swapping left and right
-            removes most of it.
+        InputError: The median error is at least 10 % of the person's height. Or swapping left and
+            right removes most of the error, which shows that the joints are mislabelled.
     """
     points = mask_points(keypoints.joints_2d, keypoints.confidence >= _MIN_CONFIDENCE)
     distances = _measure_misfit(joints, points, camera)
@@ -156,9 +156,9 @@ def check_pose_fits_keypoints(
 def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, where: str) -> None:
     """Warn if the 2D keypoints change their posture over time, but the 3D pose does not follow.
 
-    This reveals a pose that is frozen, or that belongs to other frames or another person. Both are
-    centred and scaled in each frame, so only the posture counts. Nothing is tested if the keypoints
-    hardly change their posture.
+    This reveals a pose that is frozen, or that belongs to other frames or another person. The
+    person's position and size in the image are normalised away, so only the posture counts. The
+    test is skipped if the keypoints hardly change their posture.
 
     Args:
         pose_2d: The projected pose in px of the cropped and scaled frames, shape (T, 14, 2); NaN in
@@ -233,7 +233,8 @@ def check_keypoints(
 def _is_confident(keypoints: Keypoints) -> Bool[np.ndarray, "T 14"]:
     """Find the keypoints with a confidence of at least 0.5, as a mask of shape (T, 14).
 
-    If a detector's scores are nearly all lower, the best quarter of its detections counts instead.
+    Some detectors give low scores throughout. So if the 75th percentile of the non-zero scores is
+    below 0.5, that percentile is the threshold instead.
     """
     scores = keypoints.confidence
     best = np.quantile(scores[scores > 0], 0.75) if scores.any() else 1.0
@@ -255,11 +256,12 @@ def _measure_misfit(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera
 def _try_swaps(joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera) -> tuple[float, str]:
     """Test whether a 3D pose fits its 2D keypoints better if their left and right are swapped.
 
-    The legs, the arms and both together are tried, each with its best rotation of the pose.
+    Three swaps of the keypoints are tried: the legs, the arms, and both. For each, the pose is
+    rotated to fit the keypoints before the reprojection error is measured.
 
     Returns:
-        The lowest ratio of the reprojection error with a swap to the error without one, and the
-        name of that swap: "legs", "arms" or "sides".
+        The error of the best swap, divided by the error without a swap. Also the name of that swap:
+        "legs", "arms", or "sides" for both.
     """
     # This import is slow, and a pose that fits its keypoints does not need it.
     from flowpose.geometry.orientation import solve_rotation
@@ -286,13 +288,14 @@ def _summarise(distances: Weights) -> float:
 class _Tracks(NamedTuple):
     """A person's keypoints, and the positions to which the optical flow moves them.
 
-    All positions are in the original video, divided by the diagonal of the person's bounding box.
+    All positions are pixel coordinates of the original video, divided by the diagonal of the
+    person's bounding box in pixels.
 
     Attributes:
-        points: The confident keypoints, shape (T, 14, 2); NaN elsewhere.
+        points: The keypoints, shape (T, 14, 2); NaN where their confidence is low.
         ends: The position that the flow predicts for each keypoint in the next frame, shape (T-1,
             14, 2).
-        is_reliable: Where the flow's forward-backward error is small, shape (T-1, 14).
+        is_reliable: True where the flow's forward-backward error is small, shape (T-1, 14).
     """
 
     points: Joints2D
@@ -339,19 +342,18 @@ def _describe_frozen_or_random(tracks: _Tracks) -> str:
 def _measure_following(tracks: _Tracks, fps: float) -> tuple[Values, Values]:
     """Measure how well the optical flow at 2D keypoints agrees with the keypoints' own motion.
 
-    Each keypoint is examined in sliding windows of 0.3 s. A window counts only if the keypoint
-    moves far and without sudden jumps in it.
+    Each keypoint is examined in sliding windows of 0.3 s. A window is used only if the keypoint
+    moves a clear distance during it, without sudden jumps.
 
     Args:
         tracks: The keypoints, and the positions that the flow predicts for them.
         fps: The rate of the frames in Hz.
 
     Returns:
-        Two arrays with one value for each such keypoint and window, in the order of time. The first
-        is the summed flow, projected onto the keypoint's displacement and divided by the length of
-        that displacement: 1 is full agreement, and a negative value means the opposite direction.
-        The second is the path length according to the flow, divided by the path length of the
-        keypoint.
+        Two arrays of ratios, with one value per used window of each keypoint, in the order of time.
+        Both divide the motion according to the flow by the keypoint's own motion, so 1 is full
+        agreement. The first compares the net displacements along the keypoint's direction of
+        motion, and is negative if they are opposed. The second compares the path lengths.
     """
     points, ends, is_reliable = tracks
     steps = np.array([ends - points[:-1], np.diff(points, axis=0)])

@@ -98,9 +98,9 @@ def _takes_steps(joints: Joints3D) -> bool:
 def _travels(estimate: InitialEstimate) -> bool:
     """Tell whether a person who appears horizontal in the image moves too far to be lying down.
 
-    If so, the person is probably standing, and the video is rotated by 90°. The hips and the neck
-    must all move more than 0.25 m along the image's x axis or 0.75 m along its y axis, relative to
-    the background.
+    A person who travels far is probably on their feet, in a video that is rotated by 90°. The
+    result is True if both hips and the neck move more than 0.25 m along the image's x axis, or more
+    than 0.75 m along its y axis. The camera's motion is subtracted first.
     """
     pose = replace(estimate.pose, joints_2d=estimate.header.crop.to_video(estimate.pose.joints_2d))
     points = pose.joints_2d[:, [*HIPS, NECK]]

@@ -35,10 +35,10 @@ PoseError = Annotated[float, Field(ge=1, le=500), expects("an error in mm, from 
 
 
 class FileFrames(Model):
-    """The mapping from the frame numbers in an estimate's file to the frames of the video.
+    """The settings that map the entries of a pose or keypoint file to the frames of the video.
 
-    Entry n of the file belongs to frame `first + n * step` of the video. For example, the files of
-    the paper's authors have `first: 1, step: 5`.
+    Entry n of the file belongs to frame `first + n * step` of the video. For example, `first: 1,
+    step: 5` means that the file has entries for the frames 1, 6, 11 and so on.
 
     Attributes:
         first: The frame of the video, counted from 0, to which entry 0 belongs.
@@ -114,16 +114,16 @@ class PoseModelSettings(Model):
 class SourceOf:
     """A pydantic annotation that validates the config's description of an input file.
 
-    Such a description, called a source, has a `format` and the keys that the reader of this format
-    takes, for example `{format: npz, file: walk.npz}`. The source of a pose or of keypoints may
-    instead describe a user's model, with the keys of `PoseModelSettings`.
+    An example of a description is `{format: npz, file: walk.npz}`. The allowed keys depend on the
+    `format`. For a pose or keypoints, the description may name a user's pose model instead of a
+    file.
 
     Attributes:
         kind: The kind of input: "pose", "keypoints", "truth" or "true_flow".
-        default: The format that is assumed if the source names none.
-        is_for_all: Whether one source serves all sequences, so that its paths may contain
-            placeholders such as `{sequence}`. The paths of poses and keypoints may always contain
-            placeholders.
+        default: The format that is assumed if the description names none.
+        is_for_all: Whether one description is shared by all videos. If so, its paths may contain
+            placeholders such as `{sequence}`, the video's name. This matters only for ground truth,
+            because poses and keypoints always allow placeholders.
     """
 
     kind: str
@@ -204,11 +204,13 @@ class EstimateSettings(Model):
     @model_validator(mode="before")
     @classmethod
     def _spell_out(cls, values: Any) -> Any:
-        """Expand settings that name one file or model into the entries `pose` and `keypoints`.
+        """Expand the shorthand in which one file or model provides both pose and keypoints.
 
-        For example, `{format: npz, file: walk.npz}` is used for both entries. The default `format`
-        is "mediapipe". `format: metro` is special: the pose is read from METRO's file, and the
-        keypoints from the file of the 2D detector DCPose, whose path is given as `keypoints`.
+        For example, `{format: npz, file: walk.npz}` is copied to both of the sections `pose` and
+        `keypoints`. The default `format` is "mediapipe".
+
+        With `format: metro`, two files are needed. `file` is the 3D output of the pose estimator
+        METRO, and `keypoints` is the output file of the 2D detector DCPose.
         """
         if not isinstance(values, dict) or not {"file", "model"} & values.keys():
             return values
@@ -228,8 +230,9 @@ class EstimateSettings(Model):
     def _check_boxes(self) -> Self:
         """Check that the 3D pose and the 2D keypoints are estimated from the same bounding boxes.
 
-        With `boxes: true`, a user's pose model gets the boxes of flowpose's person tracker. The
-        setting `keypoints` must then either have `boxes: true` as well, or be omitted.
+        With `boxes: true`, a user's model gets its bounding boxes from flowpose's person tracker.
+        If the section `pose` sets this, the section `keypoints` must set it too, or be omitted.
+        Otherwise, the two could refer to different people.
         """
         # The boxes use the tracker's person numbers, but other keypoints would renumber the people.
         pose_has_boxes = self.pose and self.pose.get("boxes")
@@ -270,11 +273,11 @@ class EstimateSettings(Model):
 
     @property
     def has_single_pose(self) -> bool:
-        """Whether the user's 3D pose model cannot be told which person in the video to estimate.
+        """Whether the user's 3D pose model gives the same poses whichever person is selected.
 
-        A model can be tied to a person in two ways: it gets the person's bounding box, or it also
-        outputs the 2D keypoints by which the person is chosen. This property is true if neither is
-        the case. It is false if the pose does not come from a user's model.
+        To select one of several people, flowpose needs to know where they are in the image. So
+        either the model takes bounding boxes as input, or it also outputs the 2D keypoints. This
+        property is True for a user's model that does neither.
         """
         pose, keypoints = map(self.models.get, ESTIMATE_KINDS)
         return bool(pose and not pose.boxes and not (keypoints and keypoints.call == pose.call))

@@ -80,11 +80,12 @@ class JointFlow:
     ) -> "JointFlow":
         """Create a `JointFlow` from keypoint displacements in pixels of the original video.
 
-        A `JointFlow` holds absolute positions in the cropped and scaled frames instead, so the
-        displacements are added to the keypoints and converted.
+        A `JointFlow` stores where the optical flow moves each keypoint. It stores positions, in
+        pixels of the cropped and scaled frames. So this method adds the displacements to the
+        keypoints, and converts the coordinates.
 
         Args:
-            keypoints: The starts of the tracks in pixels of the cropped and scaled frames, shape
+            keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames, shape
                 (T, 14, 2).
             header: The frame numbers, timestamps and crop of the T frames selected for processing.
             flow: The displacement of each keypoint after 1, 2 and 3 frames, in pixels of the

@@ -21,12 +21,12 @@ from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
 
 
 class Shot(NamedTuple):
-    """The frames in which the tracker has looked for people between two cuts of a video.
+    """One shot of a video (the part between two cuts), as processed by the person tracker.
 
     Attributes:
-        searched: The numbers of these frames in the video.
-        bars: The width of the black bars at the left and right edge of the image, and the height of
-            those at the top and bottom, in px.
+        searched: The numbers of the shot's frames in which the tracker has looked for people.
+        bars: The size of the black letterbox bars in px: the width of those at the left and right,
+            and the height of those at the top and bottom.
     """
 
     searched: range
@@ -38,13 +38,13 @@ class People:
     """A table of the 2D keypoints and 3D poses of all people in a video.
 
     Each of the n rows describes one person in one frame, with J joints. Unknown values are NaN.
-    `flow` and the attributes after it are filled mainly by flowpose's built-in person tracker. A
-    shot is the part of a video between two cuts.
+    "The tracker" is flowpose's built-in person tracker, which is the main source of the attributes
+    from `flow` on. A shot is the part of a video between two cuts.
 
     Attributes:
         source: The name of the video, file or model that the data came from, for messages.
-        header: The properties of the video, and the timestamps of at least the frames selected for
-            processing.
+        header: The properties of the video, such as its size, and the timestamps of the processed
+            frames.
         skeleton: The names of the J joints.
         frames: The frame number of each row in the video, ascending, shape (n,).
         numbers: The number of the person in each row, from 1, shape (n,). People who are larger,
@@ -66,8 +66,8 @@ class People:
         weak_camera: The estimator's own weak-perspective camera for each row, which projects
             `joints_3d` into the image. Only METRO's files have one.
         needs_checks: Whether the data must be checked for mistakes such as a wrong unit, wrong axes
-            or another video. Only flowpose's tracker sets this to False. The flag decides about
-            errors and warnings, and changes no result.
+            or another video. Only flowpose's tracker sets this to False. The checks only raise
+            errors or warnings, and never change the data.
         clamped_to_image: Whether the detector puts joints that are outside the image at the image's
             edge, as heatmap detectors do. Keypoints near the edge are then ignored. flowpose's
             tracker can place joints beyond the edge, so it sets this to False.
@@ -78,18 +78,19 @@ class People:
             2, ... tracked frames, in px of the original video, shape (n, steps, 14, 2).
         fb_error: The forward-backward error of the flow to the next frame, in px of the original
             video, shape (n, 14).
-        votes: The correction of each low-confidence keypoint, as predicted by tracking confident
-            keypoints from neighbouring frames, in px of the original video, shape (n, 14, 2).
-        background: The optical flow of the background, with one entry for each searched frame of
-            the `shots`.
+        votes: A suggested offset for each low-confidence keypoint, found by tracking the same joint
+            from neighbouring frames. In px of the original video, shape (n, 14, 2).
+        background: The optical flow of the background, with one entry for each frame in which the
+            tracker has looked for people.
         searched: The numbers of the frames in which the tracker has looked for people, as selected
             by the config key `frames`. The range is empty if the tracker was not involved.
-        shots: The searched frames and the black bars of each shot, if the cuts are known.
+        shots: The frame range and the size of the black letterbox bars of each shot. Empty if the
+            cuts are unknown.
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The numbers of the people whose track ends where they can no longer be
             distinguished from another person.
-        doubts: For each low-confidence ("unsure") track, by its number, the reason why it may not
-            be a person. These tracks have the highest numbers.
+        doubts: The tracks that may be false detections. Each track's number is mapped to the reason
+            for the doubt. These tracks are numbered last.
         spectators: The numbers of the people who hardly move, and are small compared with the most
             prominent person of their shot.
         motionless: The numbers of the people who do not move at all.
@@ -143,10 +144,10 @@ class People:
 
     @property
     def has_boxes(self) -> bool:
-        """Whether this table has bounding boxes, which say where in the image the people are.
+        """Whether this table of detections has bounding boxes.
 
-        This is False if the table has only 3D poses, without any 2D joints. It is True for an empty
-        table.
+        The result is False if the table has rows but all their boxes are NaN. That happens if a
+        file has only 3D poses and no 2D joints.
         """
         return not (len(self.boxes) and np.isnan(self.boxes).all())
 
@@ -154,8 +155,8 @@ class People:
     def needs_lifting(self) -> bool:
         """Whether the depth of the 3D joints should be re-estimated by a 2D-to-3D lifting network.
 
-        This is true for MediaPipe's raw 3D landmarks. They are recognised by having MediaPipe's
-        skeleton and `axes == "crop"`.
+        This is true only for the raw 3D output of MediaPipe Pose. That output is recognised by its
+        joint names, and by axes that are aligned with the person's image crop (`axes == "crop"`).
         """
         return self.axes == "crop" and is_mediapipe(self.skeleton)
 
@@ -173,8 +174,8 @@ class People:
     def select_person(self, person: PersonChoice) -> "People":
         """Extract one person's detections from this table of all people, as a new table.
 
-        If the video has cuts, the data about the whole video (`searched`, `background` and the size
-        of the black bars) are reduced to the shot in which the person appears.
+        In an edited video, each person belongs to one shot (the part between two cuts). The new
+        table keeps only that shot's metadata, such as its frame range and background motion.
 
         Args:
             person: The person's ID number, from 1. "largest" means number 1, the most prominent
@@ -221,10 +222,10 @@ class People:
         return replace(self, weak_camera=camera, **arrays)
 
     def select_flow(self, keypoints: Joints2D, header: FramesHeader) -> SparseFlow | None:
-        """Return the optical flow at one person's joints, as measured during person tracking.
+        """Return the optical flow at one person's joints that the person tracker has stored here.
 
-        Reusing this flow saves decoding the video again. Call the method on a table with one
-        person, as `select_person` returns it.
+        Reusing this flow saves decoding the video again. This table must hold a single person, so
+        call `select_person` first.
 
         Args:
             keypoints: The person's 2D joints in px of the cropped and scaled frames, shape (T, 14,
@@ -233,8 +234,8 @@ class People:
 
         Returns:
             The flow at the keypoints, in px of the cropped and scaled frames, and the flow of the
-            background. None if this table has no flow, or if its flow was measured between other
-            frames, for example at another frame rate.
+            background. The result is None if no flow is stored for these frames, for example
+            because the tracker ran at another frame rate.
         """
         if self.flow is None or self.background is None:
             return None

@@ -70,15 +70,16 @@ def draw_page(
 ) -> None:
     """Write the interactive HTML page that shows a video with its poses, flow and joint angles.
 
-    The page works offline. It plays a small copy of the video with the flow panels, which is
-    written first. A copy of up to 20 MB is embedded in the page; a larger one must stay in the same
-    folder.
+    The page works offline. The function also writes the small MP4 file that the page plays, which
+    shows the video next to its colour-coded flow. An MP4 file of up to 20 MB is embedded in the
+    page. A larger one is only linked, so it must stay in the page's folder.
 
     Args:
         page: The HTML file to create or replace.
         video_file: The MP4 file to create or replace, in the same folder as the page.
         people: The people to show, by their numbers. Each may cover a different range of frames.
-        header: The frame numbers, timestamps and cuts of a range that covers all these people.
+        header: The frame numbers, timestamps and cuts of the part of the video to show. This part
+            must include the frames of all `people`.
         video: The reader of the original video.
         title: The heading of the page.
         method: A sentence for the footer that says how the poses were computed.

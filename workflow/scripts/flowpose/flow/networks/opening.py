@@ -39,19 +39,19 @@ def open_estimator(
     """Load the optical flow estimator that the settings describe, as a context manager.
 
     The estimator is OpenCV's dense inverse search, RAFT in int8 with OpenVINO, or a network in
-    PyTorch. int8 is used only for a checkpoint file on a CPU, and only if its compilation succeeds;
-    otherwise RAFT runs in PyTorch. A GPU stays reserved until the `with` block ends.
+    PyTorch. int8 requires a checkpoint file, a CPU and a successful quantisation. If any of these
+    is missing, RAFT runs in PyTorch instead.
 
     Args:
-        settings: The model, its number of iterations, its precision and its inference mode.
+        settings: The flow settings, such as the model, its number of iterations and its precision.
         weights: A checkpoint file, or a PyTorch module, which is copied. None uses
             `settings.weights`.
         device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
         threads: The number of CPU threads.
         cache: The disk cache for RAFT's int8 networks and the outputs of its encoders.
-        is_lazy: Set this if the caller's own code runs between the computation of two flows.
-            PyTorch then retains the caller's global settings, and each flow must be computed inside
-            `with estimator.activate()`.
+        is_lazy: Set this if other PyTorch code may run between two flow computations. flowpose then
+            changes PyTorch's global settings only inside `with estimator.activate()`, and the
+            caller must compute each flow in such a block.
 
     Yields:
         The estimator. Its attributes tell which device and precision were chosen.

@@ -120,11 +120,11 @@ class JointTracker:
         }
 
     def _count_votes(self, n_frames: int) -> None:
-        """Predict the low-confidence keypoints in `n_frames` buffered frames.
+        """Predict the positions of low-confidence keypoints by optical flow from nearby frames.
 
-        Confident detections of the same joint are tracked from the neighbouring frames by optical
-        flow. The predicted position is stored as an offset from the detected keypoint. The oldest
-        frames that have no predictions yet are processed first.
+        Confident detections of the same joint are tracked from the neighbouring frames. The
+        predicted position is stored as an offset from the detected keypoint. Each call handles the
+        next `n_frames` frames that are waiting in the tracker's buffer.
         """
         if n_frames:
             start = len(self._frames) - self._n_waiting

@@ -40,11 +40,11 @@ class PersonView(NamedTuple):
 
     Attributes:
         images: The person's zoomed RGB crops in the two frames.
-        crops: The transforms from the original video to each of the two crops.
+        crops: The coordinate transforms from the original video to each of the two crops.
         encoded: The two crops after the flow estimator's preprocessing, such as RAFT's feature
             maps.
-        limbs: A mask of the person's limbs and their motion, rendered from the pose at half the
-            resolution of the crops.
+        limbs: The person's limbs, rendered from the pose at half the resolution of the crops. This
+            includes a mask of the limbs, and the optical flow that their motion would cause.
     """
 
     images: tuple[Frame, Frame]
@@ -54,15 +54,16 @@ class PersonView(NamedTuple):
 
 
 class FlowGuide:
-    """Improves the optical flow of single pairs of frames with the help of the people's poses.
+    """Improves the optical flow between two frames with the help of the people's poses.
 
-    The object holds a flow estimator, and the small networks that fuse several candidate flows into
-    one. Several threads can use it at once.
+    The flow is estimated again on a zoomed crop of each person. A small network then fuses this
+    estimate with alternative ones, such as the limb motion that the pose predicts. Several threads
+    can use one object at once.
 
     Args:
-        estimator: The flow estimator that runs on the zoomed crops of the people.
-        settings: The flow settings. `use_pose_motion` says whether the limb motion from the pose is
-            a candidate flow, and `fusion` sets how thorough the fusion is.
+        estimator: The flow estimator that runs on the crops.
+        settings: The flow settings. `use_pose_motion` says whether to use the predicted limb
+            motion. `fusion` is "full" for the best quality, or "preview" for a faster result.
     """
 
     def __init__(self, estimator: Estimator, settings: FlowSettings) -> None:
@@ -81,21 +82,20 @@ class FlowGuide:
 
         The work is split into two parts. This method runs the flow estimator on a zoomed crop of
         each person, possibly on a GPU. It returns a function that does the rest on the CPU: it
-        combines each estimate with other candidate flows, and pastes the result into the flow of
-        the whole frame. Meanwhile, the GPU is free for the next pair.
+        fuses each crop's flow with alternatives such as the limb motion from the pose, and pastes
+        the result into the flow of the whole frame. Meanwhile, the GPU is free for the next pair.
 
         Args:
-            initial: The flow to improve, in pixels of the frames, shape (H, W, 2). If there is none
-                yet, pass the two RGB frames instead. A flow is then estimated from them, starting
-                with dense inverse search (DIS).
-            frames: The transforms from the original video to each of the two frames.
+            initial: Either the flow to improve, in pixels of the frames and of shape (H, W, 2), or
+                the two RGB frames. Given the frames, the method first estimates their flow itself.
+            frames: How each of the two frames was cropped and scaled from the original video.
             people: The people who have a pose in both frames, from the farthest to the nearest.
             fb_error: The forward-backward error of the initial flow in pixels, at any resolution.
                 If given, it is updated around the people.
 
         Returns:
             A function without arguments that returns the improved flow in pixels of the frames, and
-            the updated error.
+            its forward-backward error.
 
         Raises:
             InputError: The initial flow has values that are not finite around a person.
@@ -152,8 +152,8 @@ class _Canvas:
     def paste(self, crops: TransformPair, fusion: PersonFusion, flow: Flow) -> None:
         """Blend the flow of one person's crop into the flow of the whole frame.
 
-        The new flow fades out toward the border of the crop. The forward-backward error, if there
-        is one, is blended in the same way.
+        The new flow fades out toward the border of the crop. If the frame has a map of
+        forward-backward errors, that map is updated with the same weights.
 
         Args:
             crops: The transforms from the original video to the person's crops in the two frames.
@@ -193,12 +193,12 @@ def _weigh_crop(distance_m: _Map, px_per_m: float) -> _Map:
     """Compute the alpha mask for blending the flow of a crop around a person into the full frame.
 
     The weight is 1 inside the crop, and fades to 0 at its border to avoid a visible seam. The fade
-    is 5 cm wide, measured at the person's distance. Pixels on the person keep the weight 1 even at
+    is as wide as 5 cm on the person's body. Pixels that show the person keep the weight 1, even at
     the border.
 
     Args:
         distance_m: Each pixel's distance from the person's limbs in metres, shape (H, W).
-        px_per_m: The scale of `distance_m` in pixels per metre, at the person's distance.
+        px_per_m: How many pixels of the map `distance_m` correspond to 1 m on the person's body.
     """
     from_edges_px = [np.minimum(np.arange(n), np.arange(n)[::-1]) for n in distance_m.shape]
     from_edge_m = np.minimum.outer(*from_edges_px) / px_per_m

@@ -75,11 +75,11 @@ def preview_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
 
     The flow is first computed by dense inverse search (DIS). What follows depends on the camera:
 
-    * If the camera moves, the slower `fuse_image` is used, which improves the flow with a small
-      neural network.
-    * If the camera is nearly static, only the spurious motion that DIS finds on blank walls is
-      removed. The flow caused by the camera replaces the DIS flow wherever it matches the images
-      equally well.
+    * If the camera moves, the result comes from the slower function `fuse_image`, which improves
+      the flow with a small neural network.
+    * If the camera is nearly static, the DIS flow is only cleaned of spurious motion, such as on
+      blank walls. It is replaced by the flow of the camera's motion, except where it explains the
+      images better.
 
     Args:
         images: The two RGB frames, each of shape (H, W, 3).
@@ -120,9 +120,9 @@ def _propose(
         matched: The flow from block matching, which is one of the alternatives.
 
     Returns:
-        A pair. The first item holds the alternative flows and the feature maps that the network
-        gets as input. The second is one more flow, in which the background's motion is extended
-        across the foreground.
+        A pair. The first item is the network's input: the alternative flows, and some feature maps.
+        The second is the flow of the background alone, in which foreground pixels are filled in
+        from the nearest background pixel.
     """
     still = np.zeros_like(flow)
     camera = fit_camera_motion(images.grey[0], flow, np.ones(images.shape, bool), still)

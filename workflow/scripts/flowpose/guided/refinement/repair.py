@@ -172,10 +172,10 @@ def detect_outliers(
         keypoints: The detected 2D joints in pixels of the frames, with left/right swaps already
             undone, shape (T, 14, 2); NaN where undetected.
         tracks: The keypoints tracked by optical flow, in pixels, shape (3, T, 14, 2). Element [k,
-            t] is the position in frame t + k + 1 of the keypoints of frame t. Left/right swaps are
-            not yet undone in this array.
-        swapped: In which frames the detector has swapped the hips, the legs and the arms, shape (T,
-            3).
+            t] is the position in frame t + k + 1 of the keypoints of frame t. Unlike `keypoints`,
+            this array still contains the left/right swaps.
+        swapped: In which frames the detector has swapped left and right for the hips, the legs and
+            the arms, shape (T, 3). This is used to undo the swaps in `tracks`.
 
     Returns:
         The mask of the outliers, shape (T, 14), in the joint order of `keypoints`.
@@ -196,9 +196,9 @@ def detect_outliers(
 def undo_pose_swaps(joints: Joints3D, swapped: Swaps) -> Joints3D:
     """Undo left/right swaps in a 3D pose, by exchanging the joints of the affected limbs.
 
-    Sometimes an estimator swaps the legs in the image, but gets their depths right. A full exchange
-    would then cross the legs in depth. If that happens, only the x and y coordinates of the legs
-    are exchanged.
+    Normally, all three coordinates are exchanged. But an estimator may swap the legs only in the
+    image plane, and get their depths right. So if exchanging the depths would make the legs cross,
+    only their x and y coordinates are exchanged.
 
     Args:
         joints: The 3D joints in metres and in the camera's axes, shape (T, 14, 3).
@@ -240,11 +240,14 @@ def _detect_swaps_in_segment(
 ) -> tuple[Swaps, Swaps]:
     """Detect left/right swaps with the Viterbi algorithm, in consecutive frames of one person.
 
-    The search runs over the 8 x 8 combinations of swapped hips, legs and arms in the 2D keypoints
-    and in the 3D joints. Its costs penalise keypoints that deviate from the positions predicted by
-    optical flow (`tracks`), jumps of the 3D pose, reprojection errors, and a twisted trunk. Each
-    swap also has a small fixed cost. `height_px`, the person's height in the image, is the unit of
-    the 2D distances.
+    The hips, the legs and the arms can each be swapped, separately in the 2D keypoints and in the
+    3D joints. The search prefers a solution with few swaps in which:
+
+    * the keypoints are near the positions that the optical flow predicts (`tracks`),
+    * the 3D pose moves smoothly, and its trunk is not twisted,
+    * the 3D pose projects onto the keypoints.
+
+    2D distances are divided by `height_px`, the person's height in the image.
 
     Returns:
         Two masks of shape (T, 3), for the keypoints and for the 3D pose. The columns tell whether
@@ -272,12 +275,14 @@ def _detect_swaps_in_segment(
 def _find_false_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: Times) -> FrameMask:
     """Find the false positives among detected left/right swaps, from the direction of the trunk.
 
-    Each run of consecutive swapped frames is corrected on trial. The trunk's direction in the run
-    is then compared with that in the 1.5 s before and the 1.5 s after. If the person now faces the
-    opposite way in both comparisons, the swap was a false positive.
+    Each run of consecutive frames with a detected swap is tentatively corrected. If the corrected
+    trunk faces the opposite way from both the 1.5 s before and the 1.5 s after the run, the
+    detection was a false positive.
 
-    Two kinds of run are not tested, and count as real swaps: runs that swap only the legs, and runs
-    shorter than 0.5 s that are not at the start or end of the video.
+    A run is accepted as a real swap without this test in two cases:
+
+    * Only the legs are swapped, which does not affect the trunk.
+    * The run is shorter than 0.5 s, and has frames both before and after it.
 
     Args:
         joints: The 3D joints before the correction, shape (T, 14, 3).
@@ -369,10 +374,10 @@ def _compute_swap_gains(
     ones = np.ones_like(offsets)
 
     def average(series: np.ndarray | float, kernel: np.ndarray) -> np.ndarray:
-        """Compute a sliding-window mean of `kernel * series` over time, with per-frame weights.
+        """Compute a weighted moving average of `series` over time, for a local least-squares fit.
 
-        `kernel` has one factor per position in the window. The `weights` come from the enclosing
-        function.
+        Each frame is weighted by the enclosing function's `weights`. Each value is also multiplied
+        by the element of `kernel` at its position in the window.
         """
         return correlate1d(weights * series, kernel, axis=0) / correlate1d(weights, ones, axis=0)
 
@@ -393,12 +398,14 @@ def _compute_swap_gains(
 
 
 def _find_ambiguous_frames(keypoints: Joints2D, tracks: Tracks, height_px: float) -> FrameMask:
-    """Find frames whose keypoints match the neighbouring frames neither as they are nor swapped.
+    """Find frames with corrupt 2D keypoints that no left/right swap of whole limbs can repair.
 
-    An example is a frame in which the knees are left/right swapped but the ankles are not. The test
-    uses `tracks`, the keypoints tracked by optical flow. A frame is flagged if it matches its two
-    neighbours much worse than they match each other. `height_px` is the person's height in the
-    image.
+    An example is a frame in which the knees are swapped but the ankles are not. A frame is flagged
+    if, even with the best swap, it matches its two neighbouring frames much worse than they match
+    each other.
+
+    Frames are compared through `tracks`, the keypoints tracked by optical flow. Distances are
+    divided by `height_px`, the person's height in the image.
     """
     is_ambiguous = np.zeros(len(keypoints), bool)
     if len(keypoints) > 2:
@@ -409,15 +416,15 @@ def _find_ambiguous_frames(keypoints: Joints2D, tracks: Tracks, height_px: float
 
 
 def _bridge_gaps(keypoints: Joints2D, tracks: Tracks) -> tuple[Pixels, Pixels]:
-    """Fill short gaps in the keypoints by optical flow, and predict each frame from the previous.
+    """Fill short gaps in 2D keypoints by optical flow, so that frames can be compared across gaps.
 
-    `tracks` has the positions to which the flow moves each keypoint after 1, 2 and 3 frames. A
-    missing keypoint is replaced by its tracked position from one or two frames earlier. So
-    left/right swaps can be detected across the gap.
+    A missing keypoint is replaced by the position to which the flow has moved it from one or two
+    frames earlier. `tracks` has these positions for each keypoint, after 1, 2 and 3 frames.
 
     Returns:
-        Two arrays for the frames 1 to T-1, in pixels and of shape (T-1, 14, 2): the positions that
-        the flow predicts from the previous frame, and the keypoints with their gaps filled.
+        Two arrays in pixels, of shape (T-1, 14, 2), that cover all frames but the first. The first
+        array has the positions that the flow predicts from earlier frames. The second has the
+        keypoints with their gaps filled.
     """
     keypoints = keypoints.copy()
     predicted = tracks[0].copy()
@@ -479,11 +486,13 @@ def _compute_reprojection_costs(
 
 
 def _compute_twist_costs(joints: Joints3D) -> _StateCosts:
-    """Compute a penalty for each left/right swap that would leave the trunk twisted by over 90°.
+    """Penalise the left/right swaps that would twist a 3D pose's trunk by more than 90°.
+
+    The hips, the legs and the arms can each be swapped or not, which gives 8 combinations. The
+    twist is the angle between the left-right axis of the shoulders and that of the hips.
 
     Returns:
-        The cost of each of the 8 combinations of swapped hips, legs and arms, shape (T, 8). The
-        cost is 0 unless the line of the shoulders would point against the line of the hips.
+        The cost of each combination in each frame, shape (T, 8). It is 0 for a twist of up to 90°.
     """
     shoulders = left_to_right(joints, SHOULDERS)
     hips = left_to_right(joints, HIPS)
@@ -513,15 +522,16 @@ def _run_viterbi(
 ) -> Int[np.ndarray, "T"]:
     """Find the cheapest sequence of left/right swaps with the Viterbi algorithm (Viterbi 1967).
 
-    The 2D keypoints have `a` possible states, and the 3D pose has `b`. A state is a bit mask of the
-    swapped limb groups, so 0 means no swap. The state of a frame combines one of each. Transition
-    costs are indexed by the XOR of the old and the new state. In a tie, the lowest state wins.
+    Each frame has two states: one of `a` states for the 2D keypoints, and one of `b` states for the
+    3D pose. A state is a bit mask that says whether the hips, the legs and the arms are swapped; 0
+    means no swap. The cost of a transition depends only on which bits change, so its index is the
+    XOR of the old and the new state.
 
     Args:
-        unary_costs: The cost of each combined state in each frame.
+        unary_costs: The cost of each pair of states in each frame.
         keypoint_transitions: The cost of each change of the keypoints' state, for each of the T-1
             pairs of consecutive frames.
-        pose_transitions: The cost of each change of the pose's state, for these pairs.
+        pose_transitions: The cost of each change of the pose's state, in the same form.
         change_cost: An additional cost for any change of state.
 
     Returns:

@@ -46,21 +46,20 @@ class FlowFiles:
     def iter_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
         """Load the true flow and the masks of each frame pair, cropped and scaled like the frames.
 
-        If the video is a folder of images, only some pairs need to have files. Each file must then
-        be named like the first image of its pair.
+        The ground truth may cover only some of the pairs, if the video is a folder of images. In
+        that case, each flow file must be named like the first image of its pair.
 
         Args:
             header: The numbers and the crop of the T selected frames, with the video's properties.
 
         Yields:
-            For each of the T-1 pairs, the flow in pixels of the cropped and scaled frames (H, W,
-            2), the mask of the person (H, W), and the mask of the occluded pixels (H, W). The flow
-            is NaN where it is invalid, and everywhere for a pair without a file. A mask is None if
-            no folder of such masks was given.
+            A tuple for each of the T-1 pairs: the flow in pixels (H, W, 2), the mask of the person
+            (H, W), and the mask of the occluded pixels (H, W). Invalid flow is NaN. A pair without
+            a flow file has only NaN. A mask is None if no folder of such masks was given.
 
         Raises:
             InputError: The number or size of the files does not fit the video, a file is damaged,
-                or a flow lacks its mask.
+                or a folder of masks has no mask for one of the flow files.
         """
         flow_paths = select_pair_files(self.flows, header)
         person_paths = _select_first_frame_files(self.persons, header) if self.persons else None

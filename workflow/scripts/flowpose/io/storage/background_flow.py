@@ -15,8 +15,8 @@ def add_background_flow(h5: h5py.Group, flow: BackgroundFlow) -> None:
 
     Args:
         h5: An HDF5 file or group that is open for writing.
-        flow: The homographies between consecutive frames, with the centre and spread of the points
-            that they were fitted to, in pixels of the original video.
+        flow: The homographies between consecutive frames, in pixels of the original video. Each
+            comes with the mean and standard deviation of the background points used to fit it.
     """
     group = h5.create_group("background")
     add(group, "homography", flow.homography, axes="frame row column", unit="px")

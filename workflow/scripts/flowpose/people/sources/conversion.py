@@ -91,13 +91,15 @@ def make_rows(
         header: The video's metadata, such as its size and the frames selected for processing.
         frames: The frame number in the video of each detection, shape (n,).
         skeleton: The names of the J joints.
-        ids: The tool's track ID of each detection, as the file has it. Placeholders such as None or
-            -1 are allowed. Pass None for a single-person file format.
+        ids: The tool's track ID of each detection, as the file has it. An entry such as None or -1
+            means that the detection has no ID. Omit the argument for a file format that holds only
+            one person.
         joints_2d: The keypoints in px of the original video, shape (n, J, 2). Missing joints are
             NaN, (0, 0) or (-1, -1).
         confidence: The score of each keypoint, shape (n, J), which is clipped to the range from 0
             to 1. If None, all keypoints have the score 1.
-        limits: The lowest and the highest valid value of `confidence` before clipping.
+        limits: The range of `confidence` values to accept. A value outside this range raises an
+            error instead of being clipped.
         image_size: The width and height of the tool's input images in px, if the file states them.
         joints_3d: The 3D joints in m, with any origin, shape (n, J, 3). Missing joints are NaN or
             (0, 0, 0).
@@ -108,7 +110,8 @@ def make_rows(
             `joints_2d`. It projects `joints_3d` into the image.
 
     Returns:
-        The detections, sorted by frame. Their person numbers are all 0.
+        The detections, sorted by frame. Their person numbers are all 0, as they are not yet
+        assigned.
 
     Raises:
         InputError: `image_size` differs from the video's size, or a score is outside the `limits`.
@@ -144,8 +147,8 @@ def make_rows(
 def drop_empty_rows(people: People) -> People:
     """Remove the detections in which no joint is known.
 
-    A detection needs at least one 2D keypoint. If the whole source has no 2D keypoints, a detection
-    needs at least one 3D joint instead.
+    A detection is kept if it has at least one 2D keypoint. In a table that has only 3D joints, a
+    detection is kept if it has at least one 3D joint.
 
     Args:
         people: The detections, with one row for each person in each frame.
@@ -160,20 +163,19 @@ def drop_empty_rows(people: People) -> People:
 def number_people(rows: People, header: FramesHeader, keypoints: People | None = None) -> People:
     """Group another tool's pose detections into tracks, and number the people from 1.
 
-    Each shot (the video between two cuts) is tracked separately, so everybody gets a new number
-    after a cut. The tool's own track IDs are used where they are plausible. The remaining
-    detections are linked by their bounding boxes. Large, central and moving people get the lowest
-    numbers.
+    In an edited video, the tracking restarts at every cut, so everybody gets a new number there.
+    The tool's own track IDs are used where they are plausible. The remaining detections are linked
+    by their bounding boxes. Large, central and moving people get the lowest numbers.
 
     Args:
         rows: The detections, with one row for each person in each frame.
-        header: The frames selected for processing, and the cuts between shots.
+        header: The frames selected for processing, and the video's cuts.
         keypoints: A second table with the 2D keypoints of the same detections, in the same order.
             If given, the tracking uses this table. That is useful if `rows` has only 3D joints.
 
     Returns:
-        The detections with their people's numbers. False detections are dropped, as are those
-        before the first or after the last selected frame of a shot.
+        The detections, each with the number of its person. False detections are dropped. So are
+        detections outside the time spans that were selected for processing.
     """
     located = replace(keypoints or rows, header=header)
     labels = np.zeros(len(rows.frames), int)
@@ -223,9 +225,9 @@ def _mask_placeholders(
 ) -> Float[np.ndarray, "n J 3"]:
     """Replace 3D joints at (0, 0, 0) by NaN, because many tools write zeros for a missing joint.
 
-    The root joint of a root-relative pose is really at zero, so it is kept. A joint is taken to be
-    the root if it is the only one that is zero in all frames. Exception: if the origin is between
-    the hips, a main body joint such as the head cannot be the root, and is replaced.
+    One exception is made for the root joint of a root-relative pose, which really is at zero. If
+    exactly one joint is zero in all frames, it is taken to be the root and kept. In a pose that is
+    centred between the hips, a joint such as the head or a wrist is never taken to be the root.
     """
     is_zero = (points == 0).all(-1)
     has_person = (is_finite(points) & ~is_zero).any(1)

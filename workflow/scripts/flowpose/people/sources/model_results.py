@@ -32,11 +32,10 @@ def parse_result(
 
     Args:
         result: None if nobody was found, an array or tensor of joints, or a tuple of a 3D pose and
-            2D keypoints. An array has the joints of one person, or a leading axis for several
-            people.
-        skeletons: The joints of the "pose", of the "keypoints", or of both. Only these outputs are
-            returned.
-        where: The model and the frame, for messages.
+            2D keypoints. Each array has the shape (J, 2 or 3) for one person, or an additional
+            first axis for several people.
+        skeletons: The joint names of each output to read. The keys are "pose", "keypoints" or both.
+        where: The name of the model and the frame number, for error messages.
 
     Returns:
         An array of shape (people, J, 3) for each output that the result contains. Under "pose", it

@@ -34,11 +34,11 @@ class Int8Raft:
     network.
 
     Attributes:
-        parts: RAFT's six quantised sub-networks, by name. Empty if int8 should not be used.
-        problem: Why the quantised network was rejected, as text for a warning. Empty if there is
-            nothing to report.
-        encoders: The hash of the weights of RAFT's encoders before the quantisation. It identifies
-            their cached outputs.
+        parts: RAFT's six quantised sub-networks, by name. Empty if the network was rejected.
+        problem: Why the quantised network was rejected, as text for a warning. Empty if no warning
+            is needed.
+        encoders: A hash of the original weights of RAFT's encoders. It is the key under which the
+            encoders' outputs are cached on disk.
     """
 
     parts: dict[str, OpenVinoModel] = field(default_factory=dict)

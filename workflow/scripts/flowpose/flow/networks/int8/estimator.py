@@ -47,11 +47,12 @@ class OpenVinoEstimator(RaftEstimator):
     """An optical flow estimator that runs RAFT in 8-bit integers with OpenVINO on a CPU.
 
     Args:
-        raft: The converted RAFT. Its field `parts` must not be empty.
-        iterations: The maximum number of iterations for a flow that starts from zero.
+        raft: The quantised network. The quantisation must have succeeded.
+        iterations: The maximum number of iterations of RAFT when there is no initial flow to start
+            from.
         threads: The number of CPU threads.
-        cache: The disk cache in which the encoder outputs are stored for later finetunings, or
-            None.
+        cache: A disk cache for the outputs of RAFT's encoders, so that a later finetuning on the
+            same frames can reuse them. None turns the caching off.
     """
 
     precision = "int8"
@@ -94,7 +95,8 @@ class OpenVinoEstimator(RaftEstimator):
     def _core(self) -> Any:
         """OpenVINO's runtime object, created on first use.
 
-        A job that finds all of its encoded frames in the cache thus never imports OpenVINO.
+        The delay avoids importing OpenVINO when no network has to run, because all needed outputs
+        are in the disk cache.
         """
         return import_openvino().Core()
 
@@ -134,9 +136,11 @@ class OpenVinoEstimator(RaftEstimator):
 
     @contextmanager
     def _share_threads(self, area_px: int) -> Iterator[int]:
-        """Yield how many pairs of images, of `area_px` pixels each, to process in parallel.
+        """Decide how many image pairs to process in parallel, and yield this number.
 
-        Sub-networks that are compiled afterwards get one OpenVINO stream for each of these pairs.
+        The number depends on the available CPU threads and on `area_px`, the pixel count of an
+        image. It is also stored, to set the number of OpenVINO's inference streams when a network
+        is compiled.
         """
         self._n_pairs = count_parallel_pairs(self.threads, area_px)
         yield self._n_pairs

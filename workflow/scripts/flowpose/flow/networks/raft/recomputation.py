@@ -53,8 +53,9 @@ def call(function: Callable[..., Any], *inputs: Tensor, recompute: bool) -> Any:
     """Call a sub-network, optionally with gradient checkpointing.
 
     Args:
-        function: A PyTorch module, or a plain function that runs no BatchNorm layer. Only a
-            module's BatchNorm statistics can be protected from a second update.
+        function: A PyTorch module or a plain function. A plain function must not use BatchNorm,
+            because the recomputation would update the running statistics twice. For a module, this
+            is prevented.
         *inputs: The tensors to pass to `function`.
         recompute: Whether to recompute the activations in the backward pass instead of storing
             them. The gradients are the same either way.
