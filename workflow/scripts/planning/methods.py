@@ -327,7 +327,8 @@ class Study:
             check(is_network, f"{where}.flow", problem, "add finetuning: none")
         if method.has("crop_flow"):
             problem = "cannot be a folder of flows, as it must run on crops that flowpose chooses"
-            check(not config.flows[parts["crop_flow"]].folder, f"{where}.crop_flow", problem)
+            hint = "choose a flow estimator such as dis or raft, or set crop_flow: none"
+            check(not config.flows[parts["crop_flow"]].folder, f"{where}.crop_flow", problem, hint)
 
     def _add_refinement(self, method: Method, where: str) -> None:
         """Validate a method's pose refinement settings, and store them in `refinements`.
@@ -473,7 +474,7 @@ def _name_methods(methods: list[Method]) -> list[Method]:
         problem = (
             f"the name {named.name!r} has no letters, or is too similar to that of another row"
         )
-        check(is_free, "methods", problem, "set the key name to another text")
+        check(is_free, "methods", problem, "rename the method with its key `name`")
         by_folder[named.folder] = named
     return list(by_folder.values())
 

@@ -187,12 +187,14 @@ class People:
         Raises:
             InputError: There is no such person, or the table has no rows for them.
         """
-        check(self.count, self.source, "nobody was found in the frames selected for processing")
+        problem = "nobody was found in the frames selected for processing"
+        check(self.count, self.source, problem, "use the setting frames to select other frames")
         number = 1 if person == "largest" else int(person)
         problem = f"{self.source} has only {format_count(self.count, 'person', 'people')}"
         check(number <= self.count, f"person: {person}", problem, "people are numbered from 1")
         rows = self.numbers == number
-        check(rows.any(), self.source, f"there are no estimates for person {number}")
+        problem = f"there are no estimates for person {number}"
+        check(rows.any(), self.source, problem, "choose another person")
         # Avoid a needless copy: the rows of one hour take 100 MB.
         track, start = self if rows.all() else self.select_rows(rows), 0
         for shot in self.shots:

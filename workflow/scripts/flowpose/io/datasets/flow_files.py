@@ -135,7 +135,7 @@ def _list_files(folder: File, patterns: Sequence[str], description: str) -> list
     If there are none, an InputError is raised, in which `description` says what was expected.
     """
     paths = [path for pattern in patterns for path in Path(folder).glob(pattern)]
-    check(paths, folder, f"no {description} in this folder")
+    check(paths, folder, f"no {description} in this folder", "check the path of the folder")
     return sorted(paths, key=natural_sort_key)
 
 
@@ -277,7 +277,7 @@ def _read_flo(path: Path) -> Flow:
     # Each pixel has two float32.
     is_complete = min(width, height) > 0 and len(content) == header_size + 8 * width * height
     problem = "not a flow file in Middlebury's format, or truncated"
-    check(magic == _FLO_MAGIC and is_complete, path, problem)
+    check(magic == _FLO_MAGIC and is_complete, path, problem, "write or copy the file again")
     flow = np.frombuffer(content, "<f4", offset=header_size).reshape(height, width, 2)
     valid = (np.abs(flow) < _FLO_INVALID_PX).all(-1, keepdims=True)
     return np.where(valid, flow, np.float32(np.nan))
@@ -287,7 +287,8 @@ def _read_kitti(path: Path) -> Flow:
     """Load a 16-bit KITTI `.png` file as flow in pixels (H, W, 2), with NaN at invalid pixels."""
     image = _read_image(path, cv2.IMREAD_UNCHANGED)
     problem = "not a flow file in KITTI's format, a PNG of three channels of 16 bits"
-    check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem)
+    remedy = "give the flow values as KITTI PNG or .flo files, not as colour images"
+    check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem, remedy)
     # The PNG's channels are u, v and valid. OpenCV returns them in reverse order.
     valid, v, u = np.moveaxis(image.astype(np.float32), -1, 0)
     flow = (np.stack([u, v], -1) - _KITTI_ZERO) * np.float32(_KITTI_STEP_PX)

@@ -60,7 +60,8 @@ def read_recording(file: File) -> Recording:
     """
     data: Any = read_pickle(file)
     lacking = [key for key in _KEYS if not isinstance(data, dict) or key not in data]
-    check(not lacking, file, f"not a sequence of 3DPW: it lacks the entries {', '.join(lacking)}")
+    problem = f"not a sequence of 3DPW: it lacks the entries {', '.join(lacking)}"
+    check(not lacking, file, problem, "give a .pkl file from 3DPW's folder sequenceFiles")
     matrix = as_float_array(data["cam_intrinsics"], f"{file}: cam_intrinsics", 3, 3)
     intrinsics = matrix[[0, 1, 0, 1], [0, 1, 2, 2]]
     problem = f"expected fx, fy, cx and cy above 0, found {intrinsics}"

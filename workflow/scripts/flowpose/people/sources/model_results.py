@@ -53,7 +53,7 @@ def parse_result(
         check(not are_scores, where, problem, "put the scores in a third column of the keypoints")
     else:
         problem = f"expected the tuple (joints, keypoints), found {type(result).__name__}"
-        check(result is None or len(skeletons) == 1, where, problem)
+        check(result is None or len(skeletons) == 1, where, problem, "make the model yield both")
         parts = dict.fromkeys(skeletons, result)
     rows = {}
     for kind, skeleton in skeletons.items():
@@ -61,7 +61,7 @@ def parse_result(
             parse, name = _parse_pose if kind == "pose" else _parse_keypoints, f"{where}: {kind}"
             values = to_numpy(part, name)
             problem = f"expected an array of numbers, found {type(part).__name__}"
-            check(values.dtype != object, name, problem)
+            check(values.dtype != object, name, problem, "make the model yield an array or tensor")
             if values.size:
                 people = values if values.ndim == 3 else [values]
                 rows[kind] = np.array([parse(person, len(skeleton), name) for person in people])
