@@ -1,8 +1,8 @@
 """Snakemake job that estimates the poses and the optical flow for one shard of a data set.
 
-A shard is every n-th video, so that n jobs can share the work. The results go into the folder that
-the config sets in `extract.out`. The only output that Snakemake tracks is a JSON file with the
-error message of each video that failed.
+The videos are divided into n subsets (shards), so that n jobs can process them in parallel. The
+results go into the folder that the config sets in `extract.out`. The only output that Snakemake
+tracks is a JSON file with the error message of each video that failed.
 """
 
 import json

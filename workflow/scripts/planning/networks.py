@@ -46,8 +46,8 @@ def check_networks(flows: Mapping[str, FlowSettings], uses_conda: bool) -> None:
 def locate_weights(flow: FlowSettings) -> str | None:
     """Return the path of a flow network's weights, or None if the estimator has no weights file.
 
-    For a checkpoint name of ptlflow, such as `things`, this is the path to which the workflow
-    downloads the checkpoint.
+    If the setting `weights` names one of ptlflow's pretrained checkpoints, such as `things`, the
+    result is the path to which the workflow downloads that checkpoint.
     """
     if flow.weights_file or not (flow.is_network and flow.weights):
         return flow.weights_file
@@ -57,17 +57,19 @@ def locate_weights(flow: FlowSettings) -> str | None:
 def digest_library_code(flow: FlowSettings, uses_conda: bool) -> dict[str, str]:
     """Hash the source code that runs a flow network, so that Snakemake reruns jobs if it changes.
 
-    The modules that a job's script imports are hashed elsewhere. But the network's class is
-    imported dynamically, so its modules have to be hashed here.
+    The workflow already hashes the modules that each job's script imports. That misses the
+    network's modules, which are imported dynamically, so this function hashes them. But the
+    network's class is imported dynamically, so its modules have to be hashed here.
 
     Args:
         flow: The settings of the flow estimator.
-        uses_conda: Whether the jobs run in conda environments, which then determine the version.
+        uses_conda: Whether the jobs run in conda environments. If so, the version of a package such
+            as ptlflow is the one pinned for conda, and not the installed one.
 
     Returns:
-        The hash of each of these flowpose modules, by its path. If the network comes from a package
-        such as ptlflow, one more entry has that package's version. The dictionary is empty if the
-        estimator is not a neural network.
+        The hash of each flowpose module that the network uses, by its path. If the network comes
+        from a package such as ptlflow, one more entry has that package's version. The dictionary is
+        empty if the estimator is not a neural network.
     """
     if not flow.is_network:
         return {}
@@ -79,9 +81,10 @@ def digest_library_code(flow: FlowSettings, uses_conda: bool) -> dict[str, str]:
 
 @cache
 def _find_version(package: str, uses_conda: bool) -> str:
-    """Look up the version of a package that the jobs will use.
+    """Look up which version of a Python package the Snakemake jobs will use.
 
-    With conda, or if the package is not installed, this is the version that is pinned in envs/.
+    Normally, this is the installed version. If the jobs run in conda environments, or if the
+    package is not installed, it is the version pinned in `envs/<package>.post-deploy.sh`.
     """
     if not uses_conda and find_spec(package):
         return version(package)

@@ -1,7 +1,8 @@
-"""A quick check of the Human3.6M input files, before the long run computes any optical flow.
+"""A quick check of the Human3.6M input files, to run before a lengthy evaluation.
 
-The initial pose estimates are scored against the labels. If the files are the right ones, METRO's
-estimates reproduce its published errors; `tables.check_table` makes that comparison.
+The input 3D poses, which come from the pose estimator METRO, are scored against the ground truth.
+If the files are the right ones, the errors match those published for METRO. `tables.check_table`
+makes that comparison.
 """
 
 from collections.abc import Mapping
@@ -30,7 +31,7 @@ class SequenceFiles:
         video: The path of the video file or of the folder of images.
         pose: The format and the path of the initial 3D pose estimates.
         keypoints: The format and the path of the detected 2D keypoints.
-        truth: The format and the path of the ground-truth joint labels.
+        truth: The format and the path of the ground-truth joint positions.
         settings: Which frames and which person are used, and how the frames are cropped.
         calibrated_size: The image width and height in pixels for which the camera intrinsics were
             calibrated, if known.

@@ -47,7 +47,7 @@ class _Node:
     Attributes:
         name: The joint's conventional name in animation software, such as "RightUpLeg".
         parent: The name of the parent node; empty for the root.
-        joint: The flowpose joint at which the node lies: a name from WITH_FEET, or "mid_hip".
+        joint: The name of the estimated joint that gives the node's position, such as "r_hip".
         direction: The unit vector from the parent to this node in the rest pose (a T-pose), or zero
             if the node lies on its parent.
     """
@@ -122,12 +122,13 @@ class _Animation:
 
 
 def write_bvh(path: File, person: Person) -> None:
-    """Write a person's refined 3D pose as a BVH animation file.
+    """Write a person's 3D pose sequence as a BVH animation file.
 
-    The file uses metres and degrees, has y up, and runs at the video's frame rate. Each bone gets
-    its mean length, which moves the joints slightly; the log says by how much. A limb that is
-    inside the image in less than a tenth of the frames stays in the rest pose. BVH has no start
-    time, so the animation begins at the person's first frame.
+    The file uses metres and degrees, has y up, and runs at the video's frame rate. BVH needs
+    constant bone lengths, so each bone is given its mean length. This moves the joints slightly,
+    and the size of that change is logged. A limb that is inside the image in less than a tenth of
+    the frames is not animated, and stays as in the T-pose. BVH has no start time, so the animation
+    begins at the person's first frame.
 
     Args:
         path: The file to create or replace.

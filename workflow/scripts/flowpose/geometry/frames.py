@@ -34,15 +34,15 @@ class VideoInfo:
             equivalent. None if unknown.
         intrinsics: fx, fy, cx and cy of a calibrated camera in pixels. They override
             `focal_length`.
-        bars: The width of the black bar on the left and on the right, and the height of the bar at
-            the top and at the bottom, in pixels.
-        cuts: The frame numbers at which a new shot begins, ascending. Only the range of the video
-            that is selected for processing has been searched for cuts.
-        capture_fps: The rate in Hz at which a phone has recorded the video according to its
-            metadata, which differs from `fps` in slow motion. It is 0 if the file has no such tag,
-            or if the user has set the frame rate. This value is not saved with results.
-        fingerprint: A hash of the video's content, by which flowpose recognises its own files as
-            results of this video. It is empty for images in memory.
+        bars: The thickness in pixels of the black bars around the picture (letterboxing), as two
+            numbers: that of each side bar, and that of the top and bottom bars.
+        cuts: The number of the first frame after each scene cut, ascending. Cuts outside the
+            processed part of the video are not listed.
+        capture_fps: The recording rate in Hz from a phone's metadata. In a slow-motion video, it is
+            higher than the playback rate `fps`. It is 0 if the metadata lacks it, or if the user
+            has set the frame rate. It is not saved in result files.
+        fingerprint: A hash of the video's content, used to check that saved results belong to this
+            video. It is empty if the images were passed as arrays.
     """
 
     size: Size

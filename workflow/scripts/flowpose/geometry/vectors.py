@@ -57,8 +57,8 @@ def bone_lengths(
 
     Args:
         joints: Joint positions, shape (..., J, 3).
-        bones: The two joint indices of each bone. The default is the 15 body segments of the
-            skeleton `METRO_14`.
+        bones: The two joint indices of each bone. The default is 15 body segments of flowpose's
+            14-joint skeleton, `METRO_14`.
 
     Returns:
         The lengths in the unit of the joints, shape (..., len(bones)).

@@ -1,7 +1,7 @@
 """Estimate the optical flow of a video again, after the flow network was finetuned on that video.
 
-The method in docs/paper.md repeats three steps: finetune the network (`finetune`), estimate the
-flow (this module), and refine the pose against that flow.
+This is the second of three steps that the method of Arko et al. (2022) repeats: finetune the
+network, estimate the flow again, and refine the pose against that flow. See docs/paper.md.
 """
 
 from collections.abc import Iterator
@@ -30,21 +30,22 @@ def estimate_finetuned_flow(
 ) -> Iterator[FlowResult]:
     """Estimate the optical flow between consecutive frames with a finetuned network.
 
-    The finetuning and the inference each have an "exact" mode and a cheaper "fast" mode. If both
-    are "fast", RAFT starts from `earlier_flows`, runs a few iterations, and updates the flow only
-    near the person. In all other cases, the network estimates the whole flow from scratch.
+    There is a shortcut for RAFT, which applies if both `finetuning.mode` and `flow.inference` are
+    "fast". RAFT then starts from `earlier_flows`, runs a few iterations, and updates the flow only
+    near the person. Without the shortcut, the network estimates the whole flow from scratch.
 
     Args:
         frames: The T RGB frames of the sequence, each of shape (H, W, 3).
         earlier_flows: The T-1 flow fields from before the finetuning, each (H, W, 2), in pixels.
         initial: The initial pose and 2D keypoints, which locate the person in each frame.
         network: The network with the finetuned weights.
-        flow: The settings of the flow estimator. Only `inference`, fast or exact, is read.
+        flow: The settings of the flow estimator. Only the field `inference` ("fast" or "exact") is
+            used.
         finetuning: The settings with which the network was finetuned.
-        keep_digits: If true, the "exact" inference does not round the flow. Set this for a
-            comparison with a dense ground truth. By default, the flow far from the person is
-            rounded to 1/32 pixel, to save disk space.
-        threads: The number of CPU threads for a fast inference.
+        keep_digits: Whether to keep the full precision of the flow, as is needed for a comparison
+            with dense ground truth. If false, the flow far from the person is rounded to 1/32
+            pixel, to save disk space. This option applies only if `flow.inference` is "exact".
+        threads: The number of CPU threads to use if `flow.inference` is "fast".
 
     Returns:
         An iterator that computes the T-1 flow fields on demand, in pixels of the frames. The

@@ -41,7 +41,7 @@ class Plan:
     early.
 
     Args:
-        keys: The settings from the options and the config file.
+        keys: The settings that the user has given as command-line options or in the config file.
 
     Attributes:
         poses: The settings of the pose estimation.
@@ -80,17 +80,17 @@ class Plan:
             self._add("models", "estimator", item.model, filter(None, [item.weights, *item.files]))
 
     def add_clip_files(self, name: str) -> None:
-        """Register the remaining input files of one video, so that changes to them can be detected.
+        """Register the input files needed to process one video, so that changes can be detected.
 
         These are the weights of MediaPipe and of the flow network, and any files with poses or
         keypoints from another tool. Default weights are downloaded if they are needed and missing.
 
         Args:
-            name: The video's name, which replaces the placeholder `{sequence}` in the paths of the
-                estimates.
+            name: The video's name. It replaces the placeholder `{sequence}` in the paths of the
+                pose and keypoint files.
 
         Raises:
-            FlowposeError: A file of estimates is missing, or a download has failed.
+            FlowposeError: A pose or keypoint file is missing, or the weights cannot be downloaded.
         """
         if self.poses.estimator.needs_tracks:
             self._add("detector files", "detector", "", locate_mediapipe())
@@ -112,10 +112,10 @@ class Plan:
         return [str(locate_file(self.flow.weights_file))] if self.flow.weights_file else []
 
     def read_digests(self) -> dict[Digest, str]:
-        """Hash the content of the user's files, so that a later run can detect a change.
+        """Hash the run's input files, such as model code and weights, to detect later changes.
 
-        The cached bytecode of the user's Python files is deleted, so that the code which runs is
-        the code that was hashed.
+        As a side effect, the cached bytecode of the user's Python files is deleted. Python could
+        otherwise run an older version of the code than the one that was hashed.
 
         Returns:
             A hash for each group of files, such as "models" or "flow files". A group without files
@@ -139,10 +139,13 @@ class Plan:
             digest: The name of the group to add the files to, such as "models". Each group gets one
                 hash.
             key: The setting that refers to the files, for error messages.
-            model: The name of a model. For a name such as "my.py:build", the Python file and its
-                local imports are registered. A Python object instead of a name raises an
-                InputError.
+            model: The name of the model that uses the files, or "". If the name refers to a user's
+                code, as "my.py:build" does, that Python file and the local modules that it imports
+                are registered too.
             paths: Further files or folders, such as the model's weights.
+
+        Raises:
+            InputError: A file is missing, or `model` is not a string.
         """
         problem = "a Python object cannot be checked for changes between runs"
         check(isinstance(model, str), key, problem, "give its name, such as my.py:build")

@@ -1,6 +1,7 @@
-"""The built-in downloads (MediaPipe's networks, RAFT's weights, the demo), and their paths.
+"""The sources, checksums and local paths of the files that flowpose downloads by default.
 
-A config can use these files without declaring them under its key `downloads`.
+These are MediaPipe's networks, RAFT's weights and the demo videos. A config can use them right
+away, whereas any other file to be downloaded must be declared under the config key `downloads`.
 """
 
 # Each download is unpacked into a subfolder of this folder, named after the download.

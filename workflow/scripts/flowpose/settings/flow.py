@@ -1,6 +1,7 @@
 """Settings of the optical flow estimators, and of the finetuning of a flow network.
 
-A config lists presets, that is, named groups of these settings, under `flows` and `finetunings`.
+A config file can define several named sets of these settings: estimators under the key `flows`, and
+finetunings under the key `finetunings`.
 """
 
 from typing import Annotated, Any, Literal
@@ -29,8 +30,8 @@ class FlowSettings(Model):
     """Settings that choose a dense optical flow estimator, and say how it is run.
 
     The estimator is RAFT, dense inverse search (DIS), a model from ptlflow, a user's own network,
-    or a folder of precomputed flows. The defaults of the fields are those of `raft_large`; other
-    models override some of them.
+    or a folder of precomputed flows. The default values shown in this class apply to the model
+    `raft_large`. Choosing another `model` changes some defaults, such as that of `weights`.
     """
 
     model: FlowModel = "raft_large"
@@ -132,7 +133,10 @@ class FlowSettings(Model):
 
     @property
     def name(self) -> str:
-        """The model's name or path without its prefix or function: `gma` for `ptlflow:gma`."""
+        """The name or the path that the setting `model` contains.
+
+        For example, this is `gma` for `ptlflow:gma`, and `my.py` for `my.py:build`.
+        """
         return parse_model(self.model)[1]
 
     @property
@@ -152,9 +156,10 @@ class FlowSettings(Model):
 
     @property
     def network_class(self) -> str:
-        """The name of the `Network` subclass that runs this model; empty if it is no network.
+        """The import name of the Python class that runs this flow model, as `module:class`.
 
-        The name has the form `module:class`, relative to the package `flowpose.flow.networks`.
+        The module is relative to the package `flowpose.flow.networks`. The name is empty if the
+        flow estimator is not a neural network.
         """
         if self.kind.is_optimised and self.precision == "int8":
             return "int8.network:Int8Network"
@@ -162,9 +167,10 @@ class FlowSettings(Model):
 
     @property
     def weights_file(self) -> str | None:
-        """The path of the network's weights file, or None if `weights` does not name a file.
+        """The path of the flow network's weights file, or None if the settings give no such path.
 
-        The result is also None for a checkpoint name of ptlflow, such as `things`.
+        There is no path if the estimator is not a network, if `weights` is not set, or if `weights`
+        is the name of a downloadable ptlflow checkpoint, such as `things`.
         """
         if not (self.is_network and self.weights):
             return None
@@ -173,19 +179,21 @@ class FlowSettings(Model):
 
 
 def is_checkpoint_name(weights: object) -> bool:
-    """Tell whether a value of `weights` is a ptlflow checkpoint name rather than a file path.
+    """Tell whether the setting `weights` names a pretrained ptlflow checkpoint, and not a file.
 
-    A name, such as `things`, contains neither a dot nor a slash.
+    The package ptlflow offers pretrained flow networks for download under names such as `things`.
+    Any value without a dot or a slash is taken for such a name.
     """
     return not {".", "/"} & set(str(weights))
 
 
 class FinetuningSettings(Model):
-    """Settings for finetuning a flow network on one video, toward the motion of the pose.
+    """Settings for finetuning an optical flow network on one video.
 
-    The defaults of the fields are those of the fast mode. With `mode: exact`, the defaults become
-    the recipe of the paper's authors: 8 epochs without a step limit, a learning rate of 1e-5, and
-    BatchNorm in training mode.
+    The training targets are flow fields derived from the motion of the person's estimated pose. The
+    default values shown in this class are for a quick training (`mode: fast`). With `mode: exact`,
+    the defaults become the recipe of Arko et al. (2022): 8 epochs without a step limit, a learning
+    rate of 1e-5, and BatchNorm in training mode.
     """
 
     mode: Mode = "fast"
@@ -228,9 +236,9 @@ class FinetuningSettings(Model):
     def _add_defaults_of_exact_mode(cls, values: Any) -> Any:
         """Fill in the default finetuning hyperparameters for `mode: exact`.
 
-        This mode reproduces the published training recipe: 8 epochs without a step limit, a
-        learning rate of 1e-5, and BatchNorm in training mode. Values that the user has set take
-        precedence.
+        This mode reproduces the training recipe of Arko et al. (2022): 8 epochs without a step
+        limit, a learning rate of 1e-5, and BatchNorm in training mode. Values that the user has set
+        take precedence.
         """
         is_exact = isinstance(values, dict) and values.get("mode") == "exact"
         return _AUTHORS | values if is_exact else values

@@ -88,12 +88,11 @@ class TiledDetector:
 
         Args:
             image: The RGB frame, shape (H, W, 3).
-            frame: The index of the frame, counted at the tracker's frame rate.
+            frame: The index of the frame among the frames that the tracker processes.
             tracked: The poses of the people who are already tracked in this frame. These people are
                 painted over, so that they are not detected again.
-            is_urgent: Whether to search all tiles. Otherwise, at most the two tiles that have
-                changed most are searched. If `tracked` is empty, all tiles are searched in any
-                case.
+            is_urgent: If true, all tiles are searched. If false, only the one or two tiles that
+                have changed most are searched, as long as at least one person is being tracked.
 
         Returns:
             Regions of interest, the largest first. Each consists of the middle of the hips and a
@@ -135,11 +134,19 @@ class TiledDetector:
     def _measure_change(
         self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int
     ) -> float:
-        """Count the pixels of an image tile that have changed since the detector last ran on it.
+        """Count the pixels of an image tile that changed since the person detector last ran on it.
 
-        Pixels on or near tracked people are ignored. If the detector last ran on the tile at least
-        4 s ago, the result is infinite, so that even a static tile is searched again from time to
-        time.
+        The count decides which tiles are worth searching for new people.
+
+        Args:
+            tile: The square region of the image.
+            background: The current greyscale image. It is NaN on and around the people who are
+                already tracked, so that their motion is not counted.
+            frame: The index of the current frame.
+
+        Returns:
+            The number of changed pixels. It is infinite if the tile has not been searched for 4 s,
+            so that even a static tile is searched from time to time.
         """
         if frame - self._last_search[tile].frame >= _STATIC_TILE_INTERVAL_S * self._rate:
             return np.inf

@@ -63,27 +63,27 @@ _Mask = Bool[np.ndarray, "n"]  # of the frames of a tracklet
 class Tracklet:
     """A track, or a piece of a track, with the per-frame features for linking and ranking people.
 
-    A box size is the longer side of the person's bounding box.
-
     Attributes:
         track_id: The ID of the track that the tracklet belongs to.
         rows: The indices of the tracklet's n frames within that track.
         time: The timestamp of each frame, s, shape (n,).
         centre: The centre of the person's bounding box, px, shape (n, 2).
         size: The longer side of the bounding box, px, shape (n,).
-        motion: The speed of the limbs or of the whole body, whichever counts more, in box sizes per
-            second, shape (n,).
+        motion: How fast the person moves, judged from the limbs and from the whole body, in units
+            of `size` per second, shape (n,).
         moves: Whether the person clearly moves in each frame, shape (n,).
-        prominence: The box size in px, reduced if the person stands still or is near the image's
-            edge, shape (n,).
+        prominence: The score by which people are ranked: `size`, reduced if the person stands still
+            or is near the image's edge, shape (n,).
         colours: The CIELAB colours of four body parts, shape (n, 4, 3); NaN where unknown.
-        slip: How far the trunk has moved horizontally relative to the optical flow since the
-            previous frame, px, shape (n,).
+        slip: The trunk's horizontal displacement since the previous frame, minus the displacement
+            that the optical flow predicts, px, shape (n,).
         scores: The confidence score of each pose, from 0 to 1, shape (n,).
-        is_detected: Whether a user's detector or another tool's tracker has confirmed this person.
+        is_detected: Whether an external person detector or tracker has confirmed that this is a
+            person.
         max_interval_s: The longest time between consecutive frames that does not count as a gap, s.
-        tool_id: The ID that another tool has given to this track, or "". Two tracklets that both
-            have an ID are never linked.
+        tool_id: For a track imported from another tool, its ID in that tool; otherwise "". Two
+            tracklets that both have such an ID are never linked, because the tool has told them
+            apart.
     """
 
     track_id: int
@@ -142,7 +142,12 @@ class Identity(NamedTuple):
 
     @property
     def is_detected(self) -> bool:
-        """Whether a user's detector or another tool's tracker has confirmed this person."""
+        """Whether an external detector or tracker has confirmed that this track shows a person.
+
+        That is either a person detector that the user has chosen instead of the default one, or the
+        tool from which the track was imported. A confirmed track is not dropped as a false
+        positive.
+        """
         return any(tracklet.is_detected for tracklet in self.tracklets)
 
     def join(self, name: str) -> np.ndarray:
@@ -160,15 +165,16 @@ def measure_slip(
 
     Args:
         trunk: The hips, shoulders, neck and head in the n frames of a track, px, shape (n, 6, 2).
-        flow: The displacement of these joints by the optical flow after 1, 2, ... frames, px, shape
-            (n, steps, 6, 2); NaN where unknown.
+        flow: The displacement of these joints that the optical flow predicts from each frame to 1,
+            2, ... frames later, px, shape (n, steps, 6, 2); NaN where unknown.
         steps: The frame offset from each frame of the track to the next, shape (n-1,). It is 1
             unless the track has a gap.
 
     Returns:
         For each frame, the joints' displacement in x since the previous frame minus their flow in
         x, as the median over the joints, px, shape (n,). The value is 0 in the first frame and
-        where the flow is unknown, and infinite after a gap that is longer than the flow reaches.
+        where the flow is unknown. It is infinite after a gap in the track that spans more frames
+        than `flow` covers.
     """
     is_bridged = steps <= flow.shape[1]
     followed = flow[np.arange(len(steps)), np.where(is_bridged, steps - 1, 0)]
@@ -246,11 +252,12 @@ def _find_switches(track: Tracklet, tracks: list[Tracklet]) -> list[int]:
 
 
 def _sum_slip(track: Tracklet) -> Values:
-    """Measure how far a tracked trunk drifts from the optical flow around each frame of a track.
+    """Measure, for each frame, how far a person's track drifts away from the optical flow.
 
-    The drift is the trunk's horizontal displacement minus the flow at its joints. It is summed over
-    a window of 0.5 s. The result is the absolute sum, divided by the longer side of the person's
-    bounding box. A large value suggests that the track has slid onto another person.
+    The drift in one frame is the horizontal displacement of the tracked trunk, minus the
+    displacement that the flow predicts. It is summed over a window of 0.5 s around each frame. The
+    result is the absolute value of this sum, divided by the longer side of the person's bounding
+    box. A large value suggests that the track has switched to another person.
     """
     first, stop = (np.searchsorted(track.time, track.time + lag * _SWITCH_S / 2) for lag in (-1, 1))
     sums = np.concatenate([[0], np.nan_to_num(track.slip, posinf=0).cumsum()])
@@ -260,8 +267,9 @@ def _sum_slip(track: Tracklet) -> Values:
 def _is_crowded(track: Tracklet, tracks: list[Tracklet]) -> _Mask:
     """Return a mask of the frames of `track` in which another tracked person is close by.
 
-    Much smaller people are ignored. A person is assumed to be present from a second before their
-    track starts until a second after it ends, because they may only be occluded.
+    `tracks` has the tracks of the other people. Those who appear much smaller in the image are
+    ignored. Each of the other tracks is extended by one second at both ends, because its person may
+    still be there, but occluded.
     """
     is_near = np.zeros(len(track.time), bool)
     for other in tracks:
@@ -284,10 +292,11 @@ def _coexist(first: Tracklet, second: Tracklet) -> bool:
 
 
 def _link_tracklets(tracklets: list[Tracklet]) -> list[list[Tracklet]]:
-    """Group tracklets by person, linking each to the earlier person whom it continues best.
+    """Group tracklets (pieces of tracks) by person, and return one list of them per person.
 
-    If a tracklet matches several people about equally well, it starts a new person. Giving one
-    person two numbers does less harm than an identity switch.
+    The tracklets are visited in the order of their start times. Each joins the best-matching person
+    found so far. A tracklet becomes a new person if it matches nobody, or if it matches several
+    people about equally well. Counting one person twice does less harm than mixing up two people.
     """
     people: list[list[Tracklet]] = []
     recent: list[int] = []
@@ -374,10 +383,14 @@ def _measure_gap(earlier: Tracklet, later: Tracklet) -> tuple[float, float]:
 def _trim_cuts(person: list[Tracklet], tracks: dict[int, Tracklet]) -> list[Tracklet]:
     """Remove the frames around suspected identity switches from one person's tracklets.
 
-    Tracks were split into tracklets wherever they might have switched to another person. If the
-    tracklets on both sides of a split belong to this person, there was no switch, and they are
-    joined again. At every other split, up to 0.25 s are dropped, because these frames could show
-    either person. `tracks` has the original, unsplit tracks by ID.
+    An earlier step has split each track into pieces (tracklets) wherever it might have switched to
+    another person. If both pieces at a split were later assigned to this person, the split was a
+    false alarm, and the pieces are joined again. At every other split, up to 0.25 s of the tracklet
+    are dropped, because these frames could show either person.
+
+    Args:
+        person: The person's tracklets in chronological order.
+        tracks: The original, unsplit tracks by their IDs.
     """
     joined = [person[0]]
     for piece in person[1:]:

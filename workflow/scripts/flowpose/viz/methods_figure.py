@@ -67,8 +67,9 @@ class Estimate:
         joints_2d: The joints in the pair's first frame, in pixels of that frame, shape (14, 2); NaN
             where unknown.
         joints_3d: The joints in the first frame in camera coordinates, m, shape (14, 3).
-        flow: The flow to the second frame, shape (H, W, 2), in pixels of the original video and
-            without the motion of the crop. None if it is unknown.
+        flow: The optical flow to the second frame, shape (H, W, 2), or None if it is unknown. The
+            vectors are in pixels of the original video. If the frames are a moving crop of the
+            video, the apparent motion that the crop causes has been removed.
     """
 
     joints_2d: Pixels
@@ -136,11 +137,12 @@ def draw_methods(
 
     Args:
         example: The poses and flows in one example frame, shown in the upper half of the figure.
-        study: The methods of the experiment. Each gets a bar in the charts of the lower half.
+        study: The description of the experiment, which lists its methods. Each method gets a bar in
+            the charts of the lower half.
         means: The mean of each metric for each method and sequence, from `read_means`.
         losses: The loss curves of finetuning the flow network on the example's video: one array of
-            shape (epochs, steps) for each round of training. If the list is empty, the figure has
-            no loss panel.
+            shape (epochs, steps) for each time that the network was finetuned. If the list is
+            empty, the figure has no loss panel.
         *paths: The files to write. Their suffixes choose the formats, such as PNG and PDF.
     """
     title = f"{study.dataset}: {means.index[0][1]} at {example.time:.2f} s"
@@ -168,9 +170,9 @@ def draw_methods(
 def _classify(study: StudyDescription, name: str) -> str:
     """Return the category of the method `name`, which selects the style of its bar in a chart.
 
-    The categories are "ground truth", "initial estimate" (unrefined), "method" and "control or
-    ablation". The last one applies if the experiment compares the method with something other than
-    an unrefined estimate.
+    The categories are "ground truth", "initial estimate" (the unrefined input of the methods),
+    "method", and "control or ablation". A method counts as a control or ablation if the experiment
+    `study` compares it with another method, instead of with an initial estimate.
     """
     row = study.methods[name]
     if row.algorithm in (INITIAL, TRUTH):
@@ -218,9 +220,10 @@ def _draw_means(
 
     Args:
         axes: The panel to draw into.
-        candidates: Metric names in order of preference. The first one that is a column of `means`
-            is drawn.
-        means: The mean of each metric for each method and sequence.
+        candidates: Metric names in order of preference. The chart shows the first of these metrics
+            that `means` contains.
+        means: The mean values, with a column for each metric and a row for each combination of
+            method and video sequence.
         kinds: The category of each method, such as "initial estimate", by the method's name. It
             selects the colour and hatching of the bar.
     """

@@ -28,7 +28,7 @@ def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> str:
     mentions cuts in the video, and people for whom no pose was estimated.
 
     Args:
-        people: The people who were processed, by their numbers.
+        people: Each person's track and estimated pose, by the person's ID number.
         header: The timestamps of the processed frames, and the cuts of the video.
 
     Returns:
@@ -118,8 +118,8 @@ def _describe_times(mask: FrameMask, edges: Values) -> str:
     """Describe in words when a per-frame mask is true, such as "from 1.0 to 2.5 s".
 
     Intervals shorter than 0.25 s are ignored, and the result is "" if none remains. More than two
-    intervals are only counted. `edges` has the start time of each frame and the end time of the
-    last one, in seconds.
+    intervals are summarised, as in "3 times between 1.0 and 9.0 s". `edges` has the start time of
+    each frame and the end time of the last one, in seconds.
     """
     runs = [(edges[run.start], edges[run.stop]) for run in find_runs(mask)]
     runs = [(start, end) for start, end in runs if end - start >= _MIN_GAP_S]

@@ -23,12 +23,12 @@ def draw_pose_flow(flows: Flows, pose: Pose) -> Iterator[FlowResult]:
     Args:
         flows: The T-1 flow fields between consecutive frames, each of shape (H, W, 2), in pixels of
             the cropped and scaled frames.
-        pose: The person's refined pose in the T frames. If the pose is only interpolated in either
-            frame of a pair, that pair keeps its flow.
+        pose: The person's estimated pose in the T frames. A flow field is not overwritten if the
+            pose in either of its two frames is only interpolated.
 
     Yields:
-        The new flow of each pair of frames, with the shape and unit of the input, rounded to the
-        precision at which flows are saved. No forward-backward error is computed.
+        The new flow of each pair of frames, with the shape and unit of the input. It is rounded to
+        the precision of saved flow files, and comes without a forward-backward error map.
     """
     body = Body(pose)
     for t in range(len(flows)):

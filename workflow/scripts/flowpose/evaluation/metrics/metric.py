@@ -22,8 +22,9 @@ class Metric:
         name: The identifier, such as "mpjpe_mm". It names the CSV column and the HDF5 dataset.
         title: The name for readers, such as "MPJPE", used in Markdown, LaTeX and figures.
         unit: The unit of the values, such as "mm".
-        compute: The function that returns the values for a `PoseCase` or a `FlowCase`, usually per
-            frame and joint. Its docstring is the metric's definition in the documentation.
+        compute: The function that computes the values of the metric, usually per frame and joint.
+            Its argument holds the estimates and the ground truth of one video (a `PoseCase` or a
+            `FlowCase`). The function's docstring is the metric's definition in the documentation.
         digits: The number of decimals to display.
         span: The number of consecutive frames that one value needs, such as 3 for an acceleration.
             None means that the whole sequence gives one value.
@@ -93,9 +94,9 @@ class MetricValues:
 
     Attributes:
         values: An array of shape (n,), or (n, J) with a column for each joint or bone; NaN where
-            there is no value. Row t belongs to frame t. If a value needs several frames, as an
-            acceleration does, t is the first of them. A metric with one value per video has a
-            single row.
+            there is no value. Row t belongs to frame t. A value that needs several consecutive
+            frames, such as an acceleration, is stored in the row of the first of them. A metric
+            with one value per video has a single row.
     """
 
     values: Float[np.ndarray, "n *J"]
@@ -142,8 +143,8 @@ class Scores:
         metrics: The values of each computed metric, by its name. The flow metrics are absent if the
             method has no flow.
         flags: Boolean masks over the frames, each of shape (T,), by name. For example,
-            "interpolated" marks the frames whose pose was interpolated. `FRAME_FLAGS` in
-            `metrics.pose` defines all masks.
+            "interpolated" marks the frames whose pose was interpolated. The possible names are
+            listed in `metrics.pose.FRAME_FLAGS`.
         rate_hz: The frame rate of the frames selected for processing, Hz.
         has_person: False if no person was detected in any frame.
         width_px: The width of the flow fields in pixels, or NaN without a flow.

@@ -80,10 +80,10 @@ class CustomNetwork(Network):
     @classmethod
     @contextmanager
     def _activate(cls, settings: FlowSettings, *arguments: Any) -> Iterator[None]:
-        """Set up the environment in which the user's network runs, within a `with` block.
+        """Prepare PyTorch and the import path for running the user's network in a `with` block.
 
-        The context manager applies the PyTorch settings of the base class. It also makes the Python
-        files beside the user's file importable, because the network's `forward` may import them.
+        The base class `Network` configures PyTorch. This method also makes the Python files in the
+        folder of the user's network importable, because the network's `forward` may import them.
         """
         imports = allow_imports(settings.file) if Path(settings.file).is_file() else nullcontext()
         with super()._activate(settings, *arguments), imports:
@@ -111,14 +111,14 @@ class CustomNetwork(Network):
         return CustomForwardPass(self, frames)
 
     def takes(self, option: str) -> bool:
-        """Check whether the module's `forward` has an optional parameter of a given name.
+        """Check whether the `forward` method of the user's network has a parameter of a given name.
 
         Args:
-            option: "iterations" or "initial_flow".
+            option: The parameter's name, "iterations" or "initial_flow".
 
         Returns:
-            Whether the parameter exists. For a TorchScript module without a signature, this is
-            False.
+            Whether the parameter exists. It is False for a TorchScript module whose signature
+            cannot be inspected.
         """
         try:
             return option in inspect.signature(self.model.forward).parameters
@@ -148,18 +148,18 @@ class CustomNetwork(Network):
         """Run the network on two padded frames, check its output, and remove the padding.
 
         Args:
-            images: The two RGB frames, as the method `upload` returns them.
+            images: The two RGB frames, already padded and on the network's device (see `upload`).
             shape: The height and width of the frames before padding, in pixels.
             initial_flow: A flow to start from, in pixels, shape (H, W, 2). Pass it only if the
-                module takes one.
-            iterations: The number of update iterations of a recurrent network. It overrides
-                `self.iterations`, but is ignored if `self.iterations` is None.
+                network accepts an initial flow.
+            iterations: The number of update iterations for this call, instead of the configured
+                number. It is ignored if the network has no configured number of iterations.
 
         Returns:
             The flow from the first frame to the second, in pixels, as float32.
 
         Raises:
-            InputError: The module's output is not a flow tensor of the size of its input.
+            InputError: The network's output is not a flow tensor of the size of its input.
         """
         options: dict[str, Any] = {}
         if self.iterations:
@@ -205,9 +205,10 @@ class CustomEstimator(Estimator):
     def estimate(self, image: Frame, next_image: Frame) -> tuple[Flow, Flow]:
         """Estimate the forward and the backward optical flow between two images.
 
-        The backward flow only serves to check the forward flow, so it is computed cheaply, starting
-        from the negated forward flow. A recurrent network that takes an initial flow runs two
-        iterations for it. For any other network, OpenCV's dense inverse search computes it.
+        The backward flow is needed only for a forward-backward consistency check, so it is
+        approximated cheaply by refining the negated forward flow. If the network is recurrent and
+        accepts an initial flow, it does this refinement in two iterations. For any other network,
+        OpenCV's dense inverse search (DIS) does it.
 
         Args:
             image: The first RGB image, shape (H, W, 3).
@@ -264,9 +265,10 @@ class CustomEstimator(Estimator):
         return _check_finite(network.name, np.ascontiguousarray(flow))
 
     def _share_threads(self, area_px: int) -> AbstractContextManager[int]:
-        """Return a context manager that gives the number of image pairs to run in parallel: 1.
+        """Return a context manager that yields the number of image pairs to run in parallel: 1.
 
-        A user's module may hold state between calls, so it must not run in several threads at once.
+        A user's network may keep state between calls, so it must not run in several threads at
+        once. The image size `area_px` therefore makes no difference.
         """
         return nullcontext(1)
 
@@ -306,7 +308,10 @@ class CustomForwardPass(ForwardPass):
         return tuple(self._network.upload(self._frames[n]) for n in (t, t + 1))
 
     def predict(self, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
-        """Predict the flow in pixels between the two padded frames that `load` has returned."""
+        """Predict the optical flow in pixels for one pair of frames.
+
+        `inputs` has the two padded frames, as the method `load` returns them.
+        """
         return self._network.predict(inputs, self._shape)
 
 

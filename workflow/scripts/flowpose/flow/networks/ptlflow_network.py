@@ -1,8 +1,8 @@
 """An adapter that lets flowpose run and finetune the flow networks of the ptlflow package.
 
-The setting `flow.model: ptlflow:NAME` selects such a network (docs/own-network.md). If you edit the
-code of this module, Snakemake treats these networks' finetuned weights as out of date, and trains
-them again.
+The setting `flow.model: ptlflow:NAME` selects such a network (docs/own-network.md). Snakemake
+tracks the code of this module, so editing it makes the workflow repeat every finetuning of a
+ptlflow network.
 """
 
 from typing import Any
@@ -26,8 +26,9 @@ _HYPERPARAMETERS = ("train_size", "train_avg_length", "extra_params")
 class PtlflowNetwork(CustomNetwork):
     """An optical flow network from the ptlflow package.
 
-    The class adapts ptlflow's calling convention, a dictionary of BGR images, to that of a user's
-    network. Of all ptlflow models, only RAFT can start from an initial flow.
+    ptlflow's models expect a dictionary of BGR images. This class wraps them so that they take two
+    RGB images, like any other `CustomNetwork`. Among ptlflow's models, only RAFT can be given an
+    initial flow.
     """
 
     @classmethod
@@ -66,7 +67,11 @@ class PtlflowNetwork(CustomNetwork):
         return model
 
     def takes(self, option: str) -> bool:
-        """Check whether the ptlflow model supports the option "iterations" or "initial_flow"."""
+        """Check whether the ptlflow model supports an option, which is given by its name.
+
+        The option "iterations" sets the number of update iterations. The option "initial_flow"
+        gives the model a flow to start from.
+        """
         if option == "iterations":
             # Some models have a list instead, with a number for each scale.
             return isinstance(getattr(self.model, "iters", None), int)
@@ -74,17 +79,18 @@ class PtlflowNetwork(CustomNetwork):
 
     @property
     def _stride_px(self) -> int:
-        """The images are padded to multiples of this number of pixels, which is 8.
+        """The number of pixels of which the padded image's height and width must be multiples: 8.
 
-        A ptlflow model that needs a larger stride adds further padding itself.
+        A ptlflow model that needs a larger multiple adds further padding itself.
         """
         return CELL_PX
 
     def _call(self, images: Images, next_images: Images, **options: Any) -> Any:
         """Run the ptlflow model on two padded RGB images, and return its flow in pixels.
 
-        ptlflow has no arguments for the options `iterations` and `initial_flow`. They are applied
-        by replacing attributes of the model for the duration of the call.
+        `options` may contain `iterations` and `initial_flow`. ptlflow's models have no such
+        arguments, so the corresponding attributes of the model are overwritten before it runs, and
+        are restored afterwards.
         """
         changes = {"iters": options["iterations"]} if "iterations" in options else {}
         if "initial_flow" in options:

@@ -36,20 +36,21 @@ _MIN_SIDE_PX = 64
 def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) -> TrackingCrop:
     """Place a crop around a person in each frame, and choose a common size for the crops.
 
-    The crop is centred on the joints and has a constant size in metres, so it grows as the person
-    comes nearer. It shows the person at least as large as the frames do.
+    Each crop is centred on the joints. It covers a constant size in metres, so its box in the video
+    grows as the person comes nearer. All crops are then resized to one size in pixels, which is
+    large enough that the person never has a lower resolution than in the processed frames.
 
     Args:
-        pose: The person's pose, with 2D joints in pixels of the cropped and scaled frames. At least
-            one frame must have an estimate.
-        header: The frame numbers, timestamps and crop of the T frames selected for processing.
-        area_px: The area in pixels to which the crops are zoomed, approximately. None chooses it
-            from the size of the frames, up to 110,000.
+        pose: The person's pose, with 2D joints in pixels of the processed (cropped and scaled)
+            frames. At least one frame must have an estimate.
+        header: The frame numbers, timestamps and crop of the T processed frames.
+        area_px: The approximate pixel count (width x height) of a resized crop. None chooses it
+            from the size of the processed frames, up to 110,000.
 
     Returns:
-        The box of each frame in pixels of the original video, and the common size of the scaled
-        crops. A box that is larger than the video is cut to fit, which may stretch the person a
-        little.
+        The box of each frame in pixels of the original video, and the common size of the resized
+        crops. A box that is larger than the video's image is clipped to it, which may stretch the
+        person a little.
     """
     video_size = np.array(header.video.size)
     joints = np.clip(header.crop.to_video(pose.joints_2d), 0, video_size)
@@ -76,9 +77,9 @@ def follow_person(pose: Pose, header: FramesHeader, area_px: int | None = None) 
 def _choose_area(header: FramesHeader) -> float:
     """Choose the default pixel count (width x height) to which crops around a person are resized.
 
-    `header` gives the size of the frames, that is, of the video's images after cropping and
-    scaling. If these frames show the whole scene, the result is 36 % of their pixel count. If they
-    are already cropped, it is their full pixel count. The result is at most 110,000.
+    The choice depends on the size of the processed frames, which `header` describes. If the frames
+    show the video's whole image, the result is 36 % of a frame's pixel count. If the frames are
+    themselves a crop of the video, it is 100 %. In both cases, it is capped at 110,000.
     """
     area = float(np.prod(header.crop.size))
     if isinstance(header.crop, CropTransform) and header.crop.box[2:] == header.video.size:

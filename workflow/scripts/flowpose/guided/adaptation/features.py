@@ -1,8 +1,9 @@
-"""Compute the inputs of the fusion network: how well each candidate flow matches the images.
+"""Compute image features that tell how well an optical flow matches a pair of images.
 
-The fusion network chooses each pixel's optical flow among several candidates. No feature contains
-the direction or the magnitude of the motion itself, so the network works for any motion. The
-constant factors in this module only scale the features to a range of about 0 to 3.
+The features are the inputs of a small fusion network, which chooses each pixel's flow among several
+candidate flows. No feature contains the direction or the magnitude of the motion itself, so the
+network works for any motion. The numeric factors in the code only scale the features to a range of
+about 0 to 3.
 """
 
 from typing import Any
@@ -54,14 +55,14 @@ class ImagePair:
     ) -> None:
         """Compute three feature maps that describe the quality of a candidate optical flow.
 
-        They are inputs of the small network that fuses several candidate flows into one. The first
-        two maps are the colour error and the texture error after warping the second image by the
-        candidate. The third is the candidate's distance from the current flow estimate. All are on
-        a logarithmic scale.
+        The maps are inputs of the small network that fuses several candidate flows into one. The
+        first two maps are the colour error and the texture error after warping the second image by
+        the candidate. The third is the candidate's distance from the current flow estimate. All are
+        on a logarithmic scale.
 
         Args:
-            candidate: The flow to score, in pixels of this pyramid level, shape (H, W, 2).
-            present: The current flow estimate, in the same form.
+            candidate: The flow to score, in pixels of this pair's images, shape (H, W, 2).
+            present: The current flow estimate, with the same shape and unit.
             out: The array into which the maps are written, shape (3, H, W).
         """
         colour_error, texture_error, distance = out

@@ -6,9 +6,10 @@ really is straight.
 
 But the cosine is flat near 0. A bend of 30 degrees along the line of sight shortens a limb by only
 3 %, and the keypoints are less accurate than that. So one camera cannot tell such a limb from a
-straight one, and `visibility.estimate_angle_errors` raises the expected error of its flexion.
+straight one. This module marks these joints, so that a larger uncertainty can be reported for their
+flexion angles.
 
-The thresholds were chosen with benchmarks/check_limbs.py, on the subjects of the validation set.
+The thresholds were chosen with benchmarks/check_limbs.py, on validation data.
 """
 
 import numpy as np
@@ -61,14 +62,16 @@ _BoneConstants = Float[np.ndarray, "2 1 2 2"]
 def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> JointMask:
     """Find the knees and elbows that would look the same in the image with a different flexion.
 
-    The function is meant for poses whose depth was estimated from one camera. It finds two cases. A
-    limb that is estimated as bent may really be straighter, because the bend lies along the line of
-    sight and hardly shortens the limb in the image. And if a limb looks folded in the image, its
-    lower bone may point either toward the camera or away from it.
+    The function is meant for poses whose depth was estimated from one camera. It finds two cases:
+
+    * A limb that is estimated as bent may really be straighter. This happens if the bend lies along
+      the line of sight, and hardly shortens the limb in the image.
+    * A limb looks folded in the image. Its shank or forearm may then point either toward the camera
+      or away from it.
 
     Args:
-        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in camera coordinates, in
-            metres, shape (T, J, 3).
+        joints: The 3D joints (the 14 body joints, optionally followed by foot joints) in camera
+            coordinates, in metres, shape (T, J, 3).
         time: The time of each frame in seconds, shape (T,).
         seen: The mask of the visible joints, shape (T, J).
 
@@ -104,9 +107,9 @@ class _Limbs:
 
     Attributes:
         seen: Whether the limb's two outer joints, such as knee and ankle, are visible.
-        length: The length of each bone in the image plane, in metres.
-        full_length: The length that each bone has when it lies in the image plane, in metres. NaN
-            if the limb is never visible.
+        length: The length of each bone after projection onto the image plane, in metres.
+        full_length: The estimated length of each bone without foreshortening, in metres. NaN if the
+            limb is never visible.
         tilt: The angle between each bone and the image plane in radians, positive if the bone
             points away from the camera.
         cosine: The cosine of the angle between the limb's two bones in the image.
@@ -165,12 +168,13 @@ class _Limbs:
         return np.degrees(np.arccos(cosine.clip(-1, 1)))
 
     def find_min_flexion(self, time: Times) -> _LimbValues:
-        """Compute how far each knee and elbow is certainly flexed at some time near each frame.
+        """Compute a lower bound on the peak flexion of each knee and elbow around each frame.
 
-        First, each frame gets a lower bound of the flexion: that of the straightest 3D limb that
-        would look the same in the image, within a tolerance for the bone lengths. If the estimated
-        flexion is large (above about 60 degrees), it is trusted and used as the bound. Then each
-        frame gets the maximum of these bounds within ±0.3 s.
+        One camera hardly shows a bend along the line of sight. So in each frame, the bound is the
+        flexion of the straightest 3D limb that would look the same in the image, within a tolerance
+        for the bone lengths. Where the estimated 3D pose is bent by more than about 60 degrees, its
+        own flexion is trusted and used instead. Finally, each frame gets the maximum of the bounds
+        within ±0.3 s.
 
         Args:
             time: The time of each frame in seconds, shape (T,).
@@ -197,10 +201,18 @@ def _measure_full_length(
 ) -> _BoneConstants:
     """Estimate the full length of each arm and leg bone, that is, without foreshortening.
 
-    `projected` and `in_3d` are the bones' lengths in each frame, parallel to the image plane and in
-    3D. The estimate is the upper quartile of `projected`, over the frames in which the limb is
-    visible. A bone may be foreshortened in all frames, so the estimate is raised to at least 95 %
-    of the median of `in_3d`. All lengths are in metres. A limb that is never visible gets NaN.
+    The estimate is the upper quartile of the bone's projected lengths, over the frames in which the
+    limb is visible. A bone may be foreshortened in all frames, so the estimate is raised to at
+    least 95 % of the bone's median length in 3D.
+
+    Args:
+        projected: Each bone's length in each frame after projection onto the image plane, in
+            metres.
+        in_3d: Each bone's length in each frame of the estimated 3D pose, in metres.
+        seen: Whether each limb is visible in each frame.
+
+    Returns:
+        The lengths in metres. They are NaN for a limb that is never visible.
     """
     full_length = np.full_like(projected[:, :1], np.nan)
     for limb, side in np.argwhere(seen.any(0)):

@@ -54,10 +54,11 @@ _log = logging.getLogger(__name__)
 def undo_depth_flips(joints: Joints3D, time: Times, estimated: FrameMask) -> Joints3D:
     """Repair the frames in which a pose estimator has suddenly mirrored the depth of a 3D pose.
 
-    The function looks for flips, in which the joints' depths reverse almost completely within 0.25
-    s. A flip is ignored if a real half turn or a left/right swap explains it better than mirroring
-    does. Each remaining flip switches between a correct and a mirrored state. The state with fewer
-    frames is taken to be the mirrored one. Mirrored stretches of at most 2 s are repaired.
+    The function looks for flips: moments at which the joints' depths reverse almost completely
+    within 0.25 s. A flip is ignored if a real half turn or a left/right swap explains it better
+    than mirroring does. The remaining flips divide the sequence into stretches that are alternately
+    correct and mirrored. Of these two sets of stretches, the one with fewer frames is taken to be
+    mirrored. A mirrored stretch is repaired only if it lasts at most 2 s.
 
     Args:
         joints: The joints relative to the root, in metres and in the camera's axes, shape (T, 14,
@@ -91,14 +92,14 @@ def undo_depth_flips(joints: Joints3D, time: Times, estimated: FrameMask) -> Joi
 def find_flipped_frames(joints: Points3D, time: Times, estimated: FrameMask) -> FrameMask:
     """Find the frames in which a pose flips between front and back, or faces the wrong way.
 
-    A flip is an approximate half turn of the trunk that is too sudden for a real body. Of the two
-    directions before and after the flip, the one that lasts longer is taken to be right, and the
-    frames with the other are marked along with the flip itself. Frames in which the shoulders are
-    twisted impossibly far against the hips are marked, too.
+    A flip is an approximate half turn of the trunk that is too sudden for a real body. The frames
+    of each flip are marked. The person faces one way before the flip and the opposite way after it.
+    The orientation that is held for less time is taken to be wrong, and its frames are also marked.
+    Frames in which the shoulders are twisted impossibly far against the hips are marked as well.
 
     Args:
-        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in metres, shape (T, J, 3); NaN
-            if unknown.
+        joints: The 3D joints (the 14 body joints, optionally followed by foot joints) in metres,
+            shape (T, J, 3); NaN if unknown.
         time: The time of each frame in seconds, shape (T,).
         estimated: The mask of the frames that have a real estimate, not an interpolated one, shape
             (T,).
@@ -129,7 +130,8 @@ class _Turns:
         vectors: One vector for each frame, such as the trunk's left-to-right axis, shape (T, d).
             Frames whose vector is NaN or zero are ignored.
         time: The time of each frame in seconds, shape (T,).
-        estimated: The mask of the frames with a real estimate, shape (T,). The others are ignored.
+        estimated: True for the frames whose pose was estimated from the image, shape (T,). Frames
+            whose pose was only interpolated are ignored.
     """
 
     def __init__(
@@ -174,16 +176,16 @@ class _Turns:
         return self._locate_flips(turn, later, _MIN_SLOW_FLIP_DEG, is_isolated)
 
     def _measure_turns(self, seconds: float) -> tuple[Values, Indices]:
-        """Measure the angle between each frame's direction vector and the one `seconds` later.
+        """Measure how far a direction vector rotates within a given time, starting from each frame.
 
-        Only valid frames, which have an estimated vector, are used. Each is compared with the
-        farthest valid frame that is at most `seconds` away. A negative `seconds` looks back in
-        time.
+        Only the frames that have a valid vector are used. Each is compared with the last such frame
+        within the next `seconds`. A negative `seconds` looks back in time instead.
 
         Returns:
-            Two arrays over the valid frames: the angle in degrees, and the index of the compared
-            frame in these arrays. A small angle (up to 45 degrees) is replaced by NaN if the two
-            frames are at most 0.125 s apart, which is too short to show that the vector is at rest.
+            Two arrays with one entry per valid frame. The first has the angle of rotation in
+            degrees. The second has the index, among the valid frames, of the frame that was
+            compared. An angle of up to 45 degrees is replaced by NaN if the two frames are at most
+            0.125 s apart, because so short an interval does not prove that the vector is at rest.
         """
         time = self._time
         if seconds < 0:
@@ -200,8 +202,9 @@ class _Turns:
     ) -> Iterator[_Flip]:
         """Merge overlapping detections of a large rotation of a vector into single flips.
 
-        A rotation is measured from every valid frame (one with an estimated vector), so one flip is
-        detected in several consecutive frames. Each such run of frames yields its largest rotation.
+        The vector's rotation has been measured over a short time window that starts at each valid
+        frame (a frame with an estimated vector). The windows overlap, so one flip is detected at
+        several consecutive frames. From each such run of detections, the largest rotation is kept.
         A run is skipped if none of its rotations is sudden.
 
         Args:

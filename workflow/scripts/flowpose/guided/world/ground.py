@@ -144,16 +144,17 @@ FrameScores = Float[np.ndarray, "T K"]
 
 
 def add_world_frame(pose: Pose) -> Pose:
-    """Estimate the direction of gravity and the ground from a pose, and store them in the pose.
+    """Estimate the direction of gravity and the ground plane from a person's 3D pose sequence.
 
-    Interpolated frames are ignored, unless the pose has no others.
+    Frames whose pose is only interpolated are not used, unless all frames are interpolated.
 
     Args:
-        pose: A 3D pose in the axes of a static camera, such as that of the first frame.
+        pose: The 3D poses over time, in the coordinates of a camera that does not move. If the real
+            camera moves, its motion must have been removed.
 
     Returns:
-        A copy of the pose with `camera_to_world`, the rigid transform to a world in which y is up,
-        the ground is at y = 0, and the person mostly faces +x.
+        A copy of `pose` whose field `camera_to_world` holds the rigid transform to world
+        coordinates. In the world, y is up, the ground is at y = 0, and the person mostly faces +x.
     """
     frames = pose.estimated if pose.estimated.any() else slice(None)
     confidence = None if pose.confidence is None else pose.confidence[frames]
@@ -173,8 +174,8 @@ def estimate_camera_to_world(
     cameras are usually held upright.
 
     Args:
-        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in camera coordinates, in
-            metres, shape (T, J, 3); NaN if unknown.
+        joints: The 3D joints (the 14 body joints, optionally followed by foot joints) in camera
+            coordinates, in metres, shape (T, J, 3); NaN if unknown.
         confidence: The detector's confidence in these joints from 0 to 1, shape (T, J). The legs
             count less in frames where both ankles have a low confidence. If None, all joints count
             as visible.
@@ -211,8 +212,8 @@ def measure_lowest_points(joints: Points3D, up: Direction) -> Float[np.ndarray, 
     an ankle, and the minimum over the joints is taken.
 
     Args:
-        joints: The 3D joints of the skeleton METRO_14 or WITH_FEET in metres, shape (T, J, 3); NaN
-            if unknown.
+        joints: The 3D joints (the 14 body joints, optionally followed by foot joints) in metres,
+            shape (T, J, 3); NaN if unknown.
         up: The unit vector that points up, in the axes of the joints, shape (3,).
 
     Returns:
@@ -235,14 +236,17 @@ class _Body:
     Attributes:
         centre: The centre of mass of the known joints, shape (T, 3).
         offsets: The joints relative to the centre of mass, shape (T, J, 3).
-        clearance: The height of each joint above a floor on which it rests, shape (T, J).
-        leg_weight: The given weight, or its minimum where no ankle is known, shape (T, 1).
+        clearance: The distance from each joint's centre to the floor when that body part rests on
+            the floor, such as 0.07 m for an ankle, shape (T, J).
+        leg_weight: The argument `leg_weight`, set to 0.1 in frames where both ankles are unknown,
+            shape (T, 1).
         trunk: The vector from the midpoint of the hips to the neck, shape (T, 3).
         shanks: The vectors from the right and the left ankle to their knees, shape (2, T, 3).
         right: The sum of the left-to-right vectors of the hips and the shoulders, shape (T, 3).
         to_hands: The vector from the centre of mass to the midpoint of the wrists, shape (T, 3).
-        hands_are_up: Whether both wrists are beyond the neck along the trunk, shape (T, 1).
-        stands: Whether the person stands or hangs, shape (T,).
+        hands_are_up: Whether both wrists are above the neck, measured along the trunk's axis, shape
+            (T, 1).
+        stands: Whether the person stands, or hangs from their hands, shape (T,).
     """
 
     def __init__(self, joints: Points3D, leg_weight: Float[np.ndarray, "T"]) -> None:
@@ -266,9 +270,9 @@ class _Body:
     def _find_standing(self, joints: Points3D) -> FrameMask:
         """Mark the frames in which the person seems to stand upright or to hang from their hands.
 
-        The direction of gravity is not known yet, so two simple conditions are used. At least one
-        leg must be in line with the trunk, unless the legs are not visible. And the trunk must be
-        roughly upright in the camera's axes.
+        The direction of gravity is not known yet, so two simple conditions are used. First, at
+        least one leg must be in line with the trunk; this is not required if the legs are not
+        visible. Second, the trunk must be roughly upright as seen from the camera.
         """
         trunk = normalize(self.trunk)
         bones = normalize(-np.diff(joints[:, LIMBS[0]], axis=1))
@@ -283,15 +287,18 @@ class _Body:
         return is_straight & is_upright & (np.abs(trunk[:, 0]) < np.sin(_MAX_STANDING_TILT_RAD))
 
     def heights(self, ups: Directions) -> Float[np.ndarray, "T J K"]:
-        """Compute the height of the body's surface below each joint, for candidate up directions.
+        """Compute how high each joint's underside is, for each candidate up direction.
+
+        The underside is the point at which the body part would touch a floor. It is taken to be a
+        fixed distance below the joint's centre, such as 7 cm for an ankle.
 
         Args:
             ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
                 3).
 
         Returns:
-            The heights above the centre of mass in metres, shape (T, J, K). Unknown joints are
-            infinitely high.
+            The heights above the centre of mass in metres, shape (T, J, K). Unknown joints get an
+            infinite height, so that they never count as touching the ground.
         """
         return self.offsets @ ups.T.astype(np.float32) - self.clearance[..., None]
 
@@ -304,8 +311,8 @@ class _Body:
         Args:
             ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
                 3).
-            heights: The height of the body's surface below each joint, for each candidate, in
-                metres, shape (T, J, K).
+            heights: The height of each joint's underside (where it would touch a floor) above the
+                centre of mass, for each frame, joint and candidate, in metres, shape (T, J, K).
 
         Returns:
             An unnormalised likelihood for each frame and candidate, shape (T, K).
@@ -370,8 +377,9 @@ class _Body:
     def score_level_sides(self, ups: Directions) -> FrameScores:
         """Score candidate up directions by whether the body's left and right side would be level.
 
-        A candidate in which the trunk is horizontal is hardly penalised, because a lying person may
-        lie on one side.
+        The score is highest if the left-to-right axis of the hips and the shoulders is horizontal.
+        If a candidate implies that the person is lying down, a tilt of this line is hardly
+        penalised, because people may lie on their side.
 
         Args:
             ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K,
@@ -391,10 +399,10 @@ class _Body:
 def _find_up(body: _Body) -> Direction:
     """Estimate the up direction (opposite to gravity) from a person's 3D poses.
 
-    Two estimates are made. The first relies mainly on the frames in which the person stands, and is
-    more robust. The second weights all frames equally. The second is returned if the two agree to
-    within a few degrees, and the first if they do not. The result is a unit vector in the camera's
-    axes.
+    A robust estimate is made mainly from the frames in which the person stands. A second estimate
+    uses all frames with equal weight. If the two agree to within a few degrees, the all-frames
+    estimate is returned. If they disagree, the robust one is returned. The result is a unit vector
+    in the camera's axes.
     """
     cautious = _maximise_over_directions(lambda ups: _log_posterior(ups, body, body.stands))
     if body.stands.all() or not body.stands.any():
@@ -423,9 +431,9 @@ def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> Candida
     Args:
         ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K, 3).
         body: The person's postures in T frames.
-        is_clear: Marks the frames in which only the ground or the hands are assumed to support the
-            person, shape (T,). The other frames get a low weight, because the person may be on a
-            seat.
+        is_clear: True for the frames that are reliable evidence of the vertical, such as those in
+            which the person stands, shape (T,). The other frames get a low weight, because an
+            unseen seat may support the person.
     """
     heights = body.heights(ups)
     is_upright = body.score_upright(ups)
@@ -533,8 +541,9 @@ def _find_right(joints: Points3D, up: Direction) -> Direction:
 def _find_lowest_level(heights: Float[np.ndarray, "n"]) -> float:
     """Estimate the height of the ground from the height of the body's lowest point in each frame.
 
-    The result is the median of the heights that are less than 12 cm above the lowest ones. So jumps
-    and higher stairs do not count. All heights are in metres.
+    Only the heights within 12 cm of the minimum are used, so that jumps and higher steps of a
+    staircase do not count. The result is their median. To ignore outliers, the 2nd percentile
+    serves as the minimum. All heights are in metres.
     """
     bottom = np.quantile(heights, _OUTLIER_FRACTION, method="lower")
     return float(np.median(heights[heights < bottom + _LEVEL_RANGE_M]))

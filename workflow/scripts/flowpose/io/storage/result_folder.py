@@ -39,8 +39,8 @@ class Entry(NamedTuple):
 
     Attributes:
         video: The path of the video that the result was made from.
-        record: The settings and input hashes that the result was made with. Empty if a killed run
-            has left the result incomplete.
+        record: The settings and input hashes that the result was made with. It is empty if the
+            process was killed before the result was complete.
         files: For each file, by its path relative to the output folder: the size in bytes, the
             modification time in nanoseconds, and the SHA-256 hash.
         warnings: The warnings that were logged while the result was written.
@@ -103,7 +103,8 @@ class ResultFolder:
     def write(self, name: str, record: Record, write: Callable[[Path], None]) -> None:
         """Create a result in a temporary folder, and then move its files into the output folder.
 
-        An earlier result of the same name is replaced, but only after all new files are complete.
+        A result is a named group of one or more output files. An earlier result of the same name is
+        replaced, but only after all new files are complete.
 
         Args:
             name: The name of the result, such as "flow.h5".
@@ -132,10 +133,10 @@ class ResultFolder:
         status.info("Written: %s", self.describe(name))
 
     def make_way(self, name: str) -> None:
-        """Delete the old files of the result `name`, just before new ones are moved into place.
+        """Delete the previous version of a result from the output folder, before it is replaced.
 
-        A result is a named group of output files. Subclasses extend this method to also delete
-        other results that would be inconsistent with the new files.
+        A result is a group of output files with a name, such as "bvh". Subclasses extend this
+        method to also delete other results that would be inconsistent with the new version.
         """
         if name in self.entries:
             self.delete(name)
@@ -214,9 +215,9 @@ class ResultFolder:
     def _publish(self, name: str, entry: Entry, draft: Path) -> None:
         """Move newly written output files from the temporary folder `draft` into the output folder.
 
-        `entry` lists these files. It is saved before the move, and is marked as complete
-        afterwards. So even if the process is killed during the move, a later run knows that the
-        files are flowpose's and may be replaced.
+        `entry` lists these files under the result name `name`. The list is saved before the move,
+        and is marked as complete afterwards. So if the process is killed during the move, a later
+        run still knows that flowpose wrote these files, and that it may replace them.
         """
         incomplete = self.hidden / f"{name}{_INCOMPLETE}"
         write_text(incomplete, json.dumps(entry._asdict()))

@@ -31,17 +31,18 @@ def compute_fingerprint(
     """Hash the arrays, weights and settings that determine the result of finetuning a flow network.
 
     The checkpoint file is named after this hash, so that an earlier training with identical inputs
-    can be reused. The network is trained on target flows, which are made by rendering the motion of
-    the person's limbs over existing flows. File locations, dates and the hardware do not affect the
-    hash.
+    can be reused. File locations, dates and the hardware do not affect the hash.
+
+    The pose and the flows are hashed because they define the training targets: each target is one
+    of `flows`, with the motion of the person's limbs drawn over it.
 
     Args:
         frames: The T RGB frames of the sequence.
         header: The metadata of the frames. Only their scale is used, which sets the width of the
-            rendered limbs.
-        pose: The person's pose, from which the limbs are rendered.
-        flows: The T-1 flow fields over which the limbs are rendered, in pixels.
-        network: The network, with its weights from before the first training step.
+            drawn limbs.
+        pose: The person's pose, from which the limbs are drawn.
+        flows: The T-1 flow fields from before the finetuning, in pixels.
+        network: The flow network that is about to be finetuned. Its current weights are hashed.
         flow_settings: The network's name, number of iterations and precision.
         settings: The settings of the finetuning.
 

@@ -1,7 +1,8 @@
 """Readers for the output of METRO (a 3D pose estimator) and DCPose (a 2D keypoint detector).
 
 Arko et al. (BMVC 2022), whose method flowpose reimplements, use these two estimators. Both file
-formats count frames from 0. The files of Arko et al. cover every fifth frame: 1, 6, 11 and so on.
+formats count frames from 0. A file need not cover all frames: those of Arko et al. have only the
+frames 1, 6, 11 and so on.
 """
 
 import json
@@ -58,17 +59,17 @@ class _MetroRecord(NamedTuple):
 def read_dcpose(file: File, timeline: Timeline) -> People:
     """Read 2D keypoints from the JSON file of the keypoint detector DCPose.
 
-    DCPose is by Liu et al. (CVPR 2021). Sections 3 and B5 of docs/paper.md describe how Arko et al.
-    (BMVC 2022) use it.
+    DCPose is by Liu et al. (CVPR 2021). Arko et al. (BMVC 2022) use it in the method that flowpose
+    reimplements; see docs/paper.md.
 
     Args:
         file: A JSON file like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`.
             Each entry has one person, with `[x, y, score]` for 17 joints. The image's name is the
-            frame number. DCPose's demo writes no IDs, but an entry may have PoseTrack's `track_id`.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+            frame number. An entry may also have a `track_id` that identifies the person.
+        timeline: Maps the frames in the file to the frames of the video.
 
     Returns:
-        The keypoints of all people in px of the original video, numbered from 1.
+        The keypoints of all people, in px of the original video. The people are numbered from 1.
 
     Raises:
         InputError: The file is malformed, does not fit the video, contains no people, or contains
@@ -103,7 +104,7 @@ def read_metro(file: File, timeline: Timeline) -> People:
     Args:
         file: An npz file whose pickled entry `results` has a dictionary of METRO's outputs for each
             frame and person.
-        timeline: The video to which the file belongs, and the mapping of the file's frames to it.
+        timeline: Maps the frames in the file to the frames of the video.
 
     Returns:
         The poses of the first person in each frame, in m, with METRO's weak-perspective cameras.

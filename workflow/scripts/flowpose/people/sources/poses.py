@@ -41,8 +41,8 @@ _log = logging.getLogger(__name__)
 def read_no_pose(timeline: Timeline) -> None:
     """Read no file: flowpose's lifting network predicts the 3D pose from the 2D keypoints.
 
-    This placeholder is called instead of a file reader if the config has `pose: {format: none}`,
-    which means that the user has only 2D keypoints. It ignores its argument and returns None.
+    This function stands in for a reader of 3D pose files when the user has only 2D keypoints, and
+    has set `pose: {format: none}` in the config. It does nothing and returns None.
     """
 
 
@@ -56,11 +56,12 @@ def read_npz_estimates(file: File, timeline: Timeline, axes: PoseAxes | None = N
             NaN.
         timeline: Maps the frames in the file to the frames of the video.
         axes: How the axes of the 3D joints are oriented: "camera" (as the real camera), "crop" (as
-            a virtual camera that points at the person), or "world" (any fixed orientation). None
-            means "crop" for MediaPipe's joints, and otherwise "camera".
+            a virtual camera that points at the person), or "world" (any fixed orientation). The
+            default, None, selects "crop" if the joint names are MediaPipe's, and "camera" for all
+            other skeletons.
 
     Returns:
-        The person's joints in the frames that have any.
+        The person's joints, with one row for each frame in which at least one joint is known.
 
     Raises:
         InputError: An array is missing, has a wrong shape or range, or does not fit the video.
@@ -83,17 +84,18 @@ def convert_arrays(
     """Convert per-frame arrays of one person's joints into a table with one row per frame.
 
     Args:
-        source: The name of the arrays' origin, such as a file, for error messages.
+        source: The name by which error messages refer to the arrays, such as their file's path.
         timeline: Maps the F frames of the arrays to the frames of the video.
         skeleton: The names of the J joints.
         arrays: Any of `joints_2d` in px of the original video, shape (F, J, 2), `confidence`, shape
             (F, J), and `joints_3d` in m, shape (F, J, 3).
         axes: How the axes of the 3D joints are oriented: "camera" (as the real camera), "crop" (as
-            a virtual camera that points at the person), or "world" (any fixed orientation). None
-            means "crop" for MediaPipe's joints, and otherwise "camera".
+            a virtual camera that points at the person), or "world" (any fixed orientation). The
+            default, None, selects "crop" if the joint names are MediaPipe's, and "camera" for all
+            other skeletons.
 
     Returns:
-        The person's joints in the frames that have any.
+        The person's joints, with one row for each frame in which at least one joint is known.
 
     Raises:
         InputError: The number of frames does not fit the video, or a confidence is NaN or out of

@@ -1,6 +1,8 @@
-"""Conversion of RAFT to int8, with a test of the result's accuracy and speed on this CPU.
+"""Conversion of the flow network RAFT to int8, with a test of its accuracy and speed on this CPU.
 
-`quantization` does the conversion itself, and `cache` stores the result (docs/method.md).
+This module runs the conversion and the test. The quantisation itself is in the module
+`quantization`, and the module `cache` saves the converted network for later runs. See
+docs/method.md.
 """
 
 import logging
@@ -62,8 +64,9 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
 def _compile_and_test(raft: Network) -> Int8Raft:
     """Quantise the flow network RAFT to int8, and compare it with the float32 original.
 
-    If the int8 version is accurate and fast enough, the result contains it. If not, the result
-    contains no network, and its field `problem` gives the reason.
+    Returns:
+        An object that holds the int8 network. If int8 turns out to be too inaccurate, or slower
+        than float32, the object holds only the reason for rejecting it, in its field `problem`.
     """
     # Without OpenVINO, this fails before any work.
     import_openvino()

@@ -17,8 +17,8 @@ from flowpose.flow.networks.raft.weights import load_raft
 class RaftNetwork(Network):
     """The optical flow network RAFT in PyTorch, ready for inference or finetuning.
 
-    Unlike other networks, RAFT can run in bfloat16, and has a fast finetuning that freezes its
-    encoders.
+    RAFT has two speed-ups that flowpose's other flow networks lack: it can run in bfloat16, and it
+    can be finetuned with its encoders frozen.
     """
 
     # The fast mode trains only RAFT's last layers for few iterations, which needs a higher rate.
