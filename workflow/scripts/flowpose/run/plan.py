@@ -59,7 +59,8 @@ class Plan:
         given = keys.model_fields_set
         for key, exports in _EXPORTS_OF_KEY.items():
             has_effect = key in list_used_inputs(keys)
-            check(has_effect or key not in given, key, f"no effect unless you export {exports}")
+            problem = f"no effect unless you export {exports}"
+            check(has_effect or key not in given, key, problem, "remove this setting")
         needs_flows = "rgb" in keys.exports and "denseflow" not in keys.exports
         problem = "rgb writes the frames for denseflow, so it cannot be exported without denseflow"
         check(not needs_flows, "exports", problem, "export both")

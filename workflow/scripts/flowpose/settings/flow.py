@@ -119,11 +119,11 @@ class FlowSettings(Model):
         problem = f"must be set for {model}: give the path of a file{names}"
         check(self.file or self.weights, f"{where}.weights", problem)
         if kind.is_optimised:
-            check(self.iterations, f"{where}.iterations", f"must be set for {model}")
+            check(self.iterations, f"{where}.iterations", f"must be set for {model}", "try 20")
             is_offered = self.precision != "int8" or self.inference == "fast"
-            check(is_offered, f"{where}.precision", "int8 needs inference: fast")
+            check(is_offered, f"{where}.precision", "int8 also needs the setting inference: fast")
         else:
-            problem = f"{model} offers only float32 and tf32"
+            problem = f"{model} offers only float32 and tf32: choose one of these"
             check(self.precision in ("float32", "tf32"), f"{where}.precision", problem)
 
     @property

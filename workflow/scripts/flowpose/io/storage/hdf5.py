@@ -283,6 +283,7 @@ def read_fields(h5: h5py.Group, cls: Any, **values: Any) -> Any:
     Raises:
         InputError: A dataset is missing or damaged, or has the wrong shape or dtype.
     """
+    remedy = "delete the file, and run the same command again"
     # In one context, an axis such as T must have the same length in all arrays.
     with jaxtyped("context"):
         for field in fields(cls):
@@ -295,7 +296,7 @@ def read_fields(h5: h5py.Group, cls: Any, **values: Any) -> Any:
             array_type: Any = next(iter(get_args(field.type)), field.type)
             expected = f"{array_type.dtype.__name__} ({array_type.dim_str})"
             problem = f"{name}: expected {expected}, found {h5[name].shape} of {h5[name].dtype}"
-            check(isinstance(values[name], array_type), h5.file.filename, problem)
+            check(isinstance(values[name], array_type), h5.file.filename, problem, remedy)
     return cls(**values)
 
 

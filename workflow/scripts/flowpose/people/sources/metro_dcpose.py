@@ -35,6 +35,8 @@ _MIN_DCPOSE_CONFIDENCE = 1e-6
 # The joints are the largest array that is read from a record of METRO.
 _MAX_ARRAY_SIZE = 3 * len(METRO_14)
 
+_REMEDY = "save METRO's output in the format that docs/paper.md describes"
+
 _log = logging.getLogger(__name__)
 
 
@@ -82,7 +84,8 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
         keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
         keypoints = keypoints.reshape(len(names), len(DCPOSE_17), 3)
     check(names, file, "the file contains no people", "check DCPose's output")
-    check(np.isfinite(keypoints).all(), file, "some keypoints are not finite (NaN or infinite)")
+    problem = "some keypoints are not finite (NaN or infinite)"
+    check(np.isfinite(keypoints).all(), file, problem, "check DCPose's output")
     images, rows = np.unique(names, return_inverse=True)
     frames = timeline.locate_names(file, images.tolist(), first=0)[rows]
     points = keypoints[..., :2]
@@ -117,10 +120,10 @@ def read_metro(file: File, timeline: Timeline) -> People:
     results = read_pickled(file, "results")
     people_by_frame = dict(enumerate(results)) if isinstance(results, list) else results
     if not isinstance(people_by_frame, dict) or not people_by_frame:
-        raise InputError(f"{source}: expected a record for each frame, found none")
+        raise InputError(f"{source}: expected a record for each frame, found none ({_REMEDY})")
     bad_keys = [key for key in people_by_frame if not isinstance(key, Integral)]
     problem = f"expected records keyed by frame number, found {reprlib.repr(bad_keys)}"
-    check(not bad_keys, source, problem)
+    check(not bad_keys, source, problem, _REMEDY)
 
     frames = sorted(people_by_frame)
     records = [_parse_first_person(people_by_frame[t], f"{source}[{t}]") for t in frames]
@@ -159,7 +162,7 @@ def _parse_first_person(people: object, where: str) -> _MetroRecord:
     """
     record = people[0] if isinstance(people, list | Mapping) and len(people) > 0 else None
     if not isinstance(record, Mapping):
-        raise InputError(f"{where}: expected a record of at least one person")
+        raise InputError(f"{where}: expected a record of at least one person ({_REMEDY})")
     joints = _get_array(record, "pred_3d_joints_from_smpl", (len(METRO_14), 3), where)
     camera = _get_array(record, "pred_camera", (3,), where)
 
@@ -167,9 +170,9 @@ def _parse_first_person(people: object, where: str) -> _MetroRecord:
     where = f"{where}: proc_param"
     if not isinstance(crop, Mapping):
         problem = f"expected scale, start_pt and img_size, found {reprlib.repr(crop)}"
-        raise InputError(f"{where}: {problem}")
+        raise InputError(f"{where}: {problem} ({_REMEDY})")
     scale = float(_get_array(crop, "scale", (), where))
-    check(scale > 0, f"{where}: scale", f"expected a number above 0, found {scale}")
+    check(scale > 0, f"{where}: scale", f"expected a number above 0, found {scale}", _REMEDY)
     start = _get_array(crop, "start_pt", (2,), where)
     size = int(_get_array(crop, "img_size", (), where))
     return _MetroRecord(joints, camera, scale, start, size)
@@ -185,7 +188,8 @@ def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) ->
         InputError: The field is missing, is not numeric and finite, or has another shape. The
             message begins with `where`.
     """
-    check(key in record, where, f"expected METRO's {key}, found {reprlib.repr(list(record))}")
+    problem = f"expected METRO's {key}, found only the fields {reprlib.repr(list(record))}"
+    check(key in record, where, problem, _REMEDY)
     value = record[key]
     where = f"{where}: {key}"
     check(not _is_oversized(value), where, f"expected shape {shape}, found {reprlib.repr(value)}")
@@ -195,7 +199,7 @@ def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) ->
     except (TypeError, ValueError) as error:
         raise InputError(f"{where}: expected numbers, found {reprlib.repr(value)}") from error
     has_shape = array.shape in (shape, (1, *shape))
-    check(has_shape, where, f"expected shape {shape}, found {array.shape}")
+    check(has_shape, where, f"expected shape {shape}, found {array.shape}", _REMEDY)
     check(np.isfinite(array).all(), where, "some values are not finite (NaN or infinite)")
     return array.reshape(shape)
 

@@ -69,7 +69,7 @@ def read_npz_estimates(file: File, timeline: Timeline, axes: PoseAxes | None = N
     content = read_joints_npz(file)
     skeleton = find_skeleton(get_strings(content, file, "joints"), f"{file}: joints")
     problem = "expected joints_2d or joints_3d among the arrays of the file, but found neither"
-    check({"joints_2d", "joints_3d"} & content.keys(), file, problem)
+    check({"joints_2d", "joints_3d"} & content.keys(), file, problem, "add one of them")
     arrays: Arrays = {}
     for name, shape in {"joints_2d": (2,), "joints_3d": (3,), "confidence": ()}.items():
         if name in content:
