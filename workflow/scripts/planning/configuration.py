@@ -1,9 +1,11 @@
-"""The schema of the workflow's config, and the code that reads and validates a config.
+"""The schema of the Snakemake workflow's config, and the code that reads and validates a config.
 
-A config names the videos, defines presets, and lists the methods to run. A preset is a named group
-of settings, such as `flows.raft` or `refinements.guided`, and a method is an algorithm with one
-preset of each kind that it needs. A sequence is one person in one video. `Config.read` is the first
-step of every run. The keys that the Python API shares are defined in `flowpose.settings`.
+A config lists the input videos and the methods to run on them. A method is an algorithm together
+with its settings. It selects these settings by name, from groups called presets: `flow: raft`
+selects the preset `flows.raft`.
+
+Every run starts with `Config.read`. Settings that also exist in the Python API are defined in
+`flowpose.settings`.
 """
 
 import os
@@ -66,7 +68,7 @@ def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
     Args:
         pattern: The regular expression.
         allowed: A description of the valid values, for the error message.
-        reserved: One value that is rejected although it matches.
+        reserved: A string to reject even though it matches `pattern`, or None.
     """
 
     def refuse_reserved(text: str) -> str:
@@ -111,16 +113,17 @@ MetricName = _matching(
 
 
 class Download(Model):
-    """The origin of a file or folder that the workflow downloads, such as weights or estimates.
+    """The source from which the workflow fetches a file or folder, such as a model's weights.
 
     Attributes:
-        file: The name of a single file to take from the archive at `url`, or from the package
-            `requirement`.
+        file: The name of a single file to extract from the fetched zip archive or Python package.
         url: The address of a file or of a zip archive.
-        requirement: A Python package as `name==version`, which is unpacked but not installed.
+        requirement: A Python package that contains the wanted files, as `name==version`. It is
+            unpacked but not installed.
         gdrive: The ID of a public folder on Google Drive.
         folder: A local folder whose files are copied.
-        sha256: The expected SHA-256 of the download, or of `file` if that is set.
+        sha256: The expected SHA-256 checksum of the fetched file. If `file` is set, it is the
+            checksum of that extracted file.
     """
 
     file: _matching(r"^\w[\w.-]*$", "the name of a file, without its folder") | None = None
@@ -132,9 +135,10 @@ class Download(Model):
 
     @model_validator(mode="after")
     def _check_combination(self) -> Self:
-        """Check that the keys of a download form a valid combination, and raise an error if not.
+        """Raise an error unless the config keys that say where to fetch a file fit together.
 
-        For example, `url` with `sha256` is valid, but `url` with `folder` is not.
+        For example, `url` with the checksum `sha256` is valid. `url` with `folder` is not, because
+        these are two different sources.
         """
         keys = set(self.model_dump(exclude_none=True))
         whole = ({"url"}, {"url", "sha256"}, {"requirement", "sha256"}, {"gdrive"}, {"folder"})
@@ -187,8 +191,8 @@ class Human36m(Model):
         """Find the folder or archive with Human3.6M's original 3D joint positions for each subject.
 
         Returns:
-            The paths by subject name, such as "S9". Only the subjects listed in the setting `raw`
-            are included.
+            The paths by subject name, such as "S9". There is one for each subject for which the
+            user has given a location under the config key `human36m.raw`.
         """
         return {subject: locate_raw_positions(path) for subject, path in self.raw.items()}
 
@@ -209,9 +213,9 @@ class ThreeDpw(Model):
 class SequenceSettings(VideoSettings):
     """The settings that a config can define for all videos, and override for a single video.
 
-    The base class says how a video is read, cropped and scaled. This class adds `estimators`, which
-    defines the pose estimators, and `follow`, which selects the estimator whose keypoints are used
-    to crop the video around the person.
+    The base class says how a video is read, cropped and scaled. This class adds two settings.
+    `estimators` defines the available pose estimators by name. `follow` names one of them, and the
+    video is cropped around the keypoints that it detects.
     """
 
     estimators: dict[PartName, EstimateSettings] = {}
@@ -250,9 +254,9 @@ class SequenceEntry(SequenceSettings):
         """List the config's global settings that this video's entry overrides with its own values.
 
         Returns:
-            The names of the settings, such as `crop` or `frames.step`. Some settings are
-            alternatives, such as `frames.step` and `frames.rate`. If the entry sets one of them,
-            both are listed.
+            The names of the settings, such as `crop`. Overriding a setting also overrides its
+            alternative. For example, an entry that sets `frames.step` also replaces the global
+            `frames.rate`, so both are listed.
         """
         frames = set(self.frames.model_fields_set)
         for pair in ALTERNATIVES:
@@ -314,9 +318,9 @@ class MethodEntry(Model):
 class Config(SequenceSettings):
     """The complete, validated config of the Snakemake workflow.
 
-    A config names the videos and their ground truth, defines presets (named groups of settings
-    under `estimators`, `flows`, `finetunings` and `refinements`), and lists the methods to compare.
-    config/README.md explains every key.
+    A config lists the input videos, their ground truth, and the methods to run on them. It also
+    defines named groups of settings (presets) that the methods can select, such as `flows.raft` for
+    the flow network RAFT. config/README.md explains every key.
     """
 
     dataset: DatasetName
@@ -415,14 +419,14 @@ class Config(SequenceSettings):
 
     @classmethod
     def read(cls, values: Mapping[str, Any]) -> Self:
-        """Validate a user's config, and complete it with the defaults and the built-in presets.
+        """Validate a user's config, and fill in the defaults for everything that it omits.
 
         Args:
             values: The keys as the user wrote them, in config files or after `--config`.
 
         Returns:
-            The config. A folder under `videos`, or a table under `sequences`, has been expanded
-            into one entry of `sequences` per video.
+            The config, whose section `sequences` has one entry per input video. If the user gave a
+            folder of videos or a table of videos, these entries are generated from it.
 
         Raises:
             InputError: Keys are unknown, missing or without effect, or values are invalid. The
@@ -512,18 +516,20 @@ class Config(SequenceSettings):
     def _combine(self, own: Mapping[str, Any]) -> SequenceSettings:
         """Apply one video's overrides, `own`, to the global settings, and validate the result.
 
-        Nested settings are merged key by key. The exception is a pose estimator: if `own` defines
-        one, it completely replaces the global estimator of the same name.
+        Nested settings are merged key by key. Only the entries of the section `estimators` are not
+        merged: a pose estimator that is defined in `own` replaces the global definition of the same
+        name as a whole.
         """
         shared = self.model_dump(include=set(SequenceSettings.model_fields))
         estimators = {"estimators": shared["estimators"] | own.get("estimators", {})}
         return SequenceSettings.model_validate(fill_in_step(merge(shared, own)) | estimators)
 
     def list_downloads(self) -> dict[str, dict[str, str]]:
-        """Collect the built-in downloads and those that the config defines.
+        """List the files that the workflow can download, such as model weights, with their sources.
 
         Returns:
-            The keys of each download, such as `url` and `sha256`, by the download's name.
+            A dictionary from each name to its source, such as {"url": ..., "sha256": ...}. It has
+            flowpose's built-in entries and those of the config section `downloads`.
         """
         own = {name: item.model_dump(exclude_none=True) for name, item in self.downloads.items()}
         return DEFAULT_DOWNLOADS | own

@@ -18,8 +18,8 @@ class Shards:
     """Plans the Snakemake jobs that extract poses and optical flow from a large set of videos.
 
     The videos are divided into groups, called shards, and each shard is processed by one job. The
-    settings are in the section `extract` of the config. That section is read only on first use, so
-    the constructor also accepts a config without it.
+    settings are in the section `extract` of the config. If that section is missing, the error is
+    raised when the settings are first used, and not by the constructor.
 
     Args:
         config: The validated config.
@@ -85,12 +85,14 @@ class Shards:
         return "detectors" if self.keys.has_other_network else "base"
 
     def prepare(self) -> None:
-        """Check the settings and download the flow network's weights before any parallel job runs.
+        """Check the settings and download the flow network's weights before parallel jobs start.
 
-        An invalid setting is then reported once, and not by every job. The method does nothing if
-        the config has no section `extract`, which defines these jobs. It also does nothing if the
-        jobs run in conda environments, because Snakemake's own environment then lacks the necessary
-        packages.
+        The jobs extract poses and flow from many videos. Checking first reports an invalid setting
+        once instead of in every job.
+
+        Nothing is done in two cases. One is that the config defines no such jobs, because it has no
+        section `extract`. The other is that the jobs run in their own conda environments, so the
+        packages needed for the check may be missing here.
 
         Raises:
             FlowposeError: A setting is invalid, a file is missing, the download fails, or the

@@ -18,15 +18,16 @@ NO_GPU_ON_CLUSTER = (
 
 
 def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> None:
-    """Raise an error before a run without a GPU if finetuning RAFT would take hours.
+    """Raise an error if the planned finetunings of the flow network RAFT would take hours on a CPU.
 
-    Only finetunings with `mode: exact` are counted, which follow the original, slow training
-    recipe. Those whose results already exist are left out.
+    This is called before a run for which no GPU was found. It adds up the estimated times of the
+    finetunings that are still to be done and have `mode: exact`. That setting selects the slow
+    training recipe of the original publication.
 
     Args:
         dataset: The videos of the config, and the methods to run on them.
-        finetunings: The names of the entries under the config key `finetunings` that this run
-            needs.
+        finetunings: The names of the finetuning configurations that this run uses, as defined in
+            the config section `finetunings`.
 
     Raises:
         InputError: The estimated processor time is more than two hours.
@@ -51,9 +52,9 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
 
     There are two cases:
 
-    * The video is cropped around the keypoints of a pose estimator (the key `follow`) that is not
-      otherwise used in the run.
-    * The user has defined a named group of settings, such as `flows.mine`, that nothing selects.
+    * The setting `follow` crops the video around the keypoints of a pose estimator that none of the
+      methods uses.
+    * The user has defined a named group of settings, such as `flows.mine`, that no method uses.
 
     Args:
         dataset: The videos of the config, and the methods to run on them.

@@ -95,9 +95,10 @@ def _hold_back(record: logging.LogRecord) -> bool:
 
 
 def _sum_up(first: str, *others: str) -> str:
-    """Summarise similar warnings as the first one, followed by the number of further warnings.
+    """Merge similar warnings into one message, which quotes the first and counts the others.
 
-    If the further warnings begin with "person N", the summary also lists these people's numbers.
+    If the other warnings begin with a person's ID, as in "person 2: ...", the message also lists
+    these IDs.
     """
     people = [match[1] for other in others if (match := re.match(r"person (\d+)", other))]
     people = list(dict.fromkeys(people))

@@ -70,14 +70,16 @@ class FlowSource:
             cropped and scaled frames.
         results: Either the stored flows of all T-1 frame pairs, or a function `(pairs, backward)`
             that yields the flows of a range of pairs.
-        has_pose: For each pair, whether a person's pose has guided the flow, shape (T-1,).
+        has_pose: For each pair, whether a person's estimated pose was used to improve the flow,
+            shape (T-1,).
         is_whole: Whether the frames are uncropped. `OpticalFlow` then rescales the flows to pixels
             of the original video.
-        is_dis: Whether the flows come directly from dense inverse search (DIS). `adapt_flow` then
-            improves them in the whole frame, and not only around the person.
+        is_dis: Whether the flows are the unmodified output of dense inverse search (DIS). The
+            function `adapt_flow` improves such flows in the whole frame, and all others only around
+            the person.
         settings: The settings of the flow estimator, which are recorded in a saved HDF5 file.
-        initial: If these flows are an improved version of other flows, the original ones.
-            `evaluate` reports their error for comparison.
+        initial: The unimproved flows from which these flows were derived, or None. They are kept so
+            that `evaluate` can report the error before and after the improvement.
     """
 
     video: Snapshot
@@ -103,8 +105,8 @@ class FlowSource:
             are in pixels of the cropped and scaled frames.
 
         Raises:
-            InputError: `backward` is set, but this object only stores forward flows. Or the video
-                has changed since it was opened.
+            InputError: Backward flows are requested from an object that holds only precomputed
+                forward flows, or the video file has changed since it was opened.
         """
         if not callable(self.results):
             problem = "the backward flow is available only from video_flow"
@@ -122,16 +124,20 @@ class OpticalFlow:
 
     `flows[t]` holds the displacement in x and y of each pixel from frame t to frame t + 1.
     `flows[2:5]` is a shorter `OpticalFlow`, and `numpy.asarray(flows)` stacks all flows into one
-    array. The functions that take the flows of a `Clip` also accept such an array, or a tensor.
+    array.
 
-    The result of `video_flow` is in pixels of the original video. To save memory, its flows are
-    computed anew whenever they are read. The flows of a `Clip` are in pixels of its cropped and
-    scaled frames, and are stored in memory.
+    The resolution and the storage depend on where the object comes from:
+
+    * From `video_flow`, the flows have the size of the original video. To save memory, they are
+      computed anew whenever they are read.
+    * From a `Clip` (a video segment cropped around one person), the flows have the size of the
+      clip's frames, and are kept in memory.
 
     Attributes:
-        has_pose: For each pair of frames, whether a person's pose has guided the flow.
-        is_cut: For each pair of frames, whether a cut lies between them. `video_flow` gives such a
-            pair a flow of zero.
+        has_pose: For each pair of frames, whether a person's estimated pose was used to improve the
+            flow.
+        is_cut: For each pair of frames, whether a scene cut lies between them. `video_flow` gives
+            such a pair a flow of zero.
         shape: The shape of all flows as one array, (T-1, H, W, 2).
         source: The object that stores or computes the flows. All slices share it.
         pairs: The indices of this sequence's pairs of frames within `source`.
@@ -200,15 +206,16 @@ class OpticalFlow:
             path: An `.h5` file for the values, or an `.mp4` file for a colour-coded video. If
                 `format` is given, `path` is a new or empty folder instead.
             format: The format of the files in a folder: "flo" for Middlebury's format, "kitti" for
-                KITTI's 16-bit PNGs, or "denseflow" for two grey JPEGs per pair. The JPEGs have the
-                size at which the flow was computed, and their vectors are in pixels of that size.
+                KITTI's 16-bit PNGs, or "denseflow" for two grey JPEGs per pair. Only the JPEGs keep
+                the reduced resolution at which the flow was computed, with vectors in pixels of
+                that resolution.
             backward: Whether an `.h5` file also gets the backward flows and the occlusion masks.
             bound: For "denseflow", the largest displacement in x and in y that the JPEGs can hold,
                 in pixels. Larger values are clipped.
 
         Raises:
             InputError: The format is unknown, the folder is not empty, an argument does not apply
-                to the format, or the flows are a slice with a step.
+                to the format, or this object skips frames, as `flows[::2]` does.
         """
         path, header = Path(path), self.header
         if self.source.is_whole and format != "denseflow":
@@ -299,9 +306,10 @@ def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) 
 
     Args:
         clip: The clip whose T frames the flows connect.
-        results: The T-1 flows in pixels of the clip's frames, each with its forward-backward error
-            if there is one.
-        **attributes: Metadata to attach to the flows, as fields of `FlowSource`.
+        results: The T-1 flows in pixels of the clip's frames. Each may come with a map of its
+            forward-backward error.
+        **attributes: Values for further fields of the underlying `FlowSource`, such as the flow
+            estimator's `settings`.
 
     Returns:
         The T-1 flows, ready to be returned to the user.
@@ -312,18 +320,20 @@ def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) 
 
 
 def find_initial_flows(clip: Clip, flows: ArrayLike, fields: list[Flow]) -> OpticalFlow:
-    """Return the original flow estimate from which `flows` was derived by finetuning or adaptation.
+    """Return the unimproved flow estimate from which `flows` was derived.
 
-    Each function that improves a flow attaches this original to its result. So `evaluate` can
-    compare the final flow with the original even after several improvements.
+    Every function that improves a flow, for example by finetuning, stores the unimproved estimate
+    in its result. This lets `evaluate` report the error before and after, even if several
+    improvements were chained.
 
     Args:
-        clip: The clip to which the flows belong.
-        flows: The flows that the user has passed to such a function.
-        fields: The values of `flows` after validation, in pixels of the clip's frames.
+        clip: The video clip to which the flows belong.
+        flows: The flows that the user has passed to one of these functions.
+        fields: The same flows as validated arrays, in pixels of the clip's frames.
 
     Returns:
-        The original that is attached to `flows`. If none is attached, the result holds `fields`.
+        The unimproved estimate that is stored in `flows`. If there is none, `flows` has not been
+        improved yet, and `fields` is returned as an `OpticalFlow`.
     """
     initial = flows.source.initial if isinstance(flows, OpticalFlow) else None
     return initial or collect_flows(clip, map(FlowResult, fields))
@@ -371,8 +381,7 @@ def parse_fields(clip: Clip, flows: ArrayLike) -> list[Flow]:
             either the original video or the clip's frames.
 
     Returns:
-        T-1 arrays of shape (H, W, 2), in pixels of the clip's cropped and scaled frames. Unlike the
-        result of `parse_flows`, they come without forward-backward errors.
+        T-1 arrays of shape (H, W, 2), in pixels of the clip's cropped and scaled frames.
 
     Raises:
         InputError: The number or the size of the flows does not fit the clip, or a value is not

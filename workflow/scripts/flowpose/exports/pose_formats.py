@@ -150,10 +150,11 @@ def write_angles(path: File, person: Person) -> None:
 def write_openpose(path: File, person: Person) -> None:
     """Write a person's refined 2D joints as a folder of OpenPose JSON files (BODY_25).
 
-    There is one file for every frame of the shot (the part of the video between two cuts) in which
-    the person appears. Tools such as Pose2Sim rely on that. Frames that were skipped in processing
-    are interpolated, and frames without a pose have an empty list of people. Positions are in
-    pixels of the original video. Visible joints get the confidence 1, and all others 0.
+    Tools such as Pose2Sim expect a file for every frame. So the files cover the whole video, or, if
+    it has scene cuts, the whole part between the cuts in which the person appears. If only every
+    n-th frame was processed, the joints in between are interpolated. A frame without a pose gets an
+    empty list of people. Positions are in pixels of the original video. Visible joints get the
+    confidence 1, and all others 0.
 
     The files have OpenPose's names: `pose_000000000012_keypoints.json` for frame 12 of a video
     file, and `f012_keypoints.json` for the image `f012.jpg` of a folder.
@@ -190,22 +191,21 @@ def write_openpose(path: File, person: Person) -> None:
 def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> None:
     """Write the refined 2D joints of one or more people as a COCO keypoint annotation file.
 
-    Each frame in which a person was processed is listed as an image, with the frame number as its
-    id. Positions are in pixels of these images. Keypoints that are not visible are marked as not
-    labelled. For people found by flowpose's own tracker, an annotation has two extra fields:
-    `score` is the confidence of the pose, and `sure` is false if the "person" may be an animal or
-    an object.
+    Each processed frame gets an entry in COCO's list `images`, with the frame number as its id. If
+    the input was a folder of images, the entries have these images' file names. If it was a video
+    file, they have names such as `000012.png` for frame 12, and you must extract these frames
+    yourself.
 
-    No images are written. For a folder of images, the annotations use the existing file names. For
-    a video file, they call frame 12 `000012.png`, unless `rgb` is given.
+    Positions are in pixels of the original video. Keypoints that are not visible are marked as not
+    labelled. docs/exports.md describes the fields that flowpose adds to the COCO format.
 
     Args:
         path: The JSON file to create or replace.
-        *people: The people of one video. An annotation's `track_id` is the person's number in the
-            video. A person without a number gets their position in this list, from 1.
-        rgb: The frame numbers and the size of JPEG images that were already exported from a video
-            file to the folder `denseflow` beside `path`. If given, the annotations refer to these
-            images.
+        *people: The people of one video. Each person's ID is written as `track_id`. A person
+            without an ID gets their position in this list, from 1.
+        rgb: Pass this if the frames of a video file were exported as JPEG images to the folder
+            `denseflow` beside `path`. It gives their frame numbers and size. The file names and the
+            pixel positions then refer to these JPEG images.
     """
     video = people[0].header.video
     frames = sorted({frame for person in people for frame in person.frames.tolist()})

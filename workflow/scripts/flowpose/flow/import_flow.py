@@ -23,9 +23,9 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
 
     Args:
         folder: A folder of `.flo` files or KITTI's `.png` files, ordered by the numbers in their
-            names. There is one file for each pair of selected frames. If no frame is skipped, there
-            may instead be one for each pair of the whole video. The flows have the size of the
-            original video or of the cropped and scaled frames.
+            names. It must have one file for each pair of consecutive frames in `frames`. If these
+            are also consecutive in the video, the folder may instead cover the whole video. The
+            flows have the size of the original video or of the cropped and scaled frames.
         header: The frame numbers, timestamps and crop of the T frames selected for processing.
         frames: The T RGB frames, against which the flow is checked.
 

@@ -56,17 +56,19 @@ def check_estimates(
         assembly: The person's pose and keypoints, from `assemble_pose`.
         person: This person's detections, from which the keypoints were taken.
         header: The frames that are processed, with their crop and their camera.
-        settings: The user's settings. A choice of `person` silences the warning about several
-            people. A given `height` silences the warning about a child-sized body.
+        settings: The user's settings. If they select a `person`, there is no warning that the video
+            shows several people. If they give the person's `height`, there is no warning that the
+            body is as small as a child's.
         n_people: The number of people with keypoints in this part of the video, not counting
             spectators.
-        measure_flow: Returns the optical flow at the keypoints, or None if there is no video. It is
-            called last, so that a wrong file is refused before the video is decoded.
+        measure_flow: A function that decodes the video and returns the optical flow at the
+            keypoints, or None if there is no video. The flow is used to check that the keypoints
+            move with the image.
 
     Raises:
         InputError: The pose covers fewer than half of the frames, has a wrong unit or wrong axes,
             lies outside the frames, or does not match the keypoints. Or the estimates switch to
-            another person.
+            another person during the video.
     """
     fit, given = assembly.fit, assembly.fit.given
     poses = given.rows if given else person
@@ -132,8 +134,8 @@ def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
     """Raise an InputError if a 3D pose, projected into the image, is not where the person is.
 
     Two things are checked. The projected joints must match the 2D keypoints, and they must lie
-    mostly inside the frames, at a plausible size. The comparison with the keypoints is skipped if
-    pose and keypoints were derived from each other.
+    mostly inside the frames, at a plausible size. The first check is skipped if it would be
+    trivial, for example because the pose was lifted from these very keypoints.
 
     `where` names the file or the model that the pose came from, for the error message.
     """
@@ -149,12 +151,12 @@ def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
 
 
 def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
-    """Complain if estimates exist in fewer than half of the frames selected for processing.
+    """Warn or fail if a pose or keypoints exist in fewer than half of the processed frames.
 
     Args:
         is_covered: The mask of the frames that have an estimate, shape (T,).
         where: The file or the model of the estimates, for the message.
-        strict: Whether to raise an InputError. Otherwise, a warning is logged.
+        strict: True to raise an InputError, False to log a warning.
     """
     counts = f"{is_covered.sum()} of the {len(is_covered)} frames selected for processing"
     problem = f"there are estimates in only {counts}, which is fewer than half"
@@ -166,8 +168,8 @@ def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
 def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
     """Raise an InputError if the projected pose is tiny, or mostly outside the cropped frames.
 
-    A tiny pose usually means that the 2D joints are not in px. `where` names the pose's source in
-    the message.
+    A tiny pose usually means that the 2D joints were given as fractions of the image size instead
+    of pixels. `where` names the pose's source in the message.
     """
     joints_2d = pose.joints_2d
     size = np.array(header.crop.size)

@@ -27,25 +27,24 @@ def choose_people(
 ) -> list[int]:
     """Choose which of the tracked people get a refined pose, to limit the computing time.
 
-    People are considered in the order of their ID numbers, but spectators (small people who hardly
-    move) come last. A frame is full once `limit` chosen people appear in it. The next person is
-    chosen if most of their frames, or at least two seconds of them, are not yet full. A chosen
-    person keeps their whole track, so some frames may exceed the limit. A warning is logged if
-    people are left out.
+    People are added in the order of their IDs. Spectators (small people who hardly move) come last.
+    A person is skipped if `limit` people have already been chosen in too many of the frames that
+    show this person. To be added, they need a free place in most of their frames, or for at least
+    two seconds. They are then kept in all their frames, so some frames may exceed the limit. A
+    warning is logged if people are left out.
 
     Args:
         people: The tracks of all people in the video.
-        header: The numbers of the video frames that are processed. Other frames are ignored.
-        limit: The maximum number of people per frame. None means five, and leaves out all
-            spectators.
-        person: The number of the only person to choose, or None to apply the limit.
+        header: Says which frames of the video are processed. Other frames are ignored.
+        limit: The maximum number of people per frame. None means at most five, and no spectators.
+        person: The ID of the only person to choose, or None to apply the limit.
 
     Returns:
-        The numbers of the chosen people, ascending.
+        The IDs of the chosen people, ascending.
 
     Raises:
-        InputError: `person` does not appear in the selected frames, or all estimates are in other
-            frames.
+        InputError: `person` does not appear in the processed frames, or all tracks lie outside
+            these frames.
     """
     is_used = np.isin(people.frames, header.index)
     frames, numbers = people.frames[is_used], people.numbers[is_used]

@@ -38,8 +38,7 @@ class GivenPose(NamedTuple):
     """A pose estimator's 3D pose of one person in T frames, before its root translation is fitted.
 
     Attributes:
-        rows: The estimator's output for this person, including the name of its file or model
-            (`source`) and its coordinate system (`axes`).
+        rows: The estimator's raw output for this person, as a table with one row per frame.
         joints_3d: flowpose's 14 joints in metres, in the estimator's coordinate system, shape (T,
             14, 3). Gaps are interpolated.
         joints_2d: The estimator's own 2D joints, or the projected pose if it has none, in px of the
@@ -79,7 +78,7 @@ class Assembly(NamedTuple):
     input is plausible.
 
     Attributes:
-        pose: The 3D pose, without heels and toes. Outlier frames are listed in `pose.missing`.
+        pose: The 3D pose of the 14 body joints. Outlier frames are listed in `pose.missing`.
         keypoints: The 2D keypoints in px of the cropped and scaled frames. They have the confidence
             0 in outlier frames.
         fit: The pose and the keypoints before the outlier frames were marked.
@@ -142,11 +141,11 @@ def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
 
 
 def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> PoseFit:
-    """Find where an estimated 3D pose is in camera coordinates, by fitting it to 2D joints.
+    """Position an estimated 3D pose in camera coordinates, so that it projects onto the 2D joints.
 
-    `poses` is the output of a 3D pose estimator. If that output includes 2D joints, the pose is
-    fitted to them. If not, it is fitted to the 2D keypoints in `person`. A pose in world
-    coordinates is first rotated into camera coordinates.
+    `poses` is the output of a 3D pose estimator. The target of the fit is that estimator's own 2D
+    joints. If it provides none, the target is the detected keypoints in `person`. A pose in world
+    coordinates is first rotated into the camera's axes.
     """
     poses, camera = select_pose_rows(poses, header), PinholeCamera.from_header(header)
     check_any_frame(poses, header)
@@ -186,10 +185,10 @@ def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> Pose
 
 
 def _mark_bad_frames(pose: Pose, jumps: Jumps) -> Pose:
-    """Return a copy of a pose in which the frames with impossibly large jumps are marked missing.
+    """Return a copy of a pose sequence in which frames with impossibly large jumps are flagged.
 
-    The joint positions in these frames are kept, so that an evaluation of this unrefined pose still
-    counts their errors.
+    These frames are added to `pose.missing`, the list of frames without a valid estimate. Their
+    joint positions stay unchanged, so that an evaluation still counts their errors.
     """
     bad_frames = tuple(np.flatnonzero(jumps.is_bad).tolist())
     missing = tuple(sorted({*pose.missing, *bad_frames}))
@@ -199,9 +198,9 @@ def _mark_bad_frames(pose: Pose, jumps: Jumps) -> Pose:
 def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
     """Fill the frames in which a keypoint detector found nothing with a 3D estimator's 2D joints.
 
-    The keypoints later go into a 2D-to-3D lifting network, whose pose would freeze during such a
-    gap. The filled keypoints get the confidence 0.5. A joint that the detector never finds in any
-    frame is not filled.
+    Without this, the 3D pose that is later lifted from the keypoints would freeze during such gaps.
+    The filled keypoints get the confidence 0.5. Only joints that the detector has found in at least
+    one other frame are filled.
 
     Args:
         keypoints: The detected keypoints in px of the cropped and scaled frames.

@@ -54,7 +54,7 @@ def place_people(
 
 
 def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
-    """Give people who share a shot of a video one vertical direction and one ground plane.
+    """Give all people between two cuts of a video the same vertical direction and ground plane.
 
     The vertical is estimated from the poses of all confidently detected people together. Each
     person is then scaled about the camera's centre to stand on the common ground. People whose IDs
@@ -79,10 +79,10 @@ def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> di
 
 
 def _prefer_confident(people: Mapping[int, Person]) -> Mapping[int, Person]:
-    """Keep only the tracked people who were detected with high confidence, or all if none was.
+    """Filter out the tracked people who may be false detections, unless nobody would remain.
 
-    The result is used to estimate the vertical direction and the ground plane, which a false
-    detection would distort.
+    The remaining people are used to estimate the vertical direction and the ground plane, which a
+    false detection would distort.
     """
     return {number: person for number, person in people.items() if person.sure} or people
 
@@ -104,12 +104,14 @@ def _group_by_time(people: Mapping[int, Person]) -> list[dict[int, Person]]:
 def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
     """Rescale people's 3D poses about the camera centre so that all stand on one ground plane.
 
-    Each standing person implies a height of the camera above the ground, and the median is used for
-    all. `with_height` has the IDs of the people whose body height is known. If any of these stand,
-    only they enter the median.
+    The feet of each standing person give an estimate of the camera's height above the ground. Each
+    person is scaled until their estimate equals the median of these estimates.
 
-    A person is not rescaled in three cases: their body height is known, they are never seen
-    standing, or their size would have to be at least doubled or halved.
+    `with_height` has the IDs of the people whose true body height is known. They keep their size.
+    If any of them are standing, the median is taken over them alone.
+
+    People also keep their size if they never stand, or if they would need a scale factor outside
+    the range 0.5 to 2.
     """
     measured = {number: _measure_camera_height(person) for number, person in people.items()}
     heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
@@ -147,10 +149,10 @@ def _measure_camera_height(person: Person) -> float:
 def _align_cameras(people: Mapping[int, Person]) -> dict[int, Transform]:
     """Compute the rotations that bring all people's 3D poses into the same camera coordinates.
 
-    Each pose is given in the camera coordinates of the frame in which that person first appears.
-    These differ between people if the camera pans. So each pose is rotated into the coordinates of
-    the person who appears first, using the camera motion that was estimated along with the earlier
-    people's poses. While nobody is visible, the camera is assumed to be static.
+    Each person's pose uses the camera's axes at the moment when that person first appears. If the
+    camera pans, these axes differ between people. So all poses are rotated into the axes of the
+    earliest person, using the estimated rotation of the camera. While nobody is visible, the camera
+    is assumed to be static.
 
     Returns:
         A 4 x 4 transform without translation for each person's ID.

@@ -18,11 +18,11 @@ Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay",
 
 
 def only_guides(flow: Any) -> bool:
-    """Tell whether the setting `flow` has only options for improving the flow with the poses.
+    """Tell whether the setting `flow` only configures how poses are used to improve the flow.
 
-    An example is `{"fusion": "preview"}`. Such a value names no flow estimator, so the caller keeps
-    its default, dense inverse search (DIS). Without this test, validation would fill in RAFT as the
-    estimator.
+    The setting `flow` can both choose a flow estimator and configure this improvement. A value such
+    as `{"use_pose_motion": False}` does only the latter. The caller then uses the default
+    estimator, dense inverse search (DIS).
 
     Args:
         flow: The value of the setting `flow` as the user wrote it, before validation.
@@ -38,8 +38,8 @@ def only_guides(flow: Any) -> bool:
 class PeopleSettings(Model):
     """The keyword arguments of `video_poses`, which tracks people and estimates their poses.
 
-    `video_poses` describes each argument. The fields of type `Any` are validated later, by the
-    classes that validate the same keys in the workflow's config, such as `VideoSettings`.
+    `video_poses` describes each argument. The fields of type `Any` are not validated here. Other
+    settings classes, such as `VideoSettings`, validate them later.
     """
 
     people: Count | None = None
@@ -70,10 +70,11 @@ class ExtractionSettings(PeopleSettings):
             settings.
         max_side: The maximum length in px of the frames' longer side for computing the flow. A
             larger video is scaled down.
-        jobs: How many videos, or how many flows of a single video, are computed at a time.
+        jobs: The number of videos to process in parallel. For a single video, it is the number of
+            frame pairs whose flow is computed in parallel.
         exports: The additional file formats to write, such as "bvh" or "flo".
-        bound: The flow in the JPEG images of the export "denseflow" is clipped to ± this value, in
-            px.
+        bound: The largest displacement in px that the export format "denseflow" (flow as JPEG
+            images) can store. Larger values are clipped.
         page: Whether to write the web page that shows the results.
         labels: The path of a CSV file that gives each video's action class and split, such as
             training or test.
@@ -89,9 +90,9 @@ class ExtractionSettings(PeopleSettings):
 
     @property
     def has_other_network(self) -> bool:
-        """Whether these settings need a neural network beyond the default ones.
+        """Whether these settings select a neural network that the default pipeline does not use.
 
-        That is a flow estimator other than dense inverse search, a user's pose model, or a person
+        This is the case with a flow network such as RAFT, a user's own pose model, or a person
         detector other than MediaPipe's. Such networks need PyTorch, more memory and possibly a GPU.
         """
         names = [
@@ -104,9 +105,9 @@ class ExtractionSettings(PeopleSettings):
         """Derive the settings for a single video from the settings of a whole data set.
 
         Returns:
-            A copy without the keys that concern only the data set, such as `jobs`, `videos` and
-            `shards`. If `exports` lists any file formats, the web page of results (`page`) is off
-            by default.
+            A copy without the settings for distributing the work, such as `jobs` and `shards`, and
+            without the input and output folders. If the user has requested `exports` and has not
+            set `page`, the copy sets `page` to False, so that no web page of results is written.
         """
         names = self.model_fields_set & ExtractionSettings.model_fields.keys() - {"jobs"}
         given = {name: getattr(self, name) for name in names}

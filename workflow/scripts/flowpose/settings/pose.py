@@ -109,7 +109,7 @@ class PoseSettings(EnergySettings):
 class FilterSettings(Model):
     """Settings for smoothing a 3D pose over time with a plain filter, without optical flow.
 
-    This algorithm, `filter`, is a baseline with which the other pose refinements are compared.
+    Such smoothing serves as a simple baseline in comparisons with the flow-based pose refinements.
     """
 
     filter: Literal["gaussian", "savitzky_golay"] = "gaussian"

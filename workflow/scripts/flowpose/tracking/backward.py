@@ -1,9 +1,9 @@
 """Extend tracks backward in time from the frame in which a person was first detected.
 
-The detector runs only a few times per second, and MediaPipe's detector needs to see a face. So a
-person is often detected long after they have appeared. The landmark network, however, can follow a
-person from any side and in either direction of time. This step runs after the forward pass over a
-shot, and reads parts of the video again.
+MediaPipe's person detector runs only a few times per second, and needs to see a face. So a person
+is often detected long after they have appeared. Once they are found, MediaPipe's pose network can
+follow them from any side, and also backward in time. This module does so after the normal forward
+tracking, and decodes the earlier frames again.
 """
 
 from collections.abc import Iterator
@@ -45,11 +45,12 @@ class BackwardTracker:
         fps: A frame rate, Hz, that overrides the one stored in the video; or None.
         networks: MediaPipe's person detector and landmark network.
         header: The frame numbers and timestamps of the whole video, and its image size.
-        transform: The crop of each image in which people are searched.
-        tracked: The numbers of the frames that the tracker processes. They all lie in one shot,
-            that is, between two scene cuts.
+        transform: The region of the image in which to look for people.
+        tracked: The numbers of the frames in which people are tracked. There is no scene cut
+            between them.
         rate: The frame rate of the `tracked` frames, Hz.
-        used: The numbers of the frames for which results are wanted, a subset of `tracked`.
+        used: The numbers of the frames whose poses are kept in the result. This is a subset of
+            `tracked`, as tracking may need a higher frame rate than the user wants.
         camera: The motion of the background in the `used` frames.
     """
 
@@ -71,7 +72,8 @@ class BackwardTracker:
         at most 10 s. Two kinds of track are not extended:
 
         - Small people who hardly move, such as spectators.
-        - Very short tracks that end before the last frame, unless the track is the top-ranked one.
+        - Very short tracks that are lost again, as these are probably false detections. The
+          top-ranked track is exempt from this rule.
 
         Args:
             tracks: The tracks that were found by tracking forward in time, by their IDs.
@@ -143,7 +145,11 @@ class BackwardTracker:
         return any(is_on_body(person.main_joints, self.transform.to_frame(pose)) for pose in poses)
 
     def _record(self, observations: dict[int, Observation]) -> Track:
-        """Build a track from poses keyed by frame number, and measure the flow at their joints."""
+        """Build a person's track from their poses, which are given by frame number.
+
+        The frames are decoded again, to measure the optical flow at the joints and add it to the
+        track.
+        """
         # A few more frames are read, because the flow of the last pose ends in those frames.
         stop = min(max(observations) + TRACK_STEPS * self.used.step + 1, self.tracked.stop)
         recorder = Recorder(self.transform, self.used)

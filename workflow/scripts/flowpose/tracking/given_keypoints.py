@@ -64,7 +64,7 @@ def split_shots(people: People, header: FramesHeader) -> list[tuple[Indices, flo
 
 
 def track_keypoints(shot: People, searched_s: float) -> Indices:
-    """Track people through another tool's pose detections, and label each detection's person.
+    """Assign a person ID to each of another tool's pose detections, by tracking them over time.
 
     Detections to which the tool has given the same track ID belong to one person. The other
     detections are associated by their bounding boxes. Tracks are then linked across gaps, and brief
@@ -76,8 +76,8 @@ def track_keypoints(shot: People, searched_s: float) -> Indices:
         searched_s: The duration of the shot, s.
 
     Returns:
-        A person label for each detection, counted from 1, shape (n,). False and duplicate
-        detections get 0. If the shot seems to show only one person, all detections get 1.
+        The person ID for each detection, counted from 1, shape (n,). False and duplicate detections
+        get 0. If the shot seems to show only one person, all detections get 1.
     """
     labels, is_alone = np.zeros(len(shot.frames), int), np.diff(shot.frames).all()
     if is_alone and (shot.tool_ids is None or not shot.confidence.any()):
@@ -97,11 +97,12 @@ def track_keypoints(shot: People, searched_s: float) -> Indices:
 
 
 def _changes_place(shot: People, labels: Indices) -> bool:
-    """Check whether a change of the person label coincides with a jump of the bounding box.
+    """Check whether the bounding box jumps at any point where the assigned person ID changes.
 
-    `shot` has at most one detection per frame, and `labels` has the person assigned to each (0 for
-    none). A jump shows that the labels really are different people. Without a jump, one person's
-    track may just have broken, for example because a table hides half of the body.
+    `shot` holds the detections of a video segment, at most one per frame. `labels` has the person
+    ID of each detection, or 0 for none. If the box jumps where the ID changes, the video shows
+    different people. If it stays in place, a single person's track has probably just been broken in
+    two.
     """
     boxes, is_change = shot.boxes[labels > 0], np.diff(labels[labels > 0]) != 0
     sizes = np.maximum(box_size(boxes[:-1]), box_size(boxes[1:]))
@@ -114,8 +115,8 @@ def rank_tracks(people: People, header: FramesHeader, camera: CameraMotion | Non
     Large, central and moving people get the lowest numbers, and low-confidence tracks come last.
 
     Args:
-        people: A table with one row per person and frame. Its field `numbers` may hold any labels
-            that distinguish the people between two cuts.
+        people: A table with one row per person and frame. Its field `numbers` has the old person
+            IDs. These need to be unique only between two cuts of the video.
         header: The numbers and timestamps of the frames selected for processing, and the cuts.
         camera: The motion of the background in these frames. It is used to measure how far each
             person moves through the scene. If None, only the motion of the limbs counts.
@@ -180,11 +181,12 @@ def _drop_duplicates(
 ) -> list[int]:
     """Remove duplicate detections of a person in one frame, and return the indices of the rest.
 
-    `rows` has the indices of this frame's detections in the other three arguments. `ids` has the
-    track IDs that the pose estimator has given, or "" for none. Detections with an ID are
-    duplicates if their IDs are equal. A detection without an ID is a duplicate if its keypoints lie
-    on those of another. Of duplicates, one with an ID is kept if possible, and then the one with
-    the most keypoints.
+    `keypoints`, `sizes` and `ids` have one item per detection, and `rows` selects those of this
+    frame. `ids` holds the pose estimator's track IDs, with "" for none.
+
+    Two detections are duplicates if they have the same ID. A detection without an ID is a duplicate
+    if its keypoints nearly coincide with another detection's. When choosing which one to keep,
+    having an ID counts first, and the number of keypoints second.
     """
     kept: list[int] = []
     for row in sorted(rows.tolist(), key=lambda n: (not ids[n], -is_finite(keypoints[n]).sum())):
@@ -201,8 +203,8 @@ def _make_tracklet(track_id: int, track: People, camera: CameraMotion | None = N
     """Summarise one track of another tool's keypoints as a `Tracklet`.
 
     A tracklet has the person's position, size and motion in each frame. It is used to link tracks
-    across gaps, and to rank people by prominence. No images are read, so its clothing colours are
-    NaN. Every pose gets the score 1.
+    across gaps, and to rank people by prominence. Its fields for the clothing colours are NaN,
+    because only keypoints are available here. Its per-frame confidence scores are all 1.
     """
     # A pose without keypoints has no box. Its prominence then only counts its frames.
     boxes, n, video = np.nan_to_num(track.boxes), len(track.frames), track.header.video

@@ -1,8 +1,8 @@
 """Drop false tracks, and give the remaining people ID numbers, with 1 for the most prominent.
 
-This is the last step of person tracking. The same rules are applied to people from another tool's
-file or from a user's pose model. A track is called "unsure" if its confidence is low or it is very
-brief, because it may show an animal or an object. Unsure tracks get the highest numbers.
+This is the last step of person tracking. It also runs on tracks that are imported from another tool
+or come from a user's pose model. A track that is kept despite a low confidence or a very short
+duration may show an animal or an object. Such tracks are called "unsure", and are numbered last.
 """
 
 from typing import Any
@@ -57,10 +57,11 @@ def describe_people(people: list[Identity], searched_s: float) -> dict[str, Any]
         searched_s: The duration of the video segment in which people were tracked, s.
 
     Returns:
-        Keyword arguments for `People`. `spectators`, `motionless` and `ending_at_crossing` (the
-        track ends where two people cross) list ID numbers. `doubts` maps the ID of each possible
-        false positive to the reason. `prominence` has each person's score of size, centrality and
-        motion.
+        Keyword arguments for the table `People`. Three of them list IDs: `spectators` (small people
+        who hardly move), `motionless`, and `ending_at_crossing` (people whose track ends as they
+        cross another person). `doubts` maps the ID of each possible false positive to the reason
+        for suspecting it. `prominence` has a score for each person, which is higher for large,
+        central and moving people.
     """
     numbered = list(enumerate(people, 1))
     return {
@@ -80,13 +81,14 @@ def number_across_shots(shots: list[People]) -> dict[str, Any]:
     re-identified after a cut, so a person who appears in two shots gets two numbers.
 
     Args:
-        shots: The people of each shot, numbered from 1 within the shot, with the fields from
-            `describe_people`.
+        shots: The detections of each shot (the part of the video between two cuts), with person IDs
+            that start at 1 in every shot. The fields that `describe_people` computes must be filled
+            in.
 
     Returns:
-        Keyword arguments for the `People` table of the whole video. `numbers` has the new ID for
-        each detection of the concatenated shots. `doubts`, `prominence`, `spectators`, `motionless`
-        and `ending_at_crossing` are converted to the new IDs.
+        Keyword arguments for the `People` table of the whole video. `numbers` has the new person ID
+        of each detection, with the shots concatenated. The other entries hold the per-person
+        information, such as the list `spectators`, with the new IDs.
     """
     ranked = sorted(
         (n in people.doubts, -prominence, shot, n)
@@ -96,7 +98,11 @@ def number_across_shots(shots: list[People]) -> dict[str, Any]:
     numbers = {(shot, n): number for number, (*_, shot, n) in enumerate(ranked, 1)}
 
     def renumber(name: str) -> tuple[int, ...]:
-        """Concatenate the person IDs in the attribute `name` of all shots, as video-wide IDs."""
+        """Translate person IDs that are local to a shot into IDs that are unique in the video.
+
+        `name` is the attribute that lists the IDs in each shot, such as "spectators". The
+        translated IDs of all shots are concatenated.
+        """
         return tuple(numbers[s, n] for s, people in enumerate(shots) for n in getattr(people, name))
 
     doubts = [doubt for people in shots for doubt in people.doubts.values()]
@@ -111,9 +117,9 @@ def number_across_shots(shots: list[People]) -> dict[str, Any]:
 def _drop_false(people: list[Identity], searched_s: float) -> list[Identity]:
     """Drop the tracked people who are likely false positives, and sort the rest by importance.
 
-    A track is dropped if its confidence is very low or if it is very brief. Two kinds of brief
-    track are kept: one that a user's detector or another tool has confirmed, and the most important
-    of the tracks with a high confidence score.
+    Tracks with very low confidence are dropped. Very brief tracks are dropped too, with two
+    exceptions. One is the most prominent high-confidence track. The other is any track that the
+    user's own person detector or an external tracking tool has found.
     """
     ranked = rank_people(people, searched_s)
     main = next((person for person in ranked if person.score >= SURE_SCORE), None)
@@ -121,10 +127,13 @@ def _drop_false(people: list[Identity], searched_s: float) -> list[Identity]:
 
 
 def _may_be_person(person: Identity) -> bool:
-    """Check whether a track has enough evidence of a real person to be retained.
+    """Check whether there is enough evidence that a track shows a real person.
 
-    Any of these is enough: a sufficient track score, a confirmation by a user's detector or another
-    tool, or poses with a high score for at least 0.4 s.
+    One of these conditions must hold:
+
+    * The confidence score of the whole track reaches `TRACK_SCORE`.
+    * The poses have a high confidence score for at least 0.4 s in total.
+    * The user's own person detector, or an external tracking tool, has found this person.
     """
     sure_s = sum(track.seen_s * np.mean(track.scores >= SURE_SCORE) for track in person.tracklets)
     return bool(person.score >= TRACK_SCORE or person.is_detected or sure_s >= _MIN_TRACK_S)

@@ -16,7 +16,7 @@ from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints
 
 @dataclass(frozen=True)
 class Labels:
-    """The ground-truth joints of a whole video, in the skeletons in which a data set provides them.
+    """The ground-truth joints of a whole video, in the data set's own skeleton format.
 
     Missing joints are NaN.
 
@@ -29,7 +29,7 @@ class Labels:
         skeleton_2d: The names of the K joints of `joints_2d`.
         video_size: The width and height in pixels of the video that was labelled, if known.
         may_end_early: Whether it is acceptable that the last frames of the video have no labels.
-        remarks: Notes from the reader, which are written to the log.
+        remarks: Messages for the log from the function that has read the labels.
         time: The time of each of the F samples, in seconds after the first frame of the video,
             increasing. None if there is exactly one sample for each frame.
     """

@@ -45,12 +45,12 @@ class FlowPanels:
             improvement, keyed by the panel's title. The flows are in pixels of the cropped and
             scaled frames. The camera's motion is estimated from the last sequence, which should be
             the most accurate.
-        step: If above 1, the flows exist only for every `step`-th pair of frames. The pairs in
-            between show the nearest available flow, warped to where the objects have moved.
+        step: Use a value above 1 if the flow was computed only for every `step`-th pair of frames.
+            The other frames then show an approximation, made from the nearest computed flow.
 
     Attributes:
         titles: The title of each panel.
-        step: The interval between the frame pairs that have a flow of their own.
+        step: The value of the argument `step`.
     """
 
     def __init__(self, header: FramesHeader, versions: Mapping[str, Flows], step: int = 1) -> None:
@@ -73,11 +73,11 @@ class FlowPanels:
         return self._magnitudes_px[row]
 
     def arrange(self, size: Size) -> list[Box]:
-        """Lay out the flow panels below a landscape video, or to the right of a portrait one.
+        """Lay out the flow images (panels) that are shown next to a video.
 
-        A single panel is as large as the video. Two panels each get half the video's width and
-        height. But if the flow has about the resolution at which the video is drawn, they get the
-        full size, too.
+        The panels go below a landscape video, and to the right of a portrait one. A single panel
+        has the size of the video. Two panels normally have half its width and height each. They get
+        the full size if the flow's resolution is over 85 % of `size`, so that no detail is lost.
 
         Args:
             size: The width and height in pixels at which the video is drawn, at the top left.

@@ -4,9 +4,9 @@ The dense metrics compare each pixel with a ground-truth flow. Datasets such as 
 so other metrics compare the flow at the joints with the motion of these joints. All distances are
 in pixels of the original video, whatever the size of the processed frames.
 
-The columns of the result tables are the private functions that `FLOW_METRICS.define` registers:
-each takes a `FlowCase`, and its docstring is its definition in docs/results.md. `score_flow`
-computes all of them for one video.
+Each metric is a function with the decorator `FLOW_METRICS.define`, and becomes a column of the
+result tables. Its docstring is copied into docs/results.md. `score_flow` computes all metrics for
+one video.
 """
 
 from collections import defaultdict
@@ -88,9 +88,11 @@ class FlowCase:
 
     @cached_property
     def pixel_errors(self) -> dict[str, np.ndarray]:
-        """The dense flow errors of the whole sequence, by keys such as "person" and "outliers".
+        """The flow's errors against the dense ground truth, averaged over all frames, by name.
 
-        Each value is a mean of shape (1,), and is NaN without a dense ground truth.
+        For example, "person" is the end-point error on the person's pixels, and "outliers" is the
+        percentage of pixels with a large error. Each value has the shape (1,). It is NaN if there
+        is no ground-truth flow.
         """
         return summarise_pixel_errors(map(self._read_in_video, range(len(self.true_flows or ()))))
 
@@ -236,9 +238,8 @@ def _relative_epe(case: FlowCase) -> np.ndarray:
 def _photometric_error(case: FlowCase) -> np.ndarray:
     """Mean colour difference on the person between a frame and the flow-warped next frame.
 
-    No ground truth is needed. flowpose's flow refinement (the guided method) itself favours flows
-    with a low photometric error, so for that method a lower value does not prove a more accurate
-    flow.
+    No ground truth is needed. The method `guided` prefers flow vectors with a low colour difference
+    by design, so a low value does not prove that its flow is more accurate.
     """
     pairs = range(len(case.flows))
     return np.array([case.compute_photometric_error(t) for t in pairs])

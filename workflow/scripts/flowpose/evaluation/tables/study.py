@@ -40,16 +40,17 @@ class MethodRow:
     component, such as the preset "dis" for the component "flow".
 
     Attributes:
-        id: The identifier under which the method's errors are saved. Two rows have the same id if
-            they denote the same computation.
-        name: The unique name of the row. It may list presets after the short name.
-        label: The short name, such as "guided", for tables that show the presets in columns of
-            their own.
-        algorithm: The algorithm that the method runs, such as "paper", "guided" or "initial".
-        parts: The preset of each component, and the number of pose and flow refinement cycles, such
-            as {"flow": "dis", "cycles": 2}.
-        compared_with: The name of the baseline row, whose errors are subtracted from this row's.
-            None for a row without a baseline, such as an initial estimate.
+        id: The identifier under which the method's results are saved. Methods that compute exactly
+            the same thing share it.
+        name: The unique display name. It is `label`, followed by preset names if they are needed.
+        label: The short display name. It is used in tables that have separate columns for the
+            presets.
+        algorithm: The name of the algorithm, such as "guided" for flowpose's own refinement, or
+            "initial" for the unrefined estimate.
+        parts: The preset chosen for each component, and the number of refinement rounds, such as
+            {"flow": "dis", "cycles": 2}.
+        compared_with: The name of the method that serves as this one's baseline, or None. The
+            tables show the difference between their errors.
         settings: The values inside those presets, by keys such as "refinement.sigma_flow_m".
     """
 
@@ -63,11 +64,11 @@ class MethodRow:
 
     @property
     def final_flow_part(self) -> str:
-        """Which of this method's two optical flow stages the tables report the precision of.
+        """The name of this method's last step that estimates optical flow: "flow" or "crop_flow".
 
-        The result is "crop_flow" if the method re-estimates the flow with a neural network on crops
-        around the person. Otherwise it is "flow", the initial estimate on whole frames. Precision
-        means the numeric format, such as float32 or int8.
+        "flow" is the first estimate, on whole frames. "crop_flow" is a second estimate on crops
+        around the person, and counts only if it uses a neural network. The result tables report the
+        numeric precision of the returned step, such as float32 or int8.
         """
         has_crop_flow = self.parts.get("crop_flow", NONE) != NONE
         is_network = self.settings.get("crop_flow.model") != "dis"
@@ -75,12 +76,11 @@ class MethodRow:
 
     @property
     def choices(self) -> dict[str, Any]:
-        """All configuration choices of this method in one dictionary, for comparing methods.
+        """All settings of this method in one flat dictionary, used to find how two methods differ.
 
-        It has the name of each component's preset (group of settings), and the values of the
-        settings. The component "crop_flow" estimates the flow on crops around the person. It is
-        omitted if it has the same preset as "flow", the estimator for whole frames, so that one
-        choice is not counted twice.
+        It has the names of the selected groups of settings, as in {"flow": "raft"}, and the
+        individual values in these groups. The settings of the flow estimator for crops around the
+        person ("crop_flow") are omitted if they just repeat those for whole frames ("flow").
         """
         choices = {**self.parts, **self.settings}
         if self.parts.get("crop_flow") != self.parts.get("flow"):
@@ -97,14 +97,14 @@ class StudyDescription:
     Attributes:
         dataset: The name of the dataset, for titles and captions.
         methods: The compared methods by name, in the order in which they are shown.
-        sequences: The names of the video sequences that have scores.
-        missing: The sequences that should have scores but have none, each with the reason. The
+        sequences: The names of the videos that were evaluated.
+        missing: The videos that should have been evaluated but were not, each with the reason. The
             tables are then marked as incomplete.
-        left_out: The sequences that are deliberately not part of the experiment, each with the
-            reason.
-        recordings: The subject and the action shown in each sequence, if known, as in Human3.6M.
+        left_out: The videos that are deliberately not part of the experiment, each with the reason.
+        recordings: The subject and the action shown in each video, if known, as in Human3.6M.
         note: A text to add to the captions, such as a remark on the evaluation protocol.
-        misfits: Warnings from earlier jobs about input files that do not match their video.
+        misfits: Warnings that an input file, such as imported keypoints, does not seem to match its
+            video.
         metrics: The names of the metrics to show as the main columns. None selects the defaults.
     """
 
@@ -144,9 +144,9 @@ class StudyDescription:
             row: A method that has a baseline.
 
         Returns:
-            Usually the baseline's name. If the baseline is the method's own unrefined input, the
-            text is "its initial estimate". If the two use different pose estimators, the text also
-            mentions the baseline's estimator.
+            Usually the baseline's name. The text is "its initial estimate" if the baseline is the
+            pose that the method starts from. If the baseline uses another pose estimator than the
+            method, that estimator's name is appended.
         """
         other = self.methods[str(row.compared_with)]
         estimator = other.parts.get("estimator")
@@ -179,8 +179,7 @@ class StudyDescription:
         """Check whether the experiment contains a parameter sweep of the numeric setting `key`.
 
         A sweep is three or more methods that differ only in the value of this setting, such as a
-        smoothing strength of 1, 2 and 4. The name of the group of settings that contains `key` is
-        ignored in the comparison.
+        smoothing strength of 1, 2 and 4.
         """
         ignored, groups = (key, key.partition(".")[0]), defaultdict(set)
         for row in self.compared:
@@ -250,12 +249,14 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
 def _match_rows(
     study: StudyDescription, sequence: str, scores: Iterable[Scores]
 ) -> dict[str, Scores]:
-    """Match the error metrics of one video to an experiment's methods, and return them by name.
+    """Look up each method's per-frame errors (scores) on one video, and return them by method name.
+
+    `study` lists the methods, and `sequence` is the video's name. A method that takes the
+    ground-truth flow as its input is skipped if it has no scores, because some videos lack that
+    flow.
 
     Raises:
-        InputError: The methods' metrics cover different numbers of frames, or a method has none.
-            The reference method that uses ground-truth flow may have none, as some videos lack that
-            flow.
+        InputError: Any other method has no scores, or the scores cover different numbers of frames.
     """
     by_id, remedy = {item.method: item for item in scores}, "run again with --forcerun score"
     for row in study.methods.values():
@@ -271,9 +272,10 @@ def _match_rows(
 def _compare_rows(
     study: StudyDescription, scores: Mapping[str, Scores]
 ) -> dict[str, dict[str, Any]]:
-    """Compute each method's mean errors on one video, and how they differ from its baseline's.
+    """Compute each method's mean errors on one video, and their differences from a baseline.
 
-    A method's baseline is the other method with which the experiment compares it.
+    `study` lists the methods of an experiment. For each method, it may name another one as the
+    baseline to compare it with. `scores` has the per-frame errors, by method name.
 
     Returns:
         A dictionary for each method name, with entries such as "mpjpe_mm" and
@@ -299,10 +301,10 @@ def average_scores(scores: Scores) -> dict[str, Any]:
         scores: The values of the metrics for each frame and joint.
 
     Returns:
-        A flat dictionary. For each metric that has values, `<name>` is its mean and `<name>_count`
-        is its number of values. `n_joints` counts the evaluated 3D joints, and entries such as
-        `n_frames` and `n_scored` count frames. `rate_hz`, `has_person`, `width_px` and `precision`
-        are copied from `scores`.
+        A dictionary of table columns. Each metric gives two, such as `mpjpe_mm` (the mean) and
+        `mpjpe_mm_count` (the number of values averaged). Metrics without any value are omitted.
+        Other entries describe the data, such as the frame rate `rate_hz`, the number of frames
+        `n_frames`, and the number of evaluated joints `n_joints`.
     """
     facts = "rate_hz", "has_person", "width_px", "precision"
     row = {name: getattr(scores, name) for name in facts}
@@ -331,20 +333,20 @@ def pool(means: pd.DataFrame, metric: str) -> float:
 
 
 def average_sequences(means: pd.DataFrame, column: str) -> pd.DataFrame:
-    """Average a metric over the sequences for each method, with a 95 % confidence interval.
+    """Average a metric over the videos for each compared method, with a 95 % confidence interval.
 
-    Each sequence has the same weight. Sequences in which a method has no value are skipped.
+    Each video has the same weight. Videos in which a method has no value are skipped.
 
     Args:
-        means: The per-sequence means from `read_means`, or some of its rows.
-        column: The column to average: a metric such as "mpjpe_mm", or its paired difference, such
-            as "mpjpe_mm_difference".
+        means: A table from `read_means`, with the mean errors of each method on each video.
+        column: The column to average. It is a metric such as "mpjpe_mm", or the difference between
+            a method and its baseline method, such as "mpjpe_mm_difference".
 
     Returns:
-        One row per method, with the columns `mean`, `low` and `high` (the interval), `n_sequences`
-        and `partial`. For a metric, `partial` is true if the method lacks sequences, frames or
-        joints that another method has. For a difference, it is true if the method and its baseline
-        cover different frames or joints.
+        One row per method, with the columns `mean`, `low` and `high` (the bounds of the interval),
+        `n_sequences` (the number of videos) and `partial`. `partial` warns of an unequal
+        comparison, in which the methods were not all evaluated on the same videos, frames and
+        joints.
     """
     methods = means.index.unique("method")
     table = means.reindex(columns=[column, f"{column}_partial"])

@@ -1,13 +1,13 @@
 """Repair low-confidence keypoints by tracking confident ones with Lucas-Kanade (docs/method.md).
 
 A keypoint detector often loses a limb for a few frames, above all the limb on the far side of the
-body, and its confidence drops. The flow at such a keypoint belongs to something else. But the limb
-can be tracked from the frames in which it was detected well. So each confident keypoint is tracked
-forward and backward in time, and the position that it reaches in another frame is a *vote* for
-where the joint is there. The strongest cluster of votes is the proposed repair.
+body, and its confidence drops. But the limb can be tracked from the frames in which it was detected
+well. So each confident keypoint is tracked forward and backward in time, and the position that it
+reaches in another frame is a *vote* for where the joint is there. The strongest cluster of votes is
+the proposed repair.
 
-Only confident keypoints vote, and only low-confidence keypoints receive votes. Applying this to all
-keypoints makes the pose worse.
+Only low-confidence keypoints are repaired, because moving the confident ones too made the poses
+less accurate.
 """
 
 from collections.abc import Sequence
@@ -57,12 +57,12 @@ def count_votes(frames: Sequence[VotingFrame], wanted: slice) -> Float[np.ndarra
 
     Args:
         frames: Consecutive frames of one person.
-        wanted: Selects the n frames for which predictions are made. The other frames only cast
-            votes.
+        wanted: The slice of `frames` for which predictions are made, with n frames. Keypoints are
+            tracked from all of `frames`.
 
     Returns:
-        The predicted positions in pixels, shape (n, 14, 2). They are NaN for keypoints that are
-        undetected or not of low confidence, and where too few votes agree.
+        The predicted positions in pixels, shape (n, 14, 2). Only keypoints that were detected with
+        low confidence get a prediction, and only if enough votes agree. All others are NaN.
     """
     confidence = np.array([frame.confidence for frame in frames])
     keypoints, highest = np.array([frame.keypoints for frame in frames]), confidence.max()

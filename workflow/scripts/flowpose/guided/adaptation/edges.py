@@ -3,7 +3,7 @@
 flowpose refines the flow around a person at a reduced resolution, which blurs the boundaries. This
 module then restores them at the full resolution. Each pixel near a boundary gets a weighted mean of
 nine flow vectors: its own and those of eight nearby pixels. A small neural network predicts the
-weights. The numeric factors in the code only scale that network's inputs to about 0 to 3.
+weights.
 """
 
 from collections.abc import Iterator
@@ -56,15 +56,15 @@ def describe_edges(
     """Compute the inputs of the network that sharpens the motion boundaries of an optical flow.
 
     For each pixel near a boundary, the network weights nine candidate flow vectors: the pixel's
-    own, and those of eight nearby pixels. The pixels are processed in batches of 2048. Each batch
-    is reshaped to a block of 32 x 64, which is not a region of the image.
+    own, and those of eight nearby pixels. The boundary pixels are processed in batches of 2048,
+    each stored as a 32 x 64 array.
 
     Args:
         images: The two RGB images, each of shape (H, W, 3).
         flow: The flow from the first image to the second in pixels, shape (H, W, 2).
 
     Yields:
-        For each block: the indices of its pixels in the flattened image, shape (32, 64); the
+        For each batch: the indices of its pixels in the flattened image, shape (32, 64); the
         candidate flows in pixels, shape (2, 9, 32, 64); and five features for each candidate, shape
         (45, 32, 64).
     """

@@ -46,7 +46,7 @@ class RenderedLimbs(NamedTuple):
         mask: True for the pixels that show a limb, shape (H, W).
         flow: The motion of those pixels according to the pose, in pixels, shape (H, W, 2). It is 0
             outside the mask.
-        px_per_m: How many pixels make one metre at the person.
+        px_per_m: The image scale at the person's depth, in pixels per metre.
     """
 
     mask: Mask
@@ -55,12 +55,14 @@ class RenderedLimbs(NamedTuple):
 
 
 class Body:
-    """A figure made of capsules (thick lines), which renders a pose as masks and optical flow.
+    """A body model made of capsules (thick lines), which renders a pose as masks and optical flow.
 
-    This follows section 3.2 of "Bootstrapping Human Optical Flow and Pose". The limbs are drawn at
-    `pose.fused_2d`, a blend of the projected 3D joints and the detected keypoints. Without that
-    field, they are drawn at the projected joints. The flow always comes from the motion of the
-    projected joints. Nothing is drawn in frames whose pose is only interpolated.
+    The capsules are drawn at the 2D joints `pose.fused_2d`, which blend the projected 3D joints
+    with the detected keypoints. If that field is None, the projected joints are used. The flow on
+    the capsules is always the motion of the projected joints. Frames without a pose estimate of
+    their own stay empty.
+
+    The model follows section 3.2 of the paper "Bootstrapping Human Optical Flow and Pose".
 
     Args:
         pose: The pose in T frames, with its 2D joints in pixels of the images to be drawn.
@@ -100,10 +102,9 @@ def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) 
     The limbs are drawn as capsules, which are a little narrower than real limbs.
 
     Args:
-        pose: The initial pose estimate in T frames. It gives the depth and the width of the limbs,
-            and the positions of joints that were not detected.
-        keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames like the
-            pose.
+        pose: The estimated 3D pose in T frames. It determines which limb is in front and how wide
+            the limbs are in the image. It also supplies the joints that were not detected.
+        keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames.
         shape: The height and the width of the frames in pixels.
 
     Returns:
@@ -146,12 +147,13 @@ def _rasterize_limbs(
         joints: The 14 joints in pixels, shape (14, 2). Limbs with a NaN joint are left out.
         depth: The depth of each joint in metres, shape (14,).
         shape: The height and the width of the image in pixels.
-        px_per_m: How many pixels make one metre at the person, which sets the width of the limbs.
+        px_per_m: The image scale at the person's depth, in pixels per metre. It sets the width of
+            the limbs.
 
     Returns:
-        An index map of shape (H, W), with -1 for the background. `_sample_limbs` places 22 points
-        along the axis of each limb. A pixel that shows a limb holds the index of that limb's
-        nearest point.
+        An index map of shape (H, W), with -1 for the background. Each limb has 22 evenly spaced
+        points along its axis. A pixel on a limb holds 22 * limb + point, where `point` is the index
+        of the nearest of these points.
     """
     index_map = np.full(shape, -1, np.int16)
     z_buffer = np.full(shape, np.inf)

@@ -64,14 +64,17 @@ def lift_pose(
 ) -> Joints3D:
     """Estimate a 3D pose from 2D keypoints with the lifting network, or correct a given 3D pose.
 
-    The network predicts the joints of the arms and legs from 1.6 s of keypoints around each frame.
-    If `estimate` is given, its depths are a further input, and the result is the mean of the two
-    poses, weighted by their inverse variances. The neck is placed midway between the shoulders. The
-    head keeps its offset from the neck in `estimate`, or else extends the line of the trunk.
+    A small neural network predicts the 3D joints of the arms and legs from 1.6 s of keypoints
+    around each frame. The neck is placed midway between the shoulders, and the head extends the
+    line of the trunk.
+
+    If a 3D pose is given as `estimate`, the network also receives its depths. The prediction is
+    then averaged with `estimate`, weighted by inverse variance. The offset from the neck to the
+    head is copied from `estimate`.
 
     Args:
-        keypoints: The 2D joints of the skeleton METRO_14 in pixels of the frames, shape (T, 14, 2);
-            NaN where undetected.
+        keypoints: flowpose's 14 body joints (`METRO_14`) in pixels, shape (T, 14, 2); NaN where
+            undetected.
         confidence: The confidence of each keypoint from 0 to 1, shape (T, 14).
         camera: The intrinsics of each frame.
         time: The time of each frame in seconds, shape (T,).
@@ -151,17 +154,18 @@ def compute_features(
 ) -> Float[np.ndarray, "n features"]:
     """Build the input vectors of the lifting network from temporal windows of 2D keypoints.
 
-    Each of the n windows samples the 12 limb joints at 9 times around one frame (`TIME_OFFSETS_S`).
-    The keypoints and the depths are centred at each of these times, and the keypoints are scaled
-    once for the whole window. So the features depend neither on the person's position nor on their
-    distance.
+    Each of the n windows holds the 12 joints of the arms and legs at 9 moments around one frame. At
+    each moment, the mean over the joints is subtracted from the keypoints and from the depths. The
+    keypoints of a window are then divided by their mean distance from that centre. So the features
+    depend neither on the person's position nor on their distance from the camera.
 
     Args:
         points: The 2D joints in a virtual camera that looks at the person, as
             `project_to_virtual_camera` returns them, shape (n, 9, 12, 2).
         confidence: The confidence of each joint from 0 to 1, shape (n, 9, 12).
-        depths: The joints' z according to another estimator, in metres for a person of average size
-            (`AVERAGE_SIZE_M`), shape (n, 9, 12). NaN if there is no such estimate.
+        depths: The joints' z coordinates from a separate 3D pose estimator, shape (n, 9, 12), or
+            NaN if there are none. They are in metres, after scaling the person to an average body
+            size.
 
     Returns:
         The normalised x, y, confidence and depth of each joint at each time, flattened to shape (n,
@@ -185,16 +189,17 @@ def _lift_rays(
     estimate: Points3D | None = None,
     network: File = WEIGHTS_FILE,
 ) -> tuple[Points3D, Float[np.ndarray, "T 12"]]:
-    """Predict the 3D limb joints of a whole sequence with the lifting network.
+    """Predict a person's 3D arm and leg joints in all frames, with the 2D-to-3D lifting network.
 
-    The inputs may be NaN in some frames, but not in all.
+    `rays` and `estimate` may be NaN in some frames, but not in all.
 
     Args:
         rays: The directions from the camera to the 12 joints of the limbs, shape (T, 12, 3).
         confidence: The confidence of each joint from 0 to 1.
         time: The time of each frame in seconds.
-        estimate: Another estimator's 3D joints in metres, shape (T, 12, 3), which supply depths and
-            the person's size. If None, the person has the size of an average adult.
+        estimate: The same joints as a 3D pose estimator has predicted them, in metres, shape (T,
+            12, 3). They supply depths and the person's size. If None, the person has the size of an
+            average adult.
         network: The npz file with the network's weights.
 
     Returns:
@@ -254,7 +259,7 @@ def _run_augmented(
 def _sample_windows(
     time: Times, sample_times: Values, values: Samples, weights: Float[np.ndarray, "n 12"]
 ) -> tuple[Float[np.ndarray, "T offsets 12 k"], _WindowValues]:
-    """Interpolate per-joint values at the network's 9 time offsets around each frame.
+    """Interpolate per-joint values at 9 moments around each frame, as the lifting network's input.
 
     The interpolation is linear and weighted, so a sample with the weight 0 has no influence on the
     values.

@@ -1,9 +1,9 @@
-"""Repairing low-confidence keypoints with positions that were tracked from neighbouring frames.
+"""Repair low-confidence keypoints with positions that were tracked from neighbouring frames.
 
-A detector often loses a limb for some frames, above all the one that is farther from the camera.
-`flowpose.flow.sparse.votes` predicts where such a keypoint really is, by tracking high-confidence
-keypoints from nearby frames with optical flow. The predictions are called *votes*. This module
-applies them, as part of the repair before the pose refinement.
+A keypoint detector often loses a limb for some frames, especially on the far side of the body. The
+module `flowpose.flow.sparse.votes` predicts the true positions of such keypoints, by tracking
+confident keypoints from nearby frames with optical flow. This module moves the keypoints to the
+predicted positions before the 3D pose is refined.
 """
 
 from dataclasses import replace
@@ -30,18 +30,19 @@ def recover_lost_limbs(
     """Move low-confidence keypoints to the positions predicted by tracking from nearby frames.
 
     Each keypoint that has a prediction in `votes` is moved there, and gets the highest confidence
-    that occurs in the video. If it moves by more than 6 % of the person's height, the detector is
-    taken to have lost the limb. The optical flow at that keypoint then gets the weight 0, because
-    it was measured beside the limb.
+    that occurs in the video. A move of more than 6 % of the person's height means that the detector
+    had lost the limb. The optical flow that was measured at the old position is then wrong, so its
+    weight in the pose refinement is set to 0.
 
-    Predictions are ignored near frames in which the detector starts or stops confusing left and
-    right.
+    Detectors sometimes swap left and right for a while. Predictions near the start or the end of
+    such a swap are unreliable, and are ignored.
 
     Args:
         observations: The keypoints of T frames and their flow, with left/right swaps already
             undone.
         votes: The predicted positions in pixels of the frames, shape (T, 14, 2); NaN where there is
-            none. Left/right swaps are not yet undone in this array.
+            none. They still use the detector's left and right, and are corrected here with
+            `swapped`.
         swapped: In which frames the detector has swapped the hips, the legs and the arms, shape (T,
             3).
 

@@ -54,10 +54,10 @@ _STEP_LENGTHS = (1, 2, 4)
 
 
 class EnergyHistory(NamedTuple):
-    """The values of the energy during its minimisation in one window of frames.
+    """How the objective (energy) of the pose refinement has decreased during its minimisation.
 
     Attributes:
-        total: The total energy at the start, and after each successful iteration.
+        total: The total energy at the start, and after each iteration that lowered it.
         terms: For each term of the energy, by name, its value at the start and at the end.
     """
 
@@ -122,14 +122,14 @@ def minimise_energy(
 
 
 def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, EnergyHistory]:
-    """Minimise the energy of one window of frames by the Levenberg-Marquardt method.
+    """Minimise the objective (energy) of the pose refinement for T frames by Levenberg-Marquardt.
 
     Each iteration tries the damped step at one, two and four times its length, and takes the best.
     If none lowers the energy, the damping is raised.
 
     Returns:
-        The joints and the root translation at the minimum, flattened to shape (T, 45), in metres,
-        and the history of the energy.
+        The 14 joints and the root translation at the minimum, in metres, flattened to shape (T,
+        45). The second item has the values of the energy during the iterations.
     """
     state = start = energy.evaluate(energy.initial_variables, Rotation.identity())
     damping = _INITIAL_DAMPING
@@ -157,13 +157,15 @@ def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, EnergyHisto
 
 
 def _compute_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:
-    """Compute the damped Gauss-Newton step, by solving (H + damping * diag(H)) step = -gradient.
+    """Compute one Levenberg-Marquardt step for refining a 3D pose sequence.
 
-    H is the approximate Hessian of the energy at `state`.
+    The step solves (H + damping * diag(H)) step = -gradient. H is the Gauss-Newton Hessian of the
+    objective `energy` at `state`.
 
     Returns:
-        The step of the joints and the root translation in metres, shape (T, 45), and the step of
-        the prior's global rotation as a rotation vector in radians, shape (3,).
+        Two updates. The first is for the 14 joints and the root translation in each frame, in
+        metres, shape (T, 45). The second is for a single rotation that aligns the initial pose
+        estimate with the refined pose. It is a rotation vector in radians, shape (3,).
 
     Raises:
         LinAlgError: The equations are numerically singular.

@@ -1,8 +1,8 @@
 """Estimating the camera's rotation and focal length from the optical flow of the background.
 
-The guided method does this before it refines the pose, so that a pan is not mistaken for motion of
-the person (docs/method.md). A camera that rotates by the small angles w moves the image point
-(x, y), measured in focal lengths from the principal point, by
+flowpose does this before it refines a pose, so that a pan is not mistaken for motion of the person
+(docs/method.md). A camera that rotates by the small angles w moves the image point (x, y), measured
+in focal lengths from the principal point, by
 
     u = -w_x x y      + w_y (1 + x²) - w_z y
     v = -w_x (1 + y²) + w_y x y      + w_z x
@@ -102,9 +102,10 @@ class _CameraMotion:
     """Fits the model of a purely rotating camera to the optical flow of a video's background.
 
     The flow is sampled at nine points in each frame. To estimate the focal length and to detect a
-    translation, the flow is summed over time windows of about 1.5 s, which reduces its noise. Many
-    methods take a factor `zoom`. The assumed focal length is `zoom` times the nominal one (the
-    user's value, or a default).
+    translation, the flow is summed over time windows of about 1.5 s, which reduces its noise.
+
+    Many methods take the focal length as a factor `zoom`. It multiplies the focal length that the
+    user has given, or else a default focal length.
 
     Args:
         background: The homography of the background from the previous frame into each of the T
@@ -112,7 +113,7 @@ class _CameraMotion:
         header: The description of these frames, with their timestamps and the video's properties.
 
     Attributes:
-        moves: Whether the background moves noticeably. The methods may be called only if it does.
+        moves: Whether the background moves noticeably. Call the methods only if this is true.
     """
 
     def __init__(self, background: BackgroundFlow, header: FramesHeader) -> None:
@@ -144,9 +145,9 @@ class _CameraMotion:
         and by a prior that favours the default focal length.
 
         Returns:
-            The posterior mean (taken on a log scale), as a multiple of the default focal length.
-            None if the camera translates in at least half of the time, or if the estimate is too
-            uncertain because the camera rotates too little.
+            The estimated focal length divided by the default one. It is the posterior mean on a log
+            scale. The result is None if the camera rotates too little for a reliable estimate, or
+            if it translates during at least half of the video.
         """
         squares = np.array([self._compute_misfit(zoom) for zoom in _ZOOMS]) ** 2
         best = squares.sum(1).argmin()
@@ -280,13 +281,12 @@ def _fit_rotation(points: _Field, flow: _Field) -> tuple[_Angles, _Field]:
 def _find_false_rotation(points: _Field, flow: _Field) -> _Angles:
     """Estimate the apparent camera rotation that is really caused by a camera translation.
 
-    A sideways translation shifts the background much as a pan does. So two models are fitted to the
-    background's flow: a pure rotation, and a rotation plus the shift, scaling and shear that a
-    translation causes. The second model's rotation is taken to be the true one. As it is noisy, it
-    is clipped to lie between 0 and the first model's rotation.
+    A sideways translation shifts the background much as a pan does. To tell them apart, two models
+    are fitted to the background's flow: rotation only, and rotation with translation. The second
+    fit is noisy, so each of its angles is clipped to the range from 0 to the first fit's angle.
 
-    The points and their flow are in normalised image coordinates. The result is the first rotation
-    minus the second, as angles about x, y and z in radians.
+    `points` and `flow` are in normalised image coordinates. The result is the first fit's rotation
+    minus the second fit's, as angles about x, y and z in radians.
     """
     x, y = np.moveaxis(points, -1, 0)
     zero, one = np.zeros_like(x), np.ones_like(x)

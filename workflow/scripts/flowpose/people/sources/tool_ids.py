@@ -62,11 +62,14 @@ def _parse_id(value: object) -> str:
 def drop_false_ids(shot: People) -> ToolIds | None:
     """Discard the track IDs from another tool that do not consistently belong to one person.
 
-    There are two tests. First, an ID must not be on two people in the same frame. If that happens
-    often, the ID is discarded everywhere; if rarely, only in those frames. Second, an ID must not
-    jump to where another ID was in the previous frame, as happens if the tool just numbers the
-    people of each frame. Both IDs are then discarded. A warning lists the IDs that were discarded
-    everywhere.
+    Two kinds of error are detected:
+
+    * Two people in one frame have the same ID. The ID is discarded in that frame. If this affects
+      over 10 % of its detections, it is discarded in all frames.
+    * An ID jumps to the person who had another ID in the previous frame. Both IDs are discarded in
+      all frames.
+
+    A warning lists the IDs that were discarded in all frames.
 
     Args:
         shot: The detections between two cuts of the video, with one row for each person in each

@@ -1,8 +1,8 @@
 """A disk cache for the flow network RAFT quantised to int8, so that it is converted only once.
 
-Jobs fill this cache on demand. The conversion is not a separate Snakemake rule, because only jobs
-on a CPU need it. Such a rule would make a job's inputs depend on the device, so that switching
-between CPU and GPU would recompute all flows.
+The first job that needs the int8 network converts it and stores it here. Only jobs on a CPU need
+it. If it were an input file of the Snakemake jobs instead, switching between CPU and GPU would
+change their inputs, and Snakemake would recompute all flows.
 """
 
 import logging
@@ -22,20 +22,21 @@ _log = logging.getLogger(__name__)
 def get_int8_raft(weights: Any, model: str, cache: Cache, encoders: str = "") -> Int8Raft:
     """Get RAFT in 8-bit integers from the disk cache, and convert it first if necessary.
 
-    If int8 cannot be used, a warning gives the reason, and the caller should run RAFT in PyTorch.
-    If int8 proves too inaccurate or too slow, that outcome is cached too. If the conversion
-    crashes, for example for lack of memory, the next call tries again.
+    The conversion may crash, or its result may be too inaccurate or too slow. A warning is then
+    logged, and the caller should fall back to RAFT in PyTorch. Only a conversion that has crashed
+    is tried again by the next call.
 
     Args:
         weights: A checkpoint file of RAFT, or the PyTorch module.
         model: The architecture, "raft_large" or "raft_small".
         cache: The location of the disk cache.
-        encoders: A hash of the weights of RAFT's encoders, from `hash_encoders`. It is required if
-            `weights` is a module, and then serves as the cache key. So only the encoders of the
-            result are sure to match `weights`.
+        encoders: A hash of the weights of RAFT's encoders, from `hash_encoders`. Pass it if
+            `weights` is a PyTorch module. The cache is then searched by this hash alone, so use
+            only the encoders of the result: its other layers may come from another network.
 
     Returns:
-        The converted RAFT. Its field `parts` is empty if int8 cannot be used.
+        The converted RAFT. If the conversion has failed, its collection of sub-networks, `parts`,
+        is empty.
 
     Raises:
         FlowposeError: The weights cannot be loaded, or the disk is full.
@@ -61,10 +62,10 @@ def get_int8_raft(weights: Any, model: str, cache: Cache, encoders: str = "") ->
 def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
     """Read the int8 version of the flow network RAFT from the disk cache, or create and cache it.
 
-    `digest` is the cache key: a hash of either the checkpoint file or the weights of RAFT's
-    encoders. A new entry is always stored under the encoders' hash as well, so that finetuned
-    networks with the same encoders can reuse it. A file lock stops parallel jobs from converting
-    the same weights twice.
+    `digest` is the hash under which the network is looked up. A newly converted network is stored
+    under `digest`, and also under a hash of its encoders' weights. The second key lets finetuned
+    networks with unchanged encoders reuse it. A file lock stops parallel jobs from converting the
+    same weights twice.
     """
 
     def locate(digest: str) -> Path:

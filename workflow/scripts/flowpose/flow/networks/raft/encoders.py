@@ -1,7 +1,7 @@
 """RAFT's feature and context encoders, run without gradients and with a disk cache.
 
-The inference and the fast finetuning both get their encoded frames here. Changing the code of this
-module makes the workflow repeat all finetunings of RAFT.
+They are used to estimate optical flow, and to finetune the rest of RAFT while the encoders stay
+frozen. Editing this module's code makes the Snakemake workflow repeat all finetunings of RAFT.
 """
 
 import torch
@@ -22,9 +22,9 @@ _ENCODERS = {"features": "feature_encoder", "context": "context_encoder"}
 class Encoders:
     """RAFT's feature and context encoders, frozen, with their outputs cached on disk.
 
-    With the cache, each frame is encoded only once for all flow estimates and fast finetunings of a
-    sequence. The outputs are identical with and without it. Nothing is cached on a GPU, which
-    encodes faster than a disk is read.
+    The same frames are often encoded several times, for example to estimate the flow before and
+    after finetuning the rest of RAFT. The cache avoids this work, and does not change the results.
+    It is not used on a GPU, where encoding is faster than reading from disk.
 
     Args:
         raft: The RAFT network. Its attribute `cache` says where the outputs are stored.
@@ -41,9 +41,9 @@ class Encoders:
         """Encode a frame with one of RAFT's encoders, or read the result from the disk cache.
 
         Args:
-            kind: "features" for the features that are correlated with those of another frame, or
-                "context" for the GRU's initial hidden state and context, before their activation
-                functions.
+            kind: Which encoder to run. "features" is the feature encoder, whose output is used to
+                match two frames. "context" is the context encoder, whose output feeds RAFT's
+                recurrent unit and is returned before its tanh and ReLU.
             frame: A padded 8-bit RGB frame on the network's device, shape (1, h, w, 3).
 
         Returns:
@@ -75,8 +75,8 @@ class Encoders:
 def keeps_encodings(raft: Network) -> bool:
     """Check whether the outputs of RAFT's feature and context encoders can be cached on disk.
 
-    Three conditions must hold: `raft.cache` has a folder for the video's frames, the network is on
-    the CPU, and all its layers are in evaluation mode.
+    Three conditions must hold: a cache folder for the current video is set in `raft.cache`, the
+    network is on the CPU, and all its layers are in evaluation mode.
     """
     # While BatchNorm is trained, each call also changes the encoders.
     is_frozen = not any(layer.training for layer in raft.model.modules())
@@ -87,8 +87,8 @@ def keeps_encodings(raft: Network) -> bool:
 def hash_encoders(model: nn.Module) -> str:
     """Hash the weights of RAFT's two encoders, to identify their outputs in the disk cache.
 
-    A fast finetuning freezes the encoders, so the finetuned network has the same hash and can reuse
-    the cached outputs.
+    If RAFT is finetuned with frozen encoders, the hash stays the same, so the cached outputs can be
+    reused.
 
     Args:
         model: RAFT on the CPU.
