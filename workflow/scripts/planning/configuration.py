@@ -148,7 +148,7 @@ class Download(Model):
                 "url, with or without sha256; or requirement and sha256; or gdrive; or folder; "
                 "or file and sha256 with url, requirement or both"
             )
-            raise make_error([((), f"expected {allowed}")])
+            raise make_error([((), f"expected one of these combinations of keys: {allowed}")])
         return self
 
 

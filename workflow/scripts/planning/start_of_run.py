@@ -89,5 +89,6 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
         if name not in names
     }
     if unused:
-        warnings.append(f"{', '.join(sorted(unused))}: no effect, as no method selects this preset")
+        problem = "no effect, as no method selects this preset (use it under methods, or remove it)"
+        warnings.append(f"{', '.join(sorted(unused))}: {problem}")
     return warnings

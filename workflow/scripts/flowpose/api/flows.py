@@ -224,10 +224,11 @@ class OpticalFlow:
         kind = format or path.suffix.lower()
         remedy = 'use .h5 or .mp4, or a folder with format="flo", "kitti" or "denseflow"'
         check(kind in (*get_args(FlowExport), ".h5", ".mp4"), path, "unknown format", remedy)
-        check(kind == ".h5" or not backward, path, "only an .h5 file can store backward flows")
+        problem = "only an .h5 file can store backward flows"
+        check(kind == ".h5" or not backward, path, problem, "save as .h5, or omit backward=True")
         bound = ExtractionSettings.parse({"bound": bound}).bound
         problem = 'no effect without format="denseflow"'
-        check(kind == "denseflow" or bound == DENSEFLOW_BOUND_PX, "bound", problem)
+        check(kind == "denseflow" or bound == DENSEFLOW_BOUND_PX, "bound", problem, "omit bound")
         if kind == ".h5":
             self._write_hdf5(path, backward)
         elif kind == ".mp4":
@@ -367,7 +368,8 @@ def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
             return [result for (result,) in flows.source.read(flows.pairs)]
     fields = to_floats(flows, "flows", n_pairs, "H", "W", 2).astype(np.float32, copy=False)
     check_flow_size(fields[0], header, "flows")
-    check(np.isfinite(fields).all(), "flows", "some values are not finite", "give a dense flow")
+    remedy = "give a dense flow, without NaN or infinite values"
+    check(np.isfinite(fields).all(), "flows", "some values are not finite", remedy)
     converted = convert_given_flows(fields, header, clip.frames, "flows")
     return [FlowResult(converted[t]) for t in range(n_pairs)]
 

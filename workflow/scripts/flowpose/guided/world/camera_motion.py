@@ -93,7 +93,8 @@ def estimate_camera(background: BackgroundFlow | None, header: FramesHeader) -> 
     if motion.travels(zoom).any():
         _log.warning(
             "the camera seems to move or to zoom, which flowpose cannot compensate for, so the "
-            "person's trajectory is relative to the camera and not to the ground"
+            "person's trajectory is relative to the camera and not to the ground (to measure "
+            "distances and speeds, film from a fixed position and do not zoom)"
         )
     return CameraEstimate(motion.estimate_rotation(zoom), focal_px)
 
