@@ -3,12 +3,13 @@ $schema: https://json-schema.org/draft/2020-12/schema
 $defs:
   Download:
     additionalProperties: false
-    description: "The origin of a file or folder that the workflow downloads, such as weights or estimates.\n\
-      \nAttributes:\n    file: The name of a single file to take from the archive at `url`, or from the\
-      \ package\n        `requirement`.\n    url: The address of a file or of a zip archive.\n    requirement:\
-      \ A Python package as `name==version`, which is unpacked but not installed.\n    gdrive: The ID\
-      \ of a public folder on Google Drive.\n    folder: A local folder whose files are copied.\n    sha256:\
-      \ The expected SHA-256 of the download, or of `file` if that is set."
+    description: "The source from which the workflow fetches a file or folder, such as a model's weights.\n\
+      \nAttributes:\n    file: The name of a single file to extract from the fetched zip archive or Python\
+      \ package.\n    url: The address of a file or of a zip archive.\n    requirement: A Python package\
+      \ that contains the wanted files, as `name==version`. It is\n        unpacked but not installed.\n\
+      \    gdrive: The ID of a public folder on Google Drive.\n    folder: A local folder whose files\
+      \ are copied.\n    sha256: The expected SHA-256 checksum of the fetched file. If `file` is set,\
+      \ it is the\n        checksum of that extracted file."
     properties:
       file:
         anyOf:
@@ -76,11 +77,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -108,11 +110,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -168,11 +171,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -240,11 +244,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -280,11 +285,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -320,11 +326,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -447,11 +454,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -478,11 +486,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -512,11 +521,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -544,11 +554,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -587,11 +598,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -618,11 +630,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -649,11 +662,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -712,11 +726,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -743,11 +758,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -774,11 +790,12 @@ $defs:
               frames:
                 anyOf:
                 - additionalProperties: false
-                  description: "The mapping from the frame numbers in an estimate's file to the frames\
+                  description: "The settings that map the entries of a pose or keypoint file to the frames\
                     \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the\
-                    \ video. For example, the files of\nthe paper's authors have `first: 1, step: 5`.\n\
-                    \nAttributes:\n    first: The frame of the video, counted from 0, to which entry 0\
-                    \ belongs.\n    step: The number of video frames between two entries."
+                    \ video. For example, `first: 1,\nstep: 5` means that the file has entries for the\
+                    \ frames 1, 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted\
+                    \ from 0, to which entry 0 belongs.\n    step: The number of video frames between\
+                    \ two entries."
                   properties:
                     first:
                       default: 0
@@ -908,14 +925,16 @@ $defs:
       type: object
   FinetuningSettings:
     additionalProperties: false
-    description: 'Settings for finetuning a flow network on one video, toward the motion of the pose.
+    description: 'Settings for finetuning an optical flow network on one video.
 
 
-      The defaults of the fields are those of the fast mode. With `mode: exact`, the defaults become
+      The training targets are flow fields derived from the motion of the person''s estimated pose. The
 
-      the recipe of the paper''s authors: 8 epochs without a step limit, a learning rate of 1e-5, and
+      default values shown in this class are for a quick training (`mode: fast`). With `mode: exact`,
 
-      BatchNorm in training mode.'
+      the defaults become the recipe of Arko et al. (2022): 8 epochs without a step limit, a learning
+
+      rate of 1e-5, and BatchNorm in training mode.'
     properties:
       mode:
         default: fast
@@ -992,9 +1011,9 @@ $defs:
 
       The estimator is RAFT, dense inverse search (DIS), a model from ptlflow, a user''s own network,
 
-      or a folder of precomputed flows. The defaults of the fields are those of `raft_large`; other
+      or a folder of precomputed flows. The default values shown in this class apply to the model
 
-      models override some of them.'
+      `raft_large`. Choosing another `model` changes some defaults, such as that of `weights`.'
     properties:
       model:
         default: raft_large
@@ -1838,11 +1857,11 @@ additionalProperties: false
 description: 'The complete, validated config of the Snakemake workflow.
 
 
-  A config names the videos and their ground truth, defines presets (named groups of settings
+  A config lists the input videos, their ground truth, and the methods to run on them. It also
 
-  under `estimators`, `flows`, `finetunings` and `refinements`), and lists the methods to compare.
+  defines named groups of settings (presets) that the methods can select, such as `flows.raft` for
 
-  config/README.md explains every key.'
+  the flow network RAFT. config/README.md explains every key.'
 properties:
   fps:
     anyOf:
@@ -2357,7 +2376,7 @@ properties:
             flow.
 
 
-            This algorithm, `filter`, is a baseline with which the other pose refinements are compared.'
+            Such smoothing serves as a simple baseline in comparisons with the flow-based pose refinements.'
           properties:
             filter:
               default: gaussian
