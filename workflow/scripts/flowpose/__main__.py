@@ -40,18 +40,18 @@ _FRAME_KEYS = ("start", "end", "step")
 @option("--page/--no-page", default=None, help="Write the web page, or skip it to save much time.")
 @option("--start", type=float, metavar="S", help="Skip the video before this time, in seconds.")
 @option("--end", type=float, metavar="S", help="Skip the video after this time, in seconds.")
-@option("--step", type=int, metavar="N", help="Use every N-th frame (default for poses: 30 Hz).")
+@option("--step", type=int, metavar="N", help="Process only every N-th frame.")
 @option("--cuts", help="First frames of shots (120,345), a CSV file, none, or auto (default).")
 @option("--fps", type=float, metavar="HZ", help="True frame rate of images, or of a slow motion.")
 @option("--rotate", type=int, metavar="DEG", help="Rotate the video clockwise: 90, 180 or 270.")
 @option("--height", "heights", multiple=True, type=float, help="Body height in m, once per person.")
 @option("--focal-length", help="The camera's focal length: 26mm (35 mm equivalent), or 1500px.")
-@option("--people", type=int, metavar="N", help="Take up to N people at a time, even spectators.")
+@option("--people", type=int, metavar="N", help="Allow up to N people with a pose in a frame.")
 @option("--person", type=int, metavar="N", help="Take only the person with number N in people.png.")
 @option("--detector", metavar="NAME", help="Another person detector, e.g. facebook/detr-resnet-50.")
 @option("--landmarks", metavar="FILE", help="MediaPipe's network, e.g. pose_landmark_heavy.tflite.")
 @option("--max-side", type=int, metavar="PX", help="Working size of exported flow (default 1024).")
-@option("--bound", type=float, metavar="PX", help="Largest flow in denseflow's JPEGs (default 20).")
+@option("--bound", type=float, metavar="PX", help="Clip flow JPEGs at this value (default 20).")
 @option("--labels", metavar="FILE", help="For mmaction: CSV file with columns name,class,split.")
 @option("--jobs", type=int, metavar="N", help="Process N videos, or N frame pairs, in parallel.")
 @option("--config", type=click.File("rb"), metavar="FILE", help="YAML file with further settings.")
@@ -66,10 +66,13 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     results that are still up to date, and an interrupted run continues where it has stopped.
 
     People are numbered from 1, and the image people.png shows their numbers. By default, up to five
-    people at a time get a pose, and spectators are left out. The first --height is the height of
-    person 1, the second one that of person 2, and so on.
+    people in each frame get a pose, and spectators, who hardly move while others do, are left out.
+    With --people, spectators get a pose too. The first --height is the height of person 1, the
+    second one that of person 2, and so on.
 
-    For an exported flow, a larger video is scaled down until its longer side is --max-side.
+    Without --step, the poses are estimated in about 30 frames per second, and an exported flow in
+    all frames. For an exported flow, a large video is scaled down until its longer side is
+    --max-side. The export denseflow stores the flow as JPEG images, for action recognition.
 
     A run on several videos also writes the table OUT/videos.csv, with a row for each video. If such
     a run has an --export, it writes the web pages only with --page.

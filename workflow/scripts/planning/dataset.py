@@ -393,8 +393,8 @@ class Dataset:
         for name, flow in self.flows.items():
             if weights := flow.weights_file:
                 inside = os.path.relpath(Path(weights).resolve(), Path(self.folder).resolve())
-                problem = f"{weights} is among the results of this dataset, in {self.folder}"
-                remedy = "copy the file to another folder, or give the key dataset another name"
+                problem = f"{weights} is among the results in {self.folder}, which may be replaced"
+                remedy = "copy the file to another folder, or set `dataset` to another name"
                 is_result = inside.partition("/")[0] in self._all
                 check(not is_result, f"flows.{name}.weights", problem, remedy)
             if flow.folder:

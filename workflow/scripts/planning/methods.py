@@ -371,7 +371,7 @@ class Study:
         if method.label == name:
             # Rows that are all compared with their own label are not compared with each other.
             grid = [row for row in grid if row.compared_with != name]
-        check(grid, where, f"no other row has the name {name!r}", _offer(others))
+        check(grid, where, f"no other row under `methods` has the name {name!r}", _offer(others))
         estimator = method.parts["estimator"]
         rows = [row for row in grid if row.parts["estimator"] == estimator]
         check(rows, where, f"no row of {name!r} has the estimator {estimator}", _offer(grid))

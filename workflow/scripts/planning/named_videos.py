@@ -91,7 +91,7 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     with Path(table).open(encoding="utf-8-sig", errors="replace", newline="") as file:
         rows = csv.DictReader(file, dialect="excel-tab")
         remedy = "save the table as text in UTF-8, with tabs between the columns"
-        check("video" in (rows.fieldnames or ()), table, "the column video is missing", remedy)
+        check("video" in (rows.fieldnames or ()), table, "the column `video` is missing", remedy)
         for row in rows:
             where = f"{table}, line {rows.line_num}"
             check(None not in row, where, "more cells than the header has columns", "remove a tab")

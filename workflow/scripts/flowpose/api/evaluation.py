@@ -82,7 +82,7 @@ def evaluate(
         [True, False]
     """
     clip.check_owns(pose)
-    remedy = "also pass the estimated flow to score, as the argument flows"
+    remedy = "also pass the estimated flow to score, as the argument `flows`"
     check(flows is not None or true_flows is None, "true_flows", "no effect without flows", remedy)
     if initial_flows is None and isinstance(flows, OpticalFlow):
         initial_flows = flows.source.initial

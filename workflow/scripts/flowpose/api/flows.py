@@ -375,12 +375,13 @@ def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
 
 
 def parse_fields(clip: Clip, flows: ArrayLike) -> list[Flow]:
-    """Validate the flows that a user has passed for a clip, and return them as plain arrays.
+    """Validate a user's optical flows, and convert them to arrays of the size of a clip's frames.
 
     Args:
         clip: The clip whose T frames the flows should connect.
-        flows: The flows as an `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of
-            either the original video or the clip's frames.
+        flows: The flows as an `OpticalFlow`, or an array of shape (T-1, height, width, 2) in
+            pixels. Flows that have the size of the original video are cropped and scaled like the
+            clip's frames. Flows that already have the size of the frames stay as they are.
 
     Returns:
         T-1 arrays of shape (H, W, 2), in pixels of the clip's cropped and scaled frames.

@@ -108,7 +108,7 @@ def plan_poses(keys: PeopleSettings) -> PosePlan:
         check(refinement.follow_flow, f"refinement.{name}", "no effect without follow_flow", remedy)
     if keys.person:
         check(not keys.people, "people", "no effect together with person", "set only one of them")
-        problem = "several heights are given, but the setting person selects a single person"
+        problem = "several heights are given, but the setting `person` selects a single person"
         check(len(keys.heights) < 2, "heights", problem, "give only that person's height")
     problem = "no effect, as the estimator finds the people itself (leave this setting out)"
     check(estimator.needs_tracks or keys.detector == "mediapipe", "detector", problem)

@@ -203,14 +203,14 @@ def parse_video_flow(
     settings = parse_flow("flow", keys, network)
     remedy = "leave it out; to limit the cores of a network, set OMP_NUM_THREADS"
     check(not (jobs and settings.is_network), "jobs", "no effect with a network", remedy)
-    problem = "only a Clip or the Snakemake workflow can start from a folder of flows"
+    problem = "video_flow and the command flowpose cannot start from a folder of flow files"
     check(not settings.folder, "flow", problem, "choose a flow estimator, such as dis or raft")
     if network is None:
         list_network_files(settings)
     else:
-        problem = "no effect, as the module given as network has its own weights"
+        problem = "no effect, as the module given as `network` has its own weights"
         check(not keys.get("weights"), "flow.weights", problem, "remove this key")
-        problem = "int8 needs weights from a file, and cannot be used with the argument network"
+        problem = "int8 needs weights from a file, and cannot be used with the argument `network`"
         check(settings.precision != "int8", "flow.precision", problem, "choose another precision")
     return settings
 

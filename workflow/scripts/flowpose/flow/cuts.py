@@ -228,11 +228,13 @@ def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
 
 
 def _measure_blend(first: _Frame, middle: _Frame, last: _Frame) -> float | None:
-    """Test whether `middle` is a cross-fade of two unrelated frames, `first` and `last`.
+    """Measure how closely the image `middle` matches a half-way cross-fade from `first` to `last`.
 
     Returns:
-        The difference between `middle` and the average of the two other frames, as a fraction of
-        the difference between those two. None if `middle` is not such a cross-fade.
+        The ratio |middle - (first + last) / 2| / |first - last| of mean absolute colour
+        differences, which is 0 for a perfect cross-fade. The result is None if the ratio is too
+        large for a cross-fade. It is also None if `first` and `last` show the same scene, if one of
+        them is blank, or if `middle` is brighter or has more contrast than a cross-fade would give.
     """
     if middle.variance > _MAX_BLEND_VARIANCE * (first.variance + last.variance) / 2:
         return None

@@ -89,7 +89,7 @@ def refine_pose(
     initial = _round(initial)
     estimate, time = initial.pose, initial.header.time
     problem = "the timestamps of the frames are missing or do not increase"
-    check((np.diff(time) > 0).all(), "frames", problem, "give the frame rate with the setting fps")
+    check((np.diff(time) > 0).all(), "frames", problem, "give the frame rate as `fps`")
     if not estimate.estimated.any():
         return estimate
 

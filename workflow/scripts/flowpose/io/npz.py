@@ -218,7 +218,8 @@ def read_pickled(path: File, name: str) -> Any:
             np.lib.format.read_magic(stream)
             shape, _, dtype = np.lib.format.read_array_header_1_0(stream)
             problem = f"expected one pickled object, found an array of {dtype}, shape {shape}"
-            check(dtype.hasobject and shape == (), f"{path}: {name}", problem)
+            remedy = "this entry must be a Python dictionary: check that the file has this format"
+            check(dtype.hasobject and shape == (), f"{path}: {name}", problem, remedy)
             pickled = _Unpickler(stream, path).load()
             # Reading to the end verifies the checksum.
             stream.read()

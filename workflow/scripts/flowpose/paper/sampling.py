@@ -148,8 +148,8 @@ class FlowSampler:
         floor = np.floor(xy)
         is_integer = ((floor == xy) & (xy < self.size)).all(-1, keepdims=True)
         is_unreadable = is_integer & (floor < -self.size)
-        problem = "a joint is too far outside the image for the paper's lookup of the flow"
-        check(not is_unreadable.any(), "pose", problem, "use the algorithm guided instead")
+        problem = "a joint is so far outside the image that the method `paper` cannot read its flow"
+        check(not is_unreadable.any(), "pose", problem, "set `algorithm: guided` instead")
 
         last = self.size - 1
         pixels = np.where(is_integer, floor % self.size, floor.clip(-1, last)).astype(int)

@@ -186,8 +186,8 @@ def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, whe
     missed = measure_change(keypoints.joints_2d - pose_2d)
     if np.median(missed[is_changed] / change[is_changed]) > _MAX_MISSED_FRACTION:
         message = (
-            "%s: the pose %s: the keypoints change their posture, but the pose does not follow (is "
-            "the pose frozen, of other frames, or of another person?)"
+            "%s: the pose %s: the 2D keypoints move, but the 3D pose does not follow (check that "
+            "the pose is not frozen, and that it belongs to the same frames and the same person)"
         )
         _log.warning(message, where, DOES_NOT_FIT)
 

@@ -78,7 +78,7 @@ def check_estimates(
         message = (
             "%s: there is one pose, but %d people are visible. It is used for person %d, but may "
             "be of somebody else (add joints_2d to the file, or, if the pose comes from your "
-            "own model, set boxes: true beside the key model)"
+            "own model, set `boxes: true` beside the key `model`)"
         )
         _log.warning(message, poses.source, n_people, person.numbers[0])
     elif n_people > 1 and checks_keypoints and settings.person == "largest":

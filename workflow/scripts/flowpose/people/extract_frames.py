@@ -62,10 +62,11 @@ def extract_frames(
 
 
 def _warn_of_cuts(video: VideoInput, header: FramesHeader) -> None:
-    """Warn if the video has scene cuts that affect the frames selected for processing.
+    """Warn if the video is an edited one, with cuts from one scene to another.
 
-    If the frames span a cut, the flow and the pose will be wrong there. If all cuts lie outside the
-    frames, the warning says that only a part of the video is processed.
+    There are two warnings. If a cut lies between two of the processed frames, the warning says that
+    the flow and the pose will be wrong there. If the processed frames all lie within one scene, the
+    warning says that the rest of the video is left out.
     """
     remedy = "choose a shot with frames.start and frames.end, or set cuts to [] if there is no cut"
     if header.is_cut.any():

@@ -159,11 +159,14 @@ def warn_of_flat_pose(joints: Joints3D, where: str) -> None:
 
 
 def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str) -> None:
-    """Check that a 3D pose is not mirrored, and warn if it is in normalised image coordinates.
+    """Check that a 3D pose is not a mirror image, and warn if its unit does not seem to be metres.
+
+    Some pose estimators give x and y as fractions of the image's width and height. To notice this,
+    the function compares the size of the 3D pose with the size of the person in the image.
 
     Args:
         joints: The 14 body joints in the axes of the camera, supposedly in m, shape (T, 14, 3).
-        joints_2d: The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2).
+        joints_2d: The same joints in px of the cropped and scaled frames, shape (T, 14, 2).
         header: The crop of the frames and the size of the video.
         where: The name of the file or model that the pose comes from, for the messages.
 

@@ -121,7 +121,7 @@ class FlowSettings(Model):
         if kind.is_optimised:
             check(self.iterations, f"{where}.iterations", f"must be set for {model}", "try 20")
             is_offered = self.precision != "int8" or self.inference == "fast"
-            check(is_offered, f"{where}.precision", "int8 also needs the setting inference: fast")
+            check(is_offered, f"{where}.precision", "int8 also needs `inference: fast`")
         else:
             problem = f"{model} offers only float32 and tf32: choose one of these"
             check(self.precision in ("float32", "tf32"), f"{where}.precision", problem)

@@ -188,7 +188,7 @@ class People:
             InputError: There is no such person, or the table has no rows for them.
         """
         problem = "nobody was found in the frames selected for processing"
-        check(self.count, self.source, problem, "use the setting frames to select other frames")
+        check(self.count, self.source, problem, "use the setting `frames` to select other frames")
         number = 1 if person == "largest" else int(person)
         problem = f"{self.source} has only {format_count(self.count, 'person', 'people')}"
         check(number <= self.count, f"person: {person}", problem, "people are numbered from 1")

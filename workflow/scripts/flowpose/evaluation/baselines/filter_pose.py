@@ -30,7 +30,7 @@ def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
     """
     pose, time = initial.pose.round(), initial.header.time
     problem = "the timestamps of the frames are missing or do not increase"
-    check((np.diff(time) > 0).all(), "frames", problem, "give the frame rate with the setting fps")
+    check((np.diff(time) > 0).all(), "frames", problem, "give the frame rate as `fps`")
     # The guided method interpolates these frames, too. For a fair comparison, so does the baseline.
     pose = bridge_bad_frames(pose, time)
     return smooth_pose(pose, time, initial.camera, settings.filter)

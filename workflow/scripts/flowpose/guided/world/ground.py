@@ -168,10 +168,12 @@ def estimate_camera_to_world(
 ) -> Transform:
     """Estimate the rigid transform from a static camera to the world, from a person's postures.
 
-    In the world, y is up and the ground is at y = 0. On stairs, the ground is the lowest step. The
-    hips start above the origin, and the person mostly faces +x, with their right side toward +z.
-    The up direction is the one in which the person is best balanced on level ground, given that
-    cameras are usually held upright.
+    In the world, y is up, and y = 0 is the lowest level that the body touches. The hips start above
+    the origin, and the person mostly faces +x, with their right side toward +z.
+
+    A video does not record gravity, so the up direction is estimated. A direction is likely if it
+    puts the body's centre of mass above the points of support, and if it is near the camera's own
+    up direction.
 
     Args:
         joints: The 3D joints (the 14 body joints, optionally followed by foot joints) in camera

@@ -63,7 +63,7 @@ def infer_class_labels(names: list[str]) -> ClassLabels:
     """
     # macOS may store an accent apart from its letter. That must not change the labels.
     folders = {name: PurePosixPath(normalize("NFC", name)).parent for name in names}
-    remedy = "move the folders, or name a CSV file with --labels or with the key labels"
+    remedy = "put each clip into a folder of its class, or give a CSV file with --labels"
     depths = {len(folder.parts): name for name, folder in folders.items()}
     problem = "the clips are at different folder depths, so their classes cannot be inferred"
     check(len(depths) < 2, " and ".join(depths.values()), problem, remedy)
@@ -143,7 +143,7 @@ def read_class_labels(path: Path | str, names: list[str]) -> ClassLabels:
     if any(map(_NUMBER.fullmatch, classes)):
         texts = [kind for kind in classes if not _NUMBER.fullmatch(kind)]
         problem = f"the classes mix numbers with names: {name_some(texts)}"
-        check(not texts, path, problem, "use only numbers or only names in the column class")
+        check(not texts, path, problem, "use only numbers or only names in the column `class`")
         classes = list(map(str, range(max(map(int, classes)) + 1)))
     members = {split: [name for name in names if name in own] for split, own in splits.items()}
     return _collect(names, classes, class_of, members)

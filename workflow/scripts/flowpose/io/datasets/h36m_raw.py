@@ -116,7 +116,8 @@ def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> A
     positions: Actions = {}
     for file in files:
         action = canonical_action(file.action)
-        check(action not in positions, path, f"the action {action} exists twice", "keep one file")
+        problem = f"the action {action} exists twice, as two files hold this recording"
+        check(action not in positions, path, problem, "remove one of the two files")
         try:
             positions[action] = _read_positions(file)
         except InputError as error:

@@ -130,7 +130,7 @@ def fetch(
 def _copy_folder(target: Path, source: Path) -> list[Path]:
     """Copy all non-hidden files below the folder `source` to `target`, and return the new paths."""
     files = list_files_below(source) if source.is_dir() else []
-    check(files, source, "expected a folder with files", "correct the key folder of this download")
+    check(files, source, "expected a folder with files", "correct this download's `folder`")
     copies = [target / file.relative_to(source) for file in files]
     for file, copy in zip(files, copies, strict=True):
         with atomic.atomic_write(copy) as temporary:

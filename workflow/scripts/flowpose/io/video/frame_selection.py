@@ -189,7 +189,7 @@ def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
     """
     selected = f"{len(indices)} (one in {indices.step}, from frame {indices.start})"
     problem = f"the video has {format_count(n_frames, 'frame')}, and the settings select {selected}"
-    remedy = f"at least {MIN_FRAMES} are needed: check the settings start, end and step"
+    remedy = f"at least {MIN_FRAMES} are needed: check the settings `start`, `end` and `step`"
     check(len(indices) >= MIN_FRAMES, video, problem, remedy)
 
 

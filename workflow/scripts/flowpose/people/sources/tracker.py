@@ -101,7 +101,7 @@ def find_people(
         if people is None or 1 in people.doubts or (people.numbers == 1).sum() < count:
             people = search(detector, None)
         log_people(people)
-    remedy = "try another value of the key detector, or set crop"
+    remedy = "try another value of the key `detector`, or set `crop`"
     remedy = _REMEDY_FOR_NOBODY if settings.detector == "mediapipe" else remedy
     problem = f"nobody was found in {format_count(len(people.searched), 'frame')}"
     check(people.count or allow_nobody, video, problem, remedy)

@@ -80,7 +80,7 @@ def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None
     with wrap_parse_errors(file, "a file from VideoPose3D's prepare_data_2d_custom.py"):
         videos = {name: item["custom"] for name, item in read_pickled(file, "positions_2d").items()}
         name = next(iter(videos)) if video is None and len(videos) == 1 else video
-        remedy = f"set the key video to one of {', '.join(videos)}"
+        remedy = f"set the key `video` to one of {', '.join(videos)}"
         problem = f"there is no video {video}" if video else f"the file has {len(videos)} videos"
         check(name in videos, where, problem, remedy)
         points = as_float_array(videos[name][0], f"{where}: {name}", "frames", len(COCO_17), 2)
