@@ -519,7 +519,7 @@ def losses_and_true_flow(w):
 
 
 def checked_tables(w):
-    """List the error tables that the rule `check` shows: one per estimator, for Human3.6M only."""
+    """List the error tables that the rule `check` shows, one per estimator of Human3.6M."""
     with exit_on_input_error():
         dataset.check_human36m()
     estimators = dataset.estimators if CONFIG.human36m else []

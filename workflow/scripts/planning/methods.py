@@ -61,7 +61,9 @@ class Algorithm:
     def __post_init__(self) -> None:
         for part in ("flow", "refinement"):
             is_given = part not in self.parts or getattr(self, part)
-            check(is_given, "Algorithm", f"parts has {part}, so the argument {part} is required")
+            check(
+                is_given, "Algorithm", f"`parts` lists {part}, so also pass the argument `{part}`"
+            )
 
 
 @dataclass(frozen=True)
@@ -324,10 +326,10 @@ class Study:
         if method.has("finetuning"):
             problem = f"{parts['flow']} is not a neural network, so it cannot be finetuned"
             is_network = config.flows[parts["flow"]].is_network
-            check(is_network, f"{where}.flow", problem, "add finetuning: none")
+            check(is_network, f"{where}.flow", problem, "add `finetuning: none`")
         if method.has("crop_flow"):
             problem = "cannot be a folder of flows, as it must run on crops that flowpose chooses"
-            hint = "choose a flow estimator such as dis or raft, or set crop_flow: none"
+            hint = "choose a flow estimator such as dis or raft, or set `crop_flow: none`"
             check(not config.flows[parts["crop_flow"]].folder, f"{where}.crop_flow", problem, hint)
 
     def _add_refinement(self, method: Method, where: str) -> None:

@@ -54,7 +54,7 @@ def read_npz(path: File) -> Arrays:
         problem = "it holds a single array, not an npz file"
         check(isinstance(data, np.lib.npyio.NpzFile), path, problem, "write it with np.savez")
         with data:
-            remedy = "to read the keypoints of your own video from it, set format: videopose3d"
+            remedy = "to read the keypoints of your own video from it, set `format: videopose3d`"
             check("positions_2d" not in data, path, "this is a VideoPose3D file", remedy)
             return dict(data)
 

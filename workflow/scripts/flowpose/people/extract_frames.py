@@ -75,5 +75,5 @@ def _warn_of_cuts(video: VideoInput, header: FramesHeader) -> None:
         starts_s = header.time[1:][header.is_cut]
         _log.warning(message, video, len(starts_s) + 1, starts_s[0], remedy)
     elif header.video.cuts:
-        message = "%s has %d shots, but this sequence covers only %.2f to %.2f s (%s)"
+        message = "%s has %d shots, but only one of them is processed, from %.2f to %.2f s (%s)"
         _log.warning(message, video, len(header.video.cuts) + 1, *header.time[[0, -1]], remedy)

@@ -159,7 +159,7 @@ def warn_of_turning_camera(
     angle_deg = np.degrees(norm(turns).max())
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
         message = (
-            "%s: the pose %s: axes: world needs a camera at rest, but this one turns by %.0f "
+            "%s: the pose %s: `axes: world` needs a camera at rest, but this one turns by %.0f "
             "degrees (give the pose in the axes of each frame's camera)"
         )
         _log.warning(message, where, DOES_NOT_FIT, angle_deg)

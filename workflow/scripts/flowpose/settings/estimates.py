@@ -228,17 +228,19 @@ class EstimateSettings(Model):
 
     @model_validator(mode="after")
     def _check_boxes(self) -> Self:
-        """Check that the 3D pose and the 2D keypoints are estimated from the same bounding boxes.
+        """Reject settings in which only the 3D pose model uses the boxes of flowpose's tracker.
 
-        With `boxes: true`, a user's model gets its bounding boxes from flowpose's person tracker.
-        If the section `pose` sets this, the section `keypoints` must set it too, or be omitted.
-        Otherwise, the two could refer to different people.
+        A user's model with the setting `boxes: true` runs on the people whom flowpose's tracker has
+        found. If the 2D keypoints came from a source that finds the people by itself, its person 1
+        could be another person than the tracker's person 1.
         """
         # The boxes use the tracker's person numbers, but other keypoints would renumber the people.
         pose_has_boxes = self.pose and self.pose.get("boxes")
         if pose_has_boxes and self.keypoints and not self.keypoints.get("boxes"):
-            problem = "the pose model has boxes: true, so the keypoints need the same boxes"
-            raise make_error([(("keypoints",), f"{problem} (set boxes: true, or omit keypoints)")])
+            problem = "the pose model has `boxes: true`, so the keypoints need the same boxes"
+            raise make_error(
+                [(("keypoints",), f"{problem} (set `boxes: true`, or omit keypoints)")]
+            )
         return self
 
     @property

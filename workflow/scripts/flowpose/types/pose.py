@@ -91,7 +91,7 @@ class Repairs:
 
     @property
     def repaired(self) -> FrameMask:
-        """Whether each frame had a left/right swap in its keypoints or 3D pose, shape (T,)."""
+        """Whether a mix-up of left and right was found and corrected in each frame, shape (T,)."""
         return (self.keypoints_swapped | self.pose_swapped).any(1)
 
     def summary(self) -> list[str]:

@@ -198,7 +198,8 @@ def _split_result(
         problem = f"{len(people)} people, but not all have keypoints that show where they are"
         check(is_located, where, problem, KEYPOINTS_REMEDY)
         return [_Row(frame, 0, *person) for person in people]
-    check(len(people) < 2, where, f"{len(people)} people in one box", "yield only the boxed person")
+    problem = f"the model yields {len(people)} people for one box"
+    check(len(people) < 2, where, problem, "make it yield only the person in the box")
     return [_Row(frame, int(track.numbers[0]), *person) for person in people if frame in track.span]
 
 
