@@ -172,5 +172,5 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
         **TABLES,
     }
     project.keep_only("Walking 1")
-    assert project.snakemake(target=targets).ok
+    assert project.snakemake(target=TABLE).ok
     assert not [file for file in tables if "INCOMPLETE" in file.read_text()]
