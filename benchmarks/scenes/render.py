@@ -44,7 +44,7 @@ EXPOSURE_S = 1 / 60
 SUBFRAME_COUNT = 13
 
 
-class Person:
+class Actor:
     """The dressed body of a scene, with the motion capture that moves it.
 
     Args:
@@ -115,7 +115,7 @@ class Shot:
         self.rng = np.random.default_rng(zlib.crc32(scene.name.encode()))
         self.times = (np.arange(scene.n_frames) - (scene.n_frames - 1) / 2) / scene.fps
         self.size_px = scene.width_px, scene.width_px * 3 // 4
-        self.person = Person(scene, self.rng)
+        self.person = Actor(scene, self.rng)
         self.room_texture = make_room_texture(self.rng)
         light = np.array([self.rng.uniform(-1, 1), 1, 1])
         self.light = light / np.linalg.norm(light)

@@ -49,7 +49,7 @@ MOTIONS_PER_GROUP, PAIRS_PER_MOTION = 18, 5
 SUPERSAMPLING = 2
 
 
-class Person(NamedTuple):
+class RenderedPerson(NamedTuple):
     """A person who has been rendered in two frames, without a background.
 
     Attributes:
@@ -62,10 +62,10 @@ class Person(NamedTuple):
     joints_3d: Float[np.ndarray, "2 14 3"]
     joints_2d: Float[np.ndarray, "2 14 2"]
 
-    def reverse(self) -> "Person":
+    def reverse(self) -> "RenderedPerson":
         """Return the person with the two frames exchanged, so that the motion plays backward."""
         layer = Layer(self.layer.rgba[::-1], self.layer.flows[::-1])
-        return Person(layer, self.joints_3d[::-1], self.joints_2d[::-1])
+        return RenderedPerson(layer, self.joints_3d[::-1], self.joints_2d[::-1])
 
 
 @cache
@@ -142,7 +142,9 @@ def choose_clothes(rng: Generator, body: Body) -> Appearance:
     return appearance
 
 
-def render_person(rng: Generator, body: Body, motion: Float[np.ndarray, "2 18 3"]) -> Person:
+def render_person(
+    rng: Generator, body: Body, motion: Float[np.ndarray, "2 18 3"]
+) -> RenderedPerson:
     """Render a body in two poses, with random clothes, light and camera.
 
     Args:
@@ -180,14 +182,14 @@ def render_person(rng: Generator, body: Body, motion: Float[np.ndarray, "2 18 3"
         flows.append(compositing.extend_flow(samples[..., 4:], samples[..., 3] > 0))
 
     joints = compute_joints(body, motion)
-    return Person(
+    return RenderedPerson(
         Layer(np.array(images), np.array(flows)),
         np.array([camera.transform(pose) for pose in joints]),
         np.array([camera.project(pose) for pose in joints]) / SUPERSAMPLING,
     )
 
 
-def make_background(rng: Generator, person: Person) -> Layer:
+def make_background(rng: Generator, person: RenderedPerson) -> Layer:
     """Make a background layer with a random texture and a random smooth motion.
 
     A few backgrounds are plain. These do not move, because the images could not show their motion.
@@ -212,7 +214,7 @@ def make_background(rng: Generator, person: Person) -> Layer:
     return compositing.move_texture(texture, np.ones(GRID.shape[:2], np.float32), flow)
 
 
-def make_object(rng: Generator, person: Person, background: Layer) -> Layer:
+def make_object(rng: Generator, person: RenderedPerson, background: Layer) -> Layer:
     """Make a layer with a random object that moves with the person, with the room, or by itself.
 
     Args:
@@ -237,7 +239,7 @@ def make_object(rng: Generator, person: Person, background: Layer) -> Layer:
     )
 
 
-def freeze(person: Person, flow: Float[np.ndarray, "H W 2"]) -> Person:
+def freeze(person: RenderedPerson, flow: Float[np.ndarray, "H W 2"]) -> RenderedPerson:
     """Make a rendered person stand still in the scene, so that they move only with the background.
 
     Args:
@@ -250,10 +252,12 @@ def freeze(person: Person, flow: Float[np.ndarray, "H W 2"]) -> Person:
     rgba, ends = person.layer.rgba[1], person.joints_2d[1]
     x, y = ends.clip(0, np.subtract(SIZE_PX, 1)).astype(int).T
     layer = Layer(np.array([warp(rgba, flow), rgba]), np.array([flow, -flow]))
-    return Person(layer, person.joints_3d[[1, 1]], np.array([ends - flow[y, x], ends]))
+    return RenderedPerson(layer, person.joints_3d[[1, 1]], np.array([ends - flow[y, x], ends]))
 
 
-def make_pair(rng: Generator, person: Person, bystander: Person) -> dict[str, np.ndarray]:
+def make_pair(
+    rng: Generator, person: RenderedPerson, bystander: RenderedPerson
+) -> dict[str, np.ndarray]:
     """Composite a rendered person with a random background and objects into a training pair.
 
     Args:

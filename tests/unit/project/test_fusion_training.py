@@ -26,7 +26,7 @@ def files(tmp_path_factory):
     rgba = np.concatenate([opacity * scene.frames / 255, opacity], -1, dtype=np.float32)
     flow = np.full_like(compositing.GRID, scene.motion)
     layer = compositing.Layer(rgba, np.array([flow, -flow]))
-    person = render_pairs.Person(layer, scene.pose.joints_3d, scene.pose.joints_2d)
+    person = render_pairs.RenderedPerson(layer, scene.pose.joints_3d, scene.pose.joints_2d)
     folder, rng = tmp_path_factory.mktemp("pairs"), np.random.default_rng(0)
     for n, moving in enumerate(4 * [person, person.reverse()]):
         np.savez(folder / f"{n}.npz", **render_pairs.make_pair(rng, moving, person))

@@ -359,9 +359,7 @@ class Dataset:
                 owner = owners.setdefault((item.video, estimator.models["pose"].call), item)
                 people = {owner.settings.person, item.settings.person}
                 problem = f"the model would give the same pose to {owner.name} and {item.name}"
-                remedy = (
-                    "set `boxes: true` for it, or let it yield everybody's poses and keypoints"
-                )
+                remedy = "set `boxes: true` for it, or let it yield everybody's poses and keypoints"
                 is_one = len(people) == 1 or people == {"largest", 1}
                 check(is_one, f"estimators.{name}.pose", problem, remedy)
 

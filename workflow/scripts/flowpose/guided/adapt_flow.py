@@ -90,7 +90,7 @@ class GuidedFlow:
     ) -> None:
         self._video, self._header, self._settings, self._fps = video, header, settings, fps
         self._initial, self._is_cut = initial, header.is_cut
-        self._people: list[_Person] = []
+        self._people: list[_CroppedPerson] = []
         self._present: list[list[int]] = [[] for _ in header.index]
         self.has_pose: Bool[np.ndarray, "pairs"] = np.zeros(len(header.index) - 1, bool)
         for own, pose in poses:
@@ -99,7 +99,7 @@ class GuidedFlow:
             if len(span) > 1 and (pose := _resample_pose(pose, own, part)).estimated.any():
                 for t in compress(span, pose.estimated):
                     self._present[t].append(len(self._people))
-                self._people.append(_Person(pose, part, span, settings.crop_area_px))
+                self._people.append(_CroppedPerson(pose, part, span, settings.crop_area_px))
                 self.has_pose[span[:-1]] |= pose.estimated[:-1] & pose.estimated[1:]
         self._fuses_frames = is_dis and bool(self._people)
         if initial is None:
@@ -198,7 +198,7 @@ class GuidedFlow:
         return guide.start(frames if self._fuses_frames else flow, transforms, people, fb_error)
 
 
-class _Person:
+class _CroppedPerson:
     """The zoomed crops and the limb geometry of one person, for improving the flow on them.
 
     Args:
