@@ -265,7 +265,7 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
     check(len(set(joints)) == len(joints), where, problem, "name each joint only once")
     skeleton = Skeleton.with_midpoints(joints)
     problem = f"expected some of the joints {', '.join(METRO_14.joints)}, found {', '.join(names)}"
-    remedy = f"name each joint, or give one of the skeletons {', '.join(SKELETONS)}"
+    remedy = f"name each joint, or give a skeleton: {', '.join(SKELETONS)}"
     check(any(find_sources(skeleton, METRO_14)), where, problem, remedy)
     return skeleton
 

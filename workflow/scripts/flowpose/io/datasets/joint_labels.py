@@ -181,7 +181,7 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
 
 
 def read_no_labels() -> Labels:
-    """Return empty labels for a video without ground truth, so that it is not scored.
+    """Read no file: the video has no ground truth, and gets no errors that need one.
 
     Returns:
         Empty labels with zero frames.
