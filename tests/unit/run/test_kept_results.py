@@ -378,7 +378,7 @@ def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(proj
 
 
 @pytest.mark.slow
-def test_a_run_on_one_clip_withdraws_only_the_lists_that_have_it(project, caplog):
+def test_a_run_on_one_clip_deletes_only_the_lists_that_have_it(project, caplog):
     project.run(BASE)
     extract_video("clips/golf/a.mkv", "out/other", {"page": False})
     extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False})
@@ -386,7 +386,7 @@ def test_a_run_on_one_clip_withdraws_only_the_lists_that_have_it(project, caplog
     extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False, "bound": 2})
     assert not [path for path in Path("out").iterdir() if path.is_file()]
     project.run(BASE)
-    assert ": other\n" in caplog.text
+    assert ": other (" in caplog.text
 
 
 @pytest.mark.slow
