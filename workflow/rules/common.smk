@@ -220,13 +220,6 @@ def pretrained(flow):
     return {"weights": given(locate_weights(network))} if network.is_network else {}
 
 
-def true_flow_if_exact(w):
-    """Return the settings file that says whether ground-truth flow exists, for exact inference."""
-    # Only the flows of an exact inference are saved differently if there is ground truth.
-    is_exact = CONFIG.flows[w.flow].inference == "exact"
-    return settings(f"sequences/{w.sequence}/has_true_flow") if is_exact else []
-
-
 def lifter(refinement):
     """Return the user's own weights for the 2D-to-3D lifting network, if a refinement has any."""
     network = study.refinements[refinement].network

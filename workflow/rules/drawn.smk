@@ -15,6 +15,7 @@ rule draw_pose_flow:
     """Overwrite the initial flow on the limbs with the 2D motion of the refined pose."""
     input:
         code=code("draw_pose_flow"),
+        step=settings("flow_step"),
         pose=GUIDED_POSE.after(1),
         flow=INITIAL_FLOW,
     output:

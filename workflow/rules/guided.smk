@@ -56,6 +56,7 @@ rule adapt_flow:
     input:
         unpack(lambda w: pretrained(w.crop_flow)),
         code=code("adapt_flow"),
+        step=settings("flow_step"),
         network=settings("flows/{crop_flow}"),
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
         video=video,

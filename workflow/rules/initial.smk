@@ -61,6 +61,7 @@ rule estimate_flow:
     input:
         unpack(lambda w: pretrained(w.flow)),
         code=code("estimate_flow"),
+        step=settings("flow_step"),
         network=settings("flows/{flow}"),
         frames=FRAMES,
     output:
@@ -86,6 +87,7 @@ rule import_flow:
     """Import the initial dense flow from a folder of precomputed flow files."""
     input:
         code=code("import_flow"),
+        step=settings("flow_step"),
         network=settings("flows/{flow}"),
         settings=settings("sequences/{sequence}/flows/{flow}"),
         folder=lambda w: given(dataset[w.sequence].locate_flows(w.flow, CONFIG.flows[w.flow])),

@@ -2,7 +2,7 @@
 # new weights, and optimises the pose against that flow:
 #
 #     pose_0, flow_0 -> weights_1 -> flow_1 -> pose_1 -> weights_2 -> flow_2
-from flowpose.paper.cycles import count_refinements
+from flowpose.paper.cycles import continues_flow, count_refinements, finetuning_reads_flow
 from flowpose.settings import PaperSettings
 from flowpose.settings.parts import PAPER_METHOD
 
@@ -25,6 +25,14 @@ ALGORITHMS["paper"] = Algorithm(
 )
 
 
+def training_reads_flow(w):
+    return finetuning_reads_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
+
+
+def is_continued(w):
+    return continues_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
+
+
 # Each training is saved in results/checkpoints, under a hash of its inputs. If that checkpoint
 # exists already, the job only copies the weights, or resumes after the last finished epoch.
 rule finetune:
@@ -36,7 +44,7 @@ rule finetune:
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
         pose=INITIAL_POSE,
-        flow=INITIAL_FLOW,
+        flow=branch(training_reads_flow, then=INITIAL_FLOW),
     output:
         weights=f"{PAPER_1}/weights_1.pt",
         loss=f"{PAPER_1}/weights_1.h5",
@@ -62,15 +70,14 @@ rule estimate_finetuned_flow:
     """Estimate the dense optical flow with the finetuned weights."""
     input:
         code=code("estimate_finetuned_flow"),
+        step=settings("flow_step"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
         weights=f"{PAPER_1}/weights_1.pt",
-        flow=INITIAL_FLOW,
-        # Without ground-truth flow, an exact flow is rounded far from the person to save space.
-        true_flow=true_flow_if_exact,
-        estimate=INITIAL_POSE,
-        keypoints=KEYPOINTS,
+        flow=branch(is_continued, then=INITIAL_FLOW),
+        estimate=branch(is_continued, then=INITIAL_POSE),
+        keypoints=branch(is_continued, then=KEYPOINTS),
     output:
         f"{PAPER_1}/flow_1.h5",
     log:
@@ -121,7 +128,7 @@ use rule finetune as finetune_again with:
         frames=FRAMES,
         weights=PAPER_WEIGHTS.previous,
         pose=PAPER_POSE.previous,
-        flow=PAPER_FLOW.previous,
+        flow=branch(training_reads_flow, then=PAPER_FLOW.previous),
     output:
         weights=f"{PAPER}/weights_{{cycle}}.pt",
         loss=f"{PAPER}/weights_{{cycle}}.h5",
@@ -137,14 +144,14 @@ use rule finetune as finetune_again with:
 use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
     input:
         code=code("estimate_finetuned_flow"),
+        step=settings("flow_step"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
         weights=PAPER_WEIGHTS.current,
-        flow=PAPER_FLOW.previous,
-        true_flow=true_flow_if_exact,
-        estimate=INITIAL_POSE,
-        keypoints=KEYPOINTS,
+        flow=branch(is_continued, then=PAPER_FLOW.previous),
+        estimate=branch(is_continued, then=INITIAL_POSE),
+        keypoints=branch(is_continued, then=KEYPOINTS),
     output:
         f"{PAPER}/flow_{{cycle}}.h5",
     log:

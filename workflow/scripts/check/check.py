@@ -11,8 +11,9 @@ from jobs import job
 from planning.cost import describe_disk
 
 with job(snakemake):
-    scratch = snakemake.resources.tmpdir if snakemake.params.needs_scratch else None
-    disk = describe_disk(snakemake.params.sequences, snakemake.config["folder"], scratch)
+    params = snakemake.params
+    folder = snakemake.config["folder"]
+    disk = describe_disk(params.sequences, folder, has_scratch=params.needs_scratch)
     print(f"\n{disk}\n", flush=True)
     for table in map(Path, snakemake.input.tables):
         show_check(table, table.with_suffix(".md"))

@@ -8,10 +8,15 @@ config calls this method `drawn`.
 from flowpose.evaluation.baselines.draw_pose_flow import draw_pose_flow
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.pose_file import read_pose
-from jobs import job, timed
+from jobs import job, read_settings, timed
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, timed():
     drawn = draw_pose_flow(flows, read_pose(snakemake.input.pose))
     write_flows(
-        snakemake.output[0], drawn, provenance, precision=flows.precision, device=flows.device
+        snakemake.output[0],
+        drawn,
+        provenance,
+        step_px=read_settings(snakemake.input.step)["step_px"],
+        precision=flows.precision,
+        device=flows.device,
     )

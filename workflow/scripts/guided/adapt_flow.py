@@ -35,6 +35,7 @@ with job(snakemake) as provenance, open_flows(inputs.flow) as flows:
             snakemake.output[0],
             progress(snakemake, "pair", len(flows))(adapted),
             provenance,
+            step_px=read_settings(inputs.step)["step_px"],
             # If the crops use no network, only the initial flow's network has run.
             precision=estimator.precision or flows.precision,
             device=estimator.device,

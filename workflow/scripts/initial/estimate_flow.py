@@ -33,7 +33,7 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
         snakemake.output[0],
         progress(snakemake, "pair", len(frames) - 1)(flows),
         provenance,
-        lossless=flow.inference == "exact",
+        step_px=read_settings(inputs.step)["step_px"],
         precision=estimator.precision,
         device=estimator.device,
     )

@@ -1,9 +1,10 @@
 """Snakemake script: estimate a video's optical flow with a network that was finetuned on it.
 
-This is a step of the method of Arko et al. (2022). The script reads the frames, the finetuned
-weights, and the flow from before the finetuning. It also reads the initial 3D pose and 2D
-keypoints, to know where the person is. It writes the new flow.
+The script reads the frames and the finetuned weights, and writes the new flow. In the fast mode,
+RAFT also needs the earlier flow, and the initial estimate to know where the person is.
 """
+
+from contextlib import nullcontext
 
 from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows, write_flows
@@ -19,28 +20,20 @@ keep_freed_memory()
 with (
     job(snakemake) as provenance,
     open_frames(inputs.frames) as frames,
-    open_flows(inputs.flow) as earlier_flows,
+    open_flows(inputs.flow) if inputs.flow else nullcontext() as earlier_flows,
 ):
     flow = FlowSettings(**read_settings(inputs.network))
     finetuning = FinetuningSettings(**read_settings(inputs.finetuning))
-    has_true_flow = bool(inputs.true_flow and read_settings(inputs.true_flow)["has_true_flow"])
-    initial = read_initial_estimate(inputs.estimate, inputs.keypoints)
+    initial = read_initial_estimate(inputs.estimate, inputs.keypoints) if inputs.flow else None
     cache = get_cache(snakemake, frames)
     with open_network(flow, inputs.weights, device, threads, cache) as network, timed():
         flows = estimate_finetuned_flow(
-            frames,
-            earlier_flows,
-            initial,
-            network,
-            flow,
-            finetuning,
-            keep_digits=has_true_flow,
-            threads=threads,
+            frames, earlier_flows, initial, network, flow, finetuning, threads=threads
         )
         write_flows(
             snakemake.output[0],
             progress(snakemake, "pair", len(frames) - 1)(flows),
             provenance,
-            lossless=flow.inference == "exact",
+            step_px=read_settings(inputs.step)["step_px"],
             **network.hardware,
         )

@@ -5,6 +5,7 @@ training loss. It also saves checkpoints, in the subfolder `checkpoints` of the 
 them, an interrupted training resumes, and an identical training is not repeated.
 """
 
+from contextlib import nullcontext
 from pathlib import Path
 
 from flowpose.flow.networks.network import open_network
@@ -26,7 +27,7 @@ from jobs import (
     read_settings,
     timed,
 )
-from planning.cost import Extent, check_scratch, check_time_without_gpu, guess_exact_finetuning
+from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
 
 inputs, output = snakemake.input, snakemake.output
 device, threads = get_device(snakemake), snakemake.threads
@@ -36,7 +37,7 @@ keep_freed_memory()
 with (
     job(snakemake) as provenance,
     open_frames(inputs.frames) as frames,
-    open_flows(inputs.flow) as flows,
+    open_flows(inputs.flow) if inputs.flow else nullcontext() as flows,
 ):
     settings = FinetuningSettings(**read_settings(inputs.finetuning))
     flow = configure_for_training(FlowSettings(**read_settings(inputs.network)), settings)
@@ -51,14 +52,13 @@ with (
             file,
             progress=progress(snakemake, "step"),
             loss_csv=snakemake.log.loss,
-            scratch=snakemake.resources.tmpdir,
+            # The system's temporary folder may be small, or in memory.
+            scratch=Path(output.weights).parent,
             memory_mb=snakemake.resources.mem_mb,
         ) as options:
-            extent = Extent(len(flows), frames[0][..., 0].size)
-            if settings.batch_norm == "train" and not options.is_finished:
-                check_scratch(extent, options.scratch, options.memory_mb)
             lacks_gpu = snakemake.config["device"] == "auto" and device == "cpu"
             if settings.mode == "exact" and lacks_gpu and not options.is_finished:
+                extent = Extent(len(frames) - 1, frames[0][..., 0].size)
                 check_time_without_gpu(guess_exact_finetuning(settings, extent))
             with timed():
                 loss = finetune(frames, pose, network, settings, options, flows, header)

@@ -1,30 +1,29 @@
 """Estimates of the disk space and the time that a run of the Snakemake workflow needs.
 
-The Snakemake rule `check` prints the disk estimate. Two further functions raise an error before a
-flow network is finetuned: one if the temporary folder is too small, and one if no GPU was found and
-the training would take hours.
+The rule `check` prints the disk estimate. The times give the jobs' limits on a cluster, and stop a
+training that would take hours because no GPU was found.
 """
 
 import math
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Any
 
-from flowpose._utils.memory import MAX_CACHE_BYTES, PROCESS_MB
+from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.errors import FlowposeError, check
 from flowpose.io.storage.atomic import format_size, measure_free
 from flowpose.paper.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, VideoSettings
 from planning.dataset import Dataset
 
-# Typical bytes per pixel. The demo's frames take 1.7 to 2.1, and its flows 1.1 to 1.5.
+# Typical bytes per pixel of a stored frame. The demo's frames take 1.7 to 2.1.
 _FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
-_FLOW_BYTES, _EXACT_FLOW_BYTES = 1.3, 6.3
-# A finetuning that trains BatchNorm keeps its own flows in the temporary folder, as float32.
+# The bytes per pixel of a stored flow, by its step in px. These are the means of RAFT's flows in a
+# recording of Human3.6M, whose background is still (`make bench-scale`).
+_FLOW_BYTES = {0: 6.2, 1 / 128: 0.6, 1 / 64: 0.43, 1 / 32: 0.3, 1 / 16: 0.2, 1 / 8: 0.12}
+# A finetuning that trains BatchNorm keeps its own flows in a temporary file, as float32.
 _SCRATCH_BYTES = 8
-_MOUNTS = Path("/proc/mounts")
 # The CPU time of one optimiser step on a whole network, in seconds per million pixels.
 _WHOLE_STEP_S = 120
 # With `device: auto`, exact finetunings may take this long without a GPU.
@@ -48,14 +47,6 @@ class Extent:
     frame_px: int
     is_jpeg: bool = False
 
-    @property
-    def scratch_bytes(self) -> int:
-        """The disk space in bytes for a temporary float32 copy of all the video's flow fields.
-
-        Finetuning the flow network needs such a copy if it trains the BatchNorm layers.
-        """
-        return self.n_pairs * self.frame_px * _SCRATCH_BYTES
-
 
 def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
     """Estimate the disk space of all optical flow files of one video, per pixel and frame pair.
@@ -71,30 +62,22 @@ def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
     Returns:
         The number of bytes for each pixel of each pair of frames.
     """
-    study, sizes = dataset.study, {}
+    study, paths = dataset.study, set()
     for method in (method for method in study.methods if method.has("flow")):
-        is_exact = dataset.flows[method.parts["flow"]].inference == "exact"
         for cycle in range(method.parts.get("cycles", 0) + 1):
             shorter = replace(method, parts={**method.parts, "cycles": cycle})
-            # Without ground-truth flow, later cycles save their flow rounded far from the person.
-            is_large = is_exact and (cycle == 0 or dataset[sequence].true_flow)
-            size = _EXACT_FLOW_BYTES if is_large else _FLOW_BYTES
-            sizes.setdefault(study.locate(shorter, "flow", sequence), size)
-    return sum(sizes.values())
+            paths.add(study.locate(shorter, "flow", sequence))
+    return len(paths) * _FLOW_BYTES[dataset.config.step_px]
 
 
 def needs_scratch(dataset: Dataset) -> bool:
-    """Tell whether the workflow needs temporary disk space for finetuning a flow network.
-
-    That is the case if any configured finetuning has `batch_norm: train`, because it then stores
-    its flow fields in a temporary folder.
-    """
+    """Tell whether any finetuning trains BatchNorm, and so keeps its flows in a temporary file."""
     names = dataset.study.list_names("finetuning")
     return any(dataset.config.finetunings[name].batch_norm == "train" for name in names)
 
 
 def describe_disk(
-    sequences: Mapping[str, Mapping[str, Any]], folder: str, scratch: str | None = None
+    sequences: Mapping[str, Mapping[str, Any]], folder: str, *, has_scratch: bool = False
 ) -> str:
     """Report how much disk space a workflow run needs for frames and flows, and how much is free.
 
@@ -103,67 +86,38 @@ def describe_disk(
             path, and "settings" holds the video's settings. "flow_bytes" is the size of its flow
             files, in bytes per pixel and frame pair.
         folder: The folder in which the results will be saved.
-        scratch: The temporary folder that finetuning the flow network will use, or None if none is
-            needed.
+        has_scratch: Whether the finetunings keep their flows in temporary files.
 
     Returns:
         A few lines of text for the user.
     """
-    n_pairs, n_bytes, unknown = 0, 0.0, []
-    scratch_bytes = 0
+    n_pairs, frame_bytes, flow_bytes, longest_px, unknown = 0, 0.0, 0.0, 0, []
     for name, sequence in sequences.items():
         if extent := measure_frames(sequence["video"], VideoSettings(**sequence["settings"])):
-            frame_bytes = _JPEG_BYTES if extent.is_jpeg else _FRAME_BYTES
+            n_px = extent.n_pairs * extent.frame_px
             n_pairs += extent.n_pairs
-            n_bytes += extent.n_pairs * extent.frame_px * (frame_bytes + sequence["flow_bytes"])
-            scratch_bytes = max(scratch_bytes, extent.scratch_bytes)
+            frame_bytes += n_px * (_JPEG_BYTES if extent.is_jpeg else _FRAME_BYTES)
+            flow_bytes += n_px * sequence["flow_bytes"]
+            longest_px = max(longest_px, n_px)
         else:
             unknown.append(name)
-    lines = [
-        f"{n_pairs:,} pairs of frames and their flows take about {format_size(n_bytes)}.",
-        f"This excludes finetuned weights, and a cache of up to {format_size(MAX_CACHE_BYTES)}.",
-        f"The disk has {format_size(measure_free(folder))} free.",
-    ]
-    if scratch:
-        lines += [
-            f"Each finetuning needs up to {format_size(scratch_bytes)} in the temporary folder.",
-            f"That folder is {scratch}, and has {format_size(measure_free(scratch))} free.",
-        ]
-        if _is_in_memory(scratch):
-            lines.append("That folder is in memory (tmpfs), so set TMPDIR to a folder on a disk.")
+    total = format_size(frame_bytes + flow_bytes)
+    lines = [f"{n_pairs:,} pairs of frames and their flows take about {total}."]
+    if flow_bytes:
+        lines.append(
+            f"The flows are {format_size(flow_bytes)} of that, if the background is still. With a "
+            "moving background or a tight crop, they take several times more."
+        )
+    lines.append(
+        f"This excludes finetuned weights, and a cache of up to {format_size(MAX_CACHE_BYTES)}."
+    )
+    if has_scratch:
+        scratch = format_size(longest_px * _SCRATCH_BYTES)
+        lines.append(f"While it runs, each finetuning has a temporary file of up to {scratch}.")
+    lines.append(f"The disk of {folder} has {format_size(measure_free(folder))} free.")
     if unknown:
         lines.append(f"Not counted, as their videos cannot be read: {', '.join(unknown)}.")
     return "\n".join(lines)
-
-
-def check_scratch(extent: Extent, folder: str, memory_mb: float) -> None:
-    """Check that a temporary folder has room for the flow fields saved while finetuning a model.
-
-    Args:
-        extent: The number and the size of the video's processed frames.
-        folder: The job's temporary folder.
-        memory_mb: The job's memory limit, in MB. If the folder is a RAM disk (tmpfs), the flows
-            must also fit into this memory.
-
-    Raises:
-        InputError: The flows do not fit.
-    """
-    need = f"the finetuning needs {format_size(extent.scratch_bytes)} in this temporary folder"
-    remedy = "set TMPDIR, or the resource tmpdir, to a folder on a large disk"
-    free = measure_free(folder)
-    problem = f"{need}, but only {format_size(free)} are free"
-    check(extent.scratch_bytes <= free, folder, problem, remedy)
-    if _is_in_memory(folder):
-        problem = f"{need}, which is in memory, and the job has reserved only {memory_mb:,.0f} MB"
-        check(PROCESS_MB + extent.scratch_bytes / 1e6 <= memory_mb, folder, problem, remedy)
-
-
-def _is_in_memory(folder: str) -> bool:
-    """Tell whether a folder is on a RAM disk (tmpfs). This is always false outside Linux."""
-    lines = _MOUNTS.read_text(errors="replace").splitlines() if _MOUNTS.exists() else []
-    kinds = {Path(mount): kind for _, mount, kind, *_ in map(str.split, lines)}
-    path = Path(folder).resolve()
-    return next((kinds[item] == "tmpfs" for item in (path, *path.parents) if item in kinds), False)
 
 
 def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:

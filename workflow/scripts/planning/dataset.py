@@ -195,6 +195,7 @@ class Dataset:
         }
         protocol = self._describe_protocol() if self.config.human36m else ""
         joints = ABOUT_JOINTS if self.config.threedpw else ""
+        step = self.config.describe_coarse_step() if self.flows else ""
         return {
             "dataset": self.config.dataset,
             "methods": rows,
@@ -202,7 +203,7 @@ class Dataset:
             "missing": self.missing,
             "left_out": self.left_out,
             "recordings": {name: pair for name, pair in labels.items() if any(pair)},
-            "note": " ".join(filter(None, [self.config.note, protocol, joints])),
+            "note": " ".join(filter(None, [self.config.note, protocol, step, joints])),
             "metrics": self.config.metrics,
         }
 

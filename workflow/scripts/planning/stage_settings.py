@@ -139,6 +139,8 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
                 code=digest_library_code(flow, uses_conda),
                 user_code={flow.model: flow.files} if flow.file else {},
             )
+        case ["flow_step"]:
+            return Content({"step_px": config.step_px})
         case ["finetunings", name]:
             return Content(config.finetunings[name].model_dump(mode="json"))
         case ["refinements", name] if name in study.refinements:

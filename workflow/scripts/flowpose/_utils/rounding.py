@@ -10,8 +10,8 @@ from jaxtyping import Float
 
 # Joints are multiples of these steps, by their unit: about 0.015 mm, 0.008 px and 0.001.
 _JOINT_STEPS = {"m": 2**-16, "px": 2**-7, "": 2**-10}
-# Flow is stored as int16 multiples of this. The unit is doubled for a field that would overflow.
-_FLOW_UNIT_PX = 1 / 128
+# By default, flow is stored as int16 multiples of this step.
+FLOW_STEP_PX = 1 / 128
 
 
 def round_joints(values: Float[np.ndarray, "*shape"], unit: str) -> Float[np.ndarray, "*shape"]:
@@ -31,17 +31,18 @@ def round_joints(values: Float[np.ndarray, "*shape"], unit: str) -> Float[np.nda
     return (np.round(values / step) * step).astype(np.float32)
 
 
-def choose_flow_unit(flow: Float[np.ndarray, "H W 2"]) -> float:
+def choose_flow_unit(flow: Float[np.ndarray, "H W 2"], step_px: float = FLOW_STEP_PX) -> float:
     """Choose the quantisation step with which an optical flow field is stored as int16.
 
     Args:
         flow: The flow field in px, shape (H, W, 2).
+        step_px: The wanted step.
 
     Returns:
-        The step in px. It is 1/128, and is doubled as often as needed if the flow exceeds about 256
-        px.
+        `step_px`, doubled as often as needed for the largest motion to fit into int16. With 1/128
+        px, that happens above 255 px.
     """
-    unit, largest = _FLOW_UNIT_PX, float(np.abs(flow).max())
+    unit, largest = step_px, float(np.abs(flow).max())
     while np.isfinite(largest) and largest > unit * np.iinfo(np.int16).max:
         unit *= 2
     return unit

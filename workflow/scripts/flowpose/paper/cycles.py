@@ -5,6 +5,8 @@ Snakemake workflow and the Python API both use this schedule. Snakemake imports 
 plans its jobs, so it must not import NumPy or PyTorch.
 """
 
+from flowpose.settings import FinetuningSettings, FlowSettings
+
 
 def count_refinements(cycles: int) -> int:
     """Count how often the pose is refined when flow finetuning and pose refinement alternate.
@@ -23,3 +25,21 @@ def count_refinements(cycles: int) -> int:
         [1, 1, 2]
     """
     return max(1, cycles - 1)
+
+
+def finetuning_reads_flow(flow: FlowSettings, finetuning: FinetuningSettings) -> bool:
+    """Tell whether a finetuning job reads the flow of the previous cycle.
+
+    With frozen BatchNorm, that flow is the background of the training targets. A finetuning that
+    trains BatchNorm estimates its own flows instead. But the flow of a user's network is always
+    read: it enters the name of the checkpoint, as it reveals edits of untracked files.
+    """
+    return finetuning.batch_norm == "frozen" or bool(flow.file)
+
+
+def continues_flow(flow: FlowSettings, finetuning: FinetuningSettings) -> bool:
+    """Tell whether the finetuned network continues the previous flow, or starts from scratch.
+
+    Only RAFT can continue a flow, and only if it is both trained and run in the fast mode.
+    """
+    return flow.kind.is_optimised and flow.inference == finetuning.mode == "fast"

@@ -11,7 +11,8 @@ from flowpose.arrays import Flows, Frames
 from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.estimator import Encoded
 from flowpose.flow.networks.network import Network
-from flowpose.paper.near_person import mask_near_person, round_far_from_person
+from flowpose.paper.cycles import continues_flow
+from flowpose.paper.near_person import mask_near_person
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.flow import FlowResult
 from flowpose.types.initial_estimate import InitialEstimate
@@ -19,13 +20,12 @@ from flowpose.types.initial_estimate import InitialEstimate
 
 def estimate_finetuned_flow(
     frames: Frames,
-    earlier_flows: Flows,
-    initial: InitialEstimate,
+    earlier_flows: Flows | None,
+    initial: InitialEstimate | None,
     network: Network,
     flow: FlowSettings,
     finetuning: FinetuningSettings,
     *,
-    keep_digits: bool = False,
     threads: int = 1,
 ) -> Iterator[FlowResult]:
     """Estimate the optical flow between consecutive frames with a finetuned network.
@@ -37,14 +37,11 @@ def estimate_finetuned_flow(
     Args:
         frames: The T RGB frames of the sequence, each of shape (H, W, 3).
         earlier_flows: The T-1 flow fields from before the finetuning, each (H, W, 2), in pixels.
-        initial: The initial pose and 2D keypoints, which locate the person in each frame.
+            Only the shortcut needs them.
+        initial: The initial pose and 2D keypoints, which locate the person for the shortcut.
         network: The network with the finetuned weights.
-        flow: The settings of the flow estimator. Only the field `inference` ("fast" or "exact") is
-            used.
+        flow: The settings of the flow estimator.
         finetuning: The settings with which the network was finetuned.
-        keep_digits: Whether to keep the full precision of the flow, as is needed for a comparison
-            with dense ground truth. If false, the flow far from the person is rounded to 1/32
-            pixel, to save disk space. This option applies only if `flow.inference` is "exact".
         threads: The number of CPU threads to use if `flow.inference` is "fast".
 
     Returns:
@@ -52,14 +49,14 @@ def estimate_finetuned_flow(
         results have no forward-backward error maps.
     """
     if flow.inference == "exact":
-        flows = network.estimate_exactly(frames)
-        return map(FlowResult, flows if keep_digits else round_far_from_person(flows, initial))
+        return map(FlowResult, network.estimate_exactly(frames))
     if finetuning.mode == "exact" or finetuning.batch_norm == "train":
         # The training has changed the encoders, so no encoded frame and no int8 network fits them.
         network = replace(network, cache=None)
     estimator = network.make_estimator(threads)
-    if finetuning.mode == "exact":
+    if not continues_flow(flow, finetuning):
         return estimate_flow(frames, estimator, backward=False)
+    assert earlier_flows is not None and initial is not None
     masks = mask_near_person(initial)
 
     def continue_pair(t: int, frame: Encoded, next_frame: Encoded) -> FlowResult:

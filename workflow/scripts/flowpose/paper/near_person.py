@@ -1,24 +1,16 @@
-"""Compute a mask of the image region around the person, where the flow must be precise.
+"""Compute a mask of the image region around the person.
 
-The mask saves time or disk space when the flow network RAFT estimates the flow again after its
-finetuning. With the finetuning setting `mode: fast`, RAFT updates the earlier flow only inside the
-mask. With `mode: exact`, RAFT estimates the whole flow, and the values outside the mask are rounded
-so that the file compresses better.
+After a finetuning in the fast mode, RAFT updates the earlier flow only inside this mask.
 """
-
-from collections.abc import Iterable, Iterator
 
 import cv2
 import numpy as np
 
 from flowpose._utils.streams import LazyStream, Stream
-from flowpose.arrays import Flow, Mask
+from flowpose.arrays import Mask
 from flowpose.geometry.vectors import is_finite, person_height
 from flowpose.types.initial_estimate import InitialEstimate
 
-# The rounding step is a power of two, so the low bits of each number become zeros, which HDF5
-# compresses well.
-_STEP_PX = 1 / 32
 # The margin around the joints, as a fraction of the person's height. That is about 17 cm, which
 # covers the hands, the feet and the errors of the estimate.
 _MARGIN_HEIGHTS = 0.1
@@ -54,23 +46,3 @@ def mask_near_person(initial: InitialEstimate) -> Stream[Mask]:
         return mask > 0
 
     return LazyStream(draw, range(len(joints)))
-
-
-def round_far_from_person(flows: Iterable[Flow], initial: InitialEstimate) -> Iterator[Flow]:
-    """Round flow fields to multiples of 1/32 pixel, except on and near the person.
-
-    The rounded fields compress to a seventh of the disk space. The flow near the person keeps its
-    full precision, because the pose refinement and the metrics at the joints and limbs read it.
-
-    Args:
-        flows: The T-1 flow fields, each (H, W, 2), in pixels.
-        initial: The initial pose and 2D keypoints, which locate the person in each frame.
-
-    Yields:
-        A rounded copy of each flow field.
-    """
-    masks = mask_near_person(initial)
-    for t, flow in enumerate(flows):
-        is_near = masks[t]
-        # Adding 0 turns -0 into 0, which compresses better.
-        yield np.where(is_near[..., None], flow, np.rint(flow / _STEP_PX) * _STEP_PX + 0)

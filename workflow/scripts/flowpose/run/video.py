@@ -17,6 +17,7 @@ from pathlib import Path
 
 from flowpose._utils.messages import collect_warnings, sum_up_warnings
 from flowpose._utils.resources import return_freed_memory
+from flowpose._utils.rounding import FLOW_STEP_PX
 from flowpose._utils.streams import LazyStream
 from flowpose.api.clip import load_mediapipe, make_progress_bar
 from flowpose.api.flows import OpticalFlow
@@ -390,7 +391,7 @@ class Extraction:
         source, pairs = lazy.source, lazy.pairs
 
         def write(path: Path) -> None:
-            options = {"lossless": self._plan.flow.inference == "exact", **self._hardware}
+            options = {"step_px": self._flow_step_px, **self._hardware}
             # A preview skips pairs of frames, so the header of all frames would not fit it.
             header = source.header if name == "flow.h5" else None
             flows = self._compute_in_chunks(name, lazy)
@@ -399,6 +400,11 @@ class Extraction:
         with open_flows(self._update(name, write)) as stored:
             results = LazyStream(lambda t: stored.results[t // pairs.step], range(pairs.stop))
             yield OpticalFlow(replace(source, results=results), pairs)
+
+    @property
+    def _flow_step_px(self) -> float:
+        """The step of the stored flows. It is 0 for an exact inference, which keeps float32."""
+        return 0 if self._plan.flow.inference == "exact" else FLOW_STEP_PX
 
     def _make_flow(self, name: str, people: VideoPoses) -> OpticalFlow:
         """Set up the video's optical flow as a lazy sequence, which computes each flow on access.
@@ -431,14 +437,14 @@ class Extraction:
             The forward flow of each pair of frames, in pixels of the scaled frames.
         """
         folder = self._results.open_checkpoints(name, **self._hardware)
-        lossless = self._plan.flow.inference == "exact"
         files = {start: folder / f"{start}.h5" for start in range(0, len(lazy), _CHUNK_PAIRS)}
         if missing := list(dropwhile(lambda start: files[start].exists(), files)):
             # All chunks come from one loop, so that no core is idle at the end of a chunk.
             with closing(lazy.source.read(lazy.pairs[missing[0] :])) as results:
                 for start in missing:
                     flows = (forward for (forward,) in islice(results, _CHUNK_PAIRS))
-                    write_flows(draft := folder / "draft", flows, _NO_PROVENANCE, lossless=lossless)
+                    draft = folder / "draft"
+                    write_flows(draft, flows, _NO_PROVENANCE, step_px=self._flow_step_px)
                     self._check_unchanged()
                     draft.replace(files[start])
                 # This completes the progress bar.

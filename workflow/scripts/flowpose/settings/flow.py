@@ -58,9 +58,8 @@ class FlowSettings(Model):
 
     inference: Mode = "fast"
     """How the network is run, in the [fast or the exact
-    mode](../docs/paper.md#the-fast-finetuning). `exact` runs the network as the paper's authors do,
-    and saves the flow near the person without rounding. With `fast`, RAFT stops iterating once the
-    flow has converged.
+    mode](../docs/paper.md#the-fast-finetuning). `exact` runs the network as the paper's authors do.
+    With `fast`, RAFT stops iterating once the flow has converged.
     """
 
     precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = "auto"

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 import h5py
 import numpy as np
 
-from flowpose._utils.rounding import choose_flow_unit
+from flowpose._utils.rounding import FLOW_STEP_PX, choose_flow_unit
 from flowpose._utils.streams import LazyStream, Stream, prefetch_map
 from flowpose.arrays import FbErrorMap, File, Flow
 from flowpose.errors import check
@@ -103,7 +103,7 @@ def write_flows(
     flows: Iterable[Flow | FlowResult],
     provenance: Provenance,
     *,
-    lossless: bool = False,
+    step_px: float = FLOW_STEP_PX,
     precision: str = "",
     device: str = "cpu",
     header: FramesHeader | None = None,
@@ -116,8 +116,8 @@ def write_flows(
             array, or a `FlowResult` that also has the forward-backward error.
         provenance: The record of how the file was made (rule, parameters, input hashes), which is
             stored in the file's attributes.
-        lossless: Whether to store float32. Otherwise the flow is rounded to 16-bit multiples of
-            1/128 px, or of a coarser unit for a pair with motion above 255 px.
+        step_px: The flow is rounded to 16-bit multiples of this step. The step is doubled for a
+            pair whose motion would overflow. 0 stores float32 instead.
         precision: The lowest numerical precision in which the flow network has run, such as
             "bfloat16". Empty if no network was used.
         device: The name of the device that computed the flow.
@@ -135,8 +135,8 @@ def write_flows(
             problem = f"the flow of frame pair {len(h5.get('flow', ()))} is not finite"
             remedy = "if the network was finetuned, the training has diverged; lower learning_rate"
             check(np.isfinite(flow).all(), path, problem, remedy)
-            unit = 1.0 if lossless else choose_flow_unit(flow)
-            stored = flow.astype("f4") if lossless else np.rint(flow / unit).astype("i2")
+            unit = choose_flow_unit(flow, step_px) if step_px else 1.0
+            stored = np.rint(flow / unit).astype("i2") if step_px else flow.astype("f4")
             hdf5.append(h5, "flow", stored, "pair row column xy", "flow_unit px")
             if fb_error is not None:
                 hdf5.append(h5, "fb_error", fb_error.astype("f2"), "pair row column", "px")

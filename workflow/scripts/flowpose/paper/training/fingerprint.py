@@ -23,7 +23,7 @@ def compute_fingerprint(
     frames: Frames,
     header: FramesHeader,
     pose: Pose,
-    flows: Flows,
+    flows: Flows | None,
     network: Network,
     flow_settings: FlowSettings,
     settings: FinetuningSettings,
@@ -41,7 +41,8 @@ def compute_fingerprint(
         header: The metadata of the frames. Only their scale is used, which sets the width of the
             drawn limbs.
         pose: The person's pose, from which the limbs are drawn.
-        flows: The T-1 flow fields from before the finetuning, in pixels.
+        flows: The T-1 flow fields from before the finetuning, in pixels. None if the finetuning
+            does not read them (`finetuning_reads_flow`).
         network: The flow network that is about to be finetuned. Its current weights are hashed.
         flow_settings: The network's name, number of iterations and precision.
         settings: The settings of the finetuning.
@@ -52,12 +53,9 @@ def compute_fingerprint(
     model = network.model
     # A buffer need not be in the `state_dict`.
     tensors = model.state_dict() | dict(model.named_buffers())
-    # If BatchNorm is trained, the finetuning estimates flows of its own, and ignores these.
-    # The flows of a user's network still count: they show if it has read an untracked file.
-    n_flows = len(flows) if settings.batch_norm == "frozen" or flow_settings.file else 0
     inputs = {
         "frames": [_hash_array(frames[t]) for t in range(len(frames))],
-        "flows": [_hash_array(flows[t]) for t in range(n_flows)],
+        "flows": [] if flows is None else [_hash_array(flows[t]) for t in range(len(flows))],
         "scales": header.scales,
         # `draw_target` reads nothing else of the pose.
         "pose": [pose.joints_2d, pose.paper.keypoints],
