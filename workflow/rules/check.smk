@@ -42,7 +42,7 @@ rule check_data:
     # Its warnings must reach the terminal.
     localrule: True
     conda:
-        TORCH_ENVIRONMENT
+        ENVIRONMENT
     threads: 4
     resources:
         mem_mb=2000,

@@ -72,6 +72,8 @@ INPUT_PRIORITY = 10
 CYCLE_PRIORITY = 5
 # Nothing is known about a user's model or detector, so its memory is a guess.
 USER_MODEL_MB = 3000
+# Some formats hold the labels or the estimates of all sequences, which a reader must load at once.
+READER_MB = 1000
 # The wildcard constraint for the second and all later cycles.
 LATER_CYCLES = r"[2-9]|[1-9]\d+"
 
@@ -257,12 +259,6 @@ def minutes(limit):
     return lambda w, attempt: attempt * limit
 
 
-def environment_of_readers(sources):
-    """Return the conda environment for reading some input files; some formats need PyTorch."""
-    needs_torch = any(reader.needs_torch for reader in sources.readers)
-    return TORCH_ENVIRONMENT if needs_torch else ENVIRONMENT
-
-
 def gpus_of_flow(flow):
     """Count the GPUs that a job requests to run the named flow preset: 0 or 1."""
     return gpus_if(CONFIG.flows[flow].is_network)
@@ -310,12 +306,6 @@ def memory_of_refinement(process_mb):
         return attempt * (process_mb + flow_mb // 2)
 
     return memory
-
-
-def memory_of_readers(sources):
-    """Estimate the memory in MB for a job that reads the given estimates or labels."""
-    # Some readers load PyTorch, and the labels of all sequences at once.
-    return 1500 if environment_of_readers(sources) == TORCH_ENVIRONMENT else SMALL_JOB_MB
 
 
 def threads_of_video(w=None):

@@ -16,8 +16,8 @@ rule extract_frames:
         size_px=locate_size(FRAMES),
     priority: INPUT_PRIORITY
     conda:
-        lambda w: environment_of_readers(dataset[w.sequence].followed_sources)
+        ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * memory_of_readers(dataset[w.sequence].followed_sources),
+        mem_mb=lambda w, attempt: attempt * READER_MB,
     script:
         "../scripts/frames/extract_frames.py"

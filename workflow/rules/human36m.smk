@@ -16,7 +16,7 @@ rule prepare_videopose3d_npz:
         f"{DATASET_LOGS}/prepare_videopose3d_npz.log",
     priority: INPUT_PRIORITY
     conda:
-        TORCH_ENVIRONMENT
+        ENVIRONMENT
     resources:
         mem_mb=lambda w, attempt: attempt * 2000,
     script:

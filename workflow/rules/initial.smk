@@ -49,9 +49,9 @@ rule assemble_estimates:
         f"{LOGS}/assemble_estimates.{{estimator}}.log",
     priority: INPUT_PRIORITY
     conda:
-        lambda w: environment_of_readers(estimates(w))
+        ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * memory_of_readers(estimates(w)),
+        mem_mb=lambda w, attempt: attempt * READER_MB,
     script:
         "../scripts/initial/assemble_estimates.py"
 

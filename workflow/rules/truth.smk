@@ -14,9 +14,9 @@ rule assemble_truth:
         f"{LOGS}/assemble_truth.log",
     priority: INPUT_PRIORITY
     conda:
-        lambda w: environment_of_readers(dataset[w.sequence].truth)
+        ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * memory_of_readers(dataset[w.sequence].truth),
+        mem_mb=lambda w, attempt: attempt * READER_MB,
     script:
         "../scripts/truth/assemble_truth.py"
 

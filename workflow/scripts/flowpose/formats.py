@@ -34,14 +34,12 @@ class Format:
         optional: The config keys that the user may leave out. They are parameters of the reader
             too, except `frames`, which says how the file's frames map to the video's.
         is_single: Whether files of this format never hold more than one person.
-        needs_torch: Whether the reader needs the conda environment with PyTorch.
     """
 
     reader: str
     required: tuple[str, ...] = ("file",)
     optional: tuple[str, ...] = ()
     is_single: bool = False
-    needs_torch: bool = False
 
     @property
     def module(self) -> str:
@@ -53,7 +51,7 @@ class Format:
         return resolve_name(f"flowpose.{self.reader}")
 
 
-def _tool(reader: str, *optional: str, required: str = "file", **flags: bool) -> Format:
+def _tool(reader: str, *optional: str, required: str = "file", is_single: bool = False) -> Format:
     """Build the `Format` entry for the output files of another pose estimation tool.
 
     Args:
@@ -61,11 +59,10 @@ def _tool(reader: str, *optional: str, required: str = "file", **flags: bool) ->
         *optional: The optional config keys. The key `frames`, which maps the file's frames to the
             video's, is always added.
         required: The required config keys, separated by spaces.
-        **flags: `is_single=True` if the files hold only one person, and `needs_torch=True` if the
-            reader needs PyTorch.
+        is_single: Whether the files hold only one person.
     """
     keys = tuple(required.split())
-    return Format(f"people.sources.{reader}", keys, ("frames", *optional), **flags)
+    return Format(f"people.sources.{reader}", keys, ("frames", *optional), is_single)
 
 
 _TRACKS = {
@@ -79,12 +76,12 @@ _TRACKS = {
 FORMATS: dict[str, dict[str, Format]] = {
     "pose": {
         "mediapipe": _tool("poses:read_mediapipe", required="file camera"),
-        "metro": _tool("metro_dcpose:read_metro", needs_torch=True),
+        "metro": _tool("metro_dcpose:read_metro"),
         "model": Format("people.sources.files:read_model_poses", optional=("axes",)),
         "none": Format("people.sources.poses:read_no_pose", ()),
         "npz": _tool("poses:read_npz_estimates", "axes"),
         **_TRACKS,
-        "phalp": _tool("poses:read_phalp", "axes", needs_torch=True),
+        "phalp": _tool("poses:read_phalp", "axes"),
         "trc": _tool("poses:read_trc", "axes"),
         "videopose3d": _tool("videopose3d:read_videopose3d_poses", "axes"),
     },
@@ -98,7 +95,7 @@ FORMATS: dict[str, dict[str, Format]] = {
         "npz": _tool("poses:read_npz_estimates", is_single=True),
         "openpose": _tool("keypoints:read_openpose", required="folder"),
         **_TRACKS,
-        "phalp": _tool("poses:read_phalp", needs_torch=True),
+        "phalp": _tool("poses:read_phalp"),
         "ultralytics": _tool("keypoints:read_ultralytics", required="folder"),
         "videopose3d": _tool("videopose3d:read_videopose3d_keypoints", "video", is_single=True),
     },
@@ -107,7 +104,6 @@ FORMATS: dict[str, dict[str, Format]] = {
         "human36m": Format(
             "io.datasets.h36m_labels:read_h36m_labels",
             ("file", "file_2d", "subject", "action", "camera"),
-            needs_torch=True,
         ),
         "multiview": Format("io.datasets.joint_labels:read_multiview", ("file", "camera")),
         "none": Format("io.datasets.joint_labels:read_no_labels", ()),

@@ -32,6 +32,21 @@ Arrays = dict[str, np.ndarray]
 _ZLIB_MAGIC = b"\x78"
 # The arrays that a user's npz file of estimates or labels may have.
 _JOINT_ARRAYS = ("joints", "joints_2d", "joints_3d", "confidence")
+# The NumPy types of the numbers in PyTorch's classes of storage. bfloat16 is read as its bits.
+_STORAGE_DTYPES = {
+    "DoubleStorage": "<f8",
+    "FloatStorage": "<f4",
+    "HalfStorage": "<f2",
+    "BFloat16Storage": "<u2",
+    "LongStorage": "<i8",
+    "IntStorage": "<i4",
+    "ShortStorage": "<i2",
+    "CharStorage": "i1",
+    "ByteStorage": "u1",
+    "BoolStorage": "?",
+}
+# A tensor may repeat its numbers this often, as `expand` does. More could fill the memory.
+_MAX_EXPANSION = 1000
 
 _log = logging.getLogger(__name__)
 
@@ -204,7 +219,7 @@ def read_pickled(path: File, name: str) -> Any:
         name: The name of the entry that holds the pickled object.
 
     Returns:
-        The stored object. Tensors are loaded onto the CPU.
+        The stored object. Tensors become NumPy arrays.
 
     Raises:
         InputError: The file or the entry is missing or damaged, or the entry refers to a function
@@ -235,7 +250,7 @@ def read_pickle(path: File) -> object:
         path: A file written by `pickle.dump`, in Python 2 or 3.
 
     Returns:
-        The stored object. Tensors are loaded onto the CPU.
+        The stored object. Tensors become NumPy arrays.
 
     Raises:
         InputError: The file is missing or damaged, or refers to a function or class that is not
@@ -254,7 +269,7 @@ def read_joblib(path: File) -> object:
         path: A file written by `joblib.dump`, either uncompressed or compressed with zlib.
 
     Returns:
-        The stored object. Tensors are loaded onto the CPU.
+        The stored object. Tensors become NumPy arrays.
 
     Raises:
         InputError: The file is missing or damaged, or refers to a function or class that is not
@@ -302,25 +317,29 @@ def _build_scalar(dtype: Any, content: Any) -> object:
     return _build_array(content, dtype, ())[()]
 
 
-def _build_storage(content: Any) -> object:
-    """Safely load the memory of a pickled PyTorch tensor, and return it as a flat CPU tensor.
+def _build_storage(content: Any) -> np.ndarray:
+    """Read the memory of a pickled PyTorch tensor as a flat array, without importing PyTorch.
 
-    PyTorch pickles a tensor's memory (its "storage") as a nested pickle, whose bytes are `content`.
+    `content` has the format of `torch.save` before version 1.6. That is five pickles, of which the
+    fourth names the type of the numbers. Then come their count, and the numbers themselves.
     """
-    import torch  # Imported only when needed, because that takes seconds.
+    stream = io.BytesIO(content)
+    _, _, _, (_, kind, *_), _ = (_StorageUnpickler(stream, "a tensor").load() for _ in range(5))
+    count = int.from_bytes(stream.read(8), "little")
+    numbers = np.frombuffer(stream.read(), _STORAGE_DTYPES[kind]).reshape(count)
+    # NumPy has no bfloat16, which is the upper half of a float32.
+    return (numbers.astype("u4") << 16).view("f4") if kind == "BFloat16Storage" else numbers
 
-    storage = torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
-    # `weights_only` still loads some classes, which the outer pickle could then call. Anything
-    # other than a storage raises an error in this line.
-    return torch.empty(0, dtype=storage.dtype).set_(storage)
 
+def _build_tensor(storage: Any, offset: Any, size: Any, stride: Any, *_: Any) -> np.ndarray:
+    """Rebuild a pickled PyTorch tensor as an array, from the flat array that holds its memory.
 
-def _build_tensor(storage: Any, offset: Any, size: Any, stride: Any, *_: Any) -> object:
-    """Rebuild a pickled PyTorch tensor as a view of the flat tensor that holds its memory.
-
-    `as_strided` checks that the offset, size and stride from the untrusted file stay within bounds.
+    The result is a copy, because a pickle can still replace the memory of `storage`.
     """
-    return storage.as_strided(size, stride, offset)
+    if min(offset, *size, *stride, 0) < 0 or math.prod(size) > _MAX_EXPANSION * storage.size:
+        raise pickle.UnpicklingError(f"refused: a tensor has the size {size} and stride {stride}")
+    indices = offset + np.tensordot(np.array(stride, int), np.indices(size), 1)
+    return np.array(storage[indices])
 
 
 class _JoblibArray:
@@ -414,3 +433,17 @@ class _Unpickler(pickle._Unpickler):
             raise pickle.UnpicklingError(f"refused: it sets the state of a {type(target).__name__}")
 
     dispatch: ClassVar[dict] = {**pickle._Unpickler.dispatch, pickle.BUILD[0]: load_build}
+
+
+class _StorageUnpickler(_Unpickler):
+    """A restricted unpickler for the description of a PyTorch tensor's memory."""
+
+    def find_class(self, module: str, name: str) -> str:
+        """Return the name of a class of storage, such as "FloatStorage", and refuse all else."""
+        if module != "torch" or name not in _STORAGE_DTYPES:
+            raise pickle.UnpicklingError(f"refused: a tensor's memory is a {module}.{name}")
+        return name
+
+    def persistent_load(self, pid: Any) -> Any:
+        """Return the description as it is: ("storage", class, key, device, count, ...)."""
+        return pid

@@ -8,7 +8,6 @@ differently.
 from collections.abc import Sequence
 
 import numpy as np
-import torch
 from jaxtyping import Float, Float32, Num
 
 from flowpose.errors import check
@@ -164,8 +163,16 @@ def _rotate(quaternion: Float32[np.ndarray, "4"], points: _Points) -> _Points:
 
     With u = (x, y, z), a point v becomes v + 2 (w cross(u, v) + cross(u, cross(u, v))).
     """
-    # VideoPose3D uses PyTorch's cross product. NumPy's differs in the last digit.
-    u = torch.as_tensor(quaternion[1:]).expand(points.shape)
-    uv = torch.linalg.cross(u, torch.as_tensor(points))
-    uuv = torch.linalg.cross(u, uv)
-    return points + 2 * (quaternion[0] * uv + uuv).numpy()
+    u = quaternion[1:]
+    uv = _cross(u, points)
+    return points + 2 * (quaternion[0] * uv + _cross(u, uv))
+
+
+def _cross(u: Float32[np.ndarray, "3"], v: _Points) -> _Points:
+    """Compute a cross product that is rounded like PyTorch's, which VideoPose3D uses.
+
+    PyTorch fuses each first product with the subtraction, and so does not round that product.
+    `np.cross` does, and differs in the last digit.
+    """
+    first, second = [1, 2, 0], [2, 0, 1]
+    return _as_float32(u[first].astype(np.float64) * v[..., second] - u[second] * v[..., first])

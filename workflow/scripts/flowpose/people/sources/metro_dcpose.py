@@ -182,7 +182,7 @@ def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) ->
     """Read `record[key]` as a float64 array, and check that it is finite and has the given shape.
 
     `record` is a dictionary from an output file of the pose estimator METRO. The value may be an
-    array, a list or a tensor. A leading batch axis of length 1 is removed.
+    array or a list. A leading batch axis of length 1 is removed.
 
     Raises:
         InputError: The field is missing, is not numeric and finite, or has another shape. The
@@ -194,8 +194,7 @@ def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) ->
     where = f"{where}: {key}"
     check(not _is_oversized(value), where, f"expected shape {shape}, found {reprlib.repr(value)}")
     try:
-        # Tensors may require gradients.
-        array = np.asarray(value.detach() if hasattr(value, "detach") else value, np.float64)
+        array = np.asarray(value, np.float64)
     except (TypeError, ValueError) as error:
         raise InputError(f"{where}: expected numbers, found {reprlib.repr(value)}") from error
     has_shape = array.shape in (shape, (1, *shape))
