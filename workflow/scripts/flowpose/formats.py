@@ -19,7 +19,7 @@ SkeletonName = Literal["coco17", "h36m17", "smpl24", "metro14", "mediapipe33"]
 SourceKeys = Mapping[str, Any]
 
 # The config keys whose values are files or folders. The workflow makes these inputs of its jobs.
-FILE_KEYS = ("file", "file_2d", "calibration", "labels")
+FILE_KEYS = ("file", "file_2d", "calibration", "labels", "metro")
 FOLDER_KEYS = ("folder", "persons", "occlusions")
 
 
@@ -87,7 +87,7 @@ FORMATS: dict[str, dict[str, Format]] = {
     },
     "keypoints": {
         "coco": _tool("keypoints:read_coco"),
-        "dcpose": _tool("metro_dcpose:read_dcpose"),
+        "dcpose": _tool("metro_dcpose:read_dcpose", "metro"),
         "mediapipe": _tool("poses:read_mediapipe", required="file camera", is_single=True),
         "mmpose": _tool("keypoints:read_mmpose"),
         "model": Format("people.sources.files:read_model_keypoints"),

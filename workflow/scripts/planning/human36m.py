@@ -57,8 +57,8 @@ def human36m_sequences(
     sequences: dict[str, dict[str, Any]] = {}
     left_out: dict[str, str] = {}
     for subject in human36m["subjects"]:
-        # Videos with names like _ALL.mp4 show all cameras in one image.
-        for video in sorted(Path(human36m["folder"], subject, "Videos").glob("[!_]*.mp4")):
+        # Videos with names like _ALL.mp4 show all cameras in one image. A Mac adds ._*.mp4 files.
+        for video in sorted(Path(human36m["folder"], subject, "Videos").glob("[!_.]*.mp4")):
             action, camera = split_video_name(video)
             if camera not in human36m["cameras"] or not _is_selected(action, human36m["actions"]):
                 continue
@@ -171,7 +171,11 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
     folder = Path(human36m["folder"])
     recordings = product(human36m["subjects"], human36m["cameras"])
     patterns = (f"{subject}/Videos/*.{camera}.mp4" for subject, camera in recordings)
-    return [str(folder / pattern) for pattern in patterns if not any(folder.glob(pattern))]
+    return [
+        str(folder / pattern)
+        for pattern in patterns
+        if not any(folder.glob(pattern.replace("*", "[!_.]*")))
+    ]
 
 
 def locate_raw_positions(path: str) -> str:

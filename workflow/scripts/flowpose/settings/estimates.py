@@ -243,6 +243,18 @@ class EstimateSettings(Model):
             )
         return self
 
+    @model_validator(mode="after")
+    def _pair_dcpose_with_metro(self) -> Self:
+        """Give DCPose's reader the path of METRO's file, so that it can pair their entries.
+
+        If the two files have different `frames`, the user has said how each maps to the video.
+        """
+        pose, keypoints = self.pose or {}, self.keypoints or {}
+        is_pair = (pose.get("format"), keypoints.get("format")) == ("metro", "dcpose")
+        if is_pair and pose.get("frames") == keypoints.get("frames"):
+            keypoints.setdefault("metro", pose["file"])
+        return self
+
     @property
     def models(self) -> dict[str, PoseModelSettings]:
         """The settings of the user's models, under the keys "pose" and "keypoints".

@@ -177,7 +177,8 @@ def _iter_folder(folder: Path, subject: str) -> Iterator[_RawFile]:
     _check_subject(root.name, subject, folder)
     for suffix in RAW_SUFFIXES:
         for subfolder in RAW_FOLDERS:
-            if paths := sorted((folder / subfolder).glob(f"*{suffix}")):
+            # A Mac adds a hidden file ._NAME to each file that it copies or packs.
+            if paths := sorted((folder / subfolder).glob(f"[!.]*{suffix}")):
                 for path in paths:
                     yield _RawFile(path.name.removesuffix(suffix), path, str(path))
                 return
@@ -201,7 +202,7 @@ def _iter_archive(path: Path, subject: str) -> Iterator[_RawFile]:
     ):
         for member in archive:
             name = PurePosixPath(member.name)
-            if name.parent.name != "D3_Positions" or name.suffix != ".cdf":
+            if not name.match("D3_Positions/[!.]*.cdf"):
                 continue
             where = f"{path}: {member.name}"
             _check_member(member, where)

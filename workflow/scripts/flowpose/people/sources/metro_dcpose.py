@@ -7,11 +7,12 @@ frames 1, 6, 11 and so on.
 
 import json
 import logging
+import re
 import reprlib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from numbers import Integral
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -19,7 +20,7 @@ from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
-from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence
+from flowpose.io.conventions import FRAME_COUNT_TOLERANCE, PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.npz import read_pickled
 from flowpose.people.sources.conversion import make_people
 from flowpose.people.sources.timeline import Timeline
@@ -47,7 +48,7 @@ class _MetroRecord(NamedTuple):
         joints: The METRO_14 joints in m, shape (14, 3).
         camera: The scale s and the translation tx, ty of the weak-perspective camera.
         crop_scale: The factor by which the image was scaled before it was cropped.
-        crop_start: x and y at which the crop starts in the scaled image, in px.
+        crop_start: x and y of the crop's centre in the scaled image, in px.
         crop_size: The side of the square crop, in px.
     """
 
@@ -58,7 +59,7 @@ class _MetroRecord(NamedTuple):
     crop_size: int
 
 
-def read_dcpose(file: File, timeline: Timeline) -> People:
+def read_dcpose(file: File, timeline: Timeline, metro: File | None = None) -> People:
     """Read 2D keypoints from the JSON file of the keypoint detector DCPose.
 
     DCPose is by Liu et al. (CVPR 2021). Arko et al. (BMVC 2022) use it in the method that flowpose
@@ -66,9 +67,13 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
 
     Args:
         file: A JSON file like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`.
-            Each entry has one person, with `[x, y, score]` for 17 joints. The image's name is the
-            frame number. An entry may also have a `track_id` that identifies the person.
+            Each entry has one person, with `[x, y, score]` for 17 joints, or no keypoints at all.
+            The image's name is the frame number. An entry may also have a `track_id` that
+            identifies the person.
         timeline: Maps the frames in the file to the frames of the video.
+        metro: METRO's file of the same video. If it has as many records as there are entries, and
+            the images' names are evenly spaced, entry n belongs to record n, whatever its name.
+            The code of Arko et al. always pairs the two files in this way.
 
     Returns:
         The keypoints of all people, in px of the original video. The people are numbered from 1.
@@ -79,15 +84,21 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
     """
     with wrap_parse_errors(file, "a DCPose result file"):
         entries = json.loads(Path(file).read_bytes())["Info"]
-        names = [Path(entry["image_path"]).stem for entry in entries]
-        ids = [entry.get("track_id") for entry in entries]
-        keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
-        keypoints = keypoints.reshape(len(names), len(DCPOSE_17), 3)
-    check(names, file, "the file contains no people", "check DCPose's output")
+        names = [Path(entry["image_path"]).stem if entry else "" for entry in entries]
+        found = [n for n, entry in enumerate(entries) if entry and entry["keypoints"]]
+        ids = [entries[n].get("track_id") for n in found]
+        keypoints = np.array([entries[n]["keypoints"] for n in found], np.float64)
+        keypoints = keypoints.reshape(len(found), len(DCPOSE_17), 3)
+    check(found, file, "the file contains no people", "check DCPose's output")
     problem = "some keypoints are not finite (NaN or infinite)"
     check(np.isfinite(keypoints).all(), file, problem, "check DCPose's output")
-    images, rows = np.unique(names, return_inverse=True)
-    frames = timeline.locate_names(file, images.tolist(), first=0)[rows]
+    records = sorted(_read_records(metro)) if metro else []
+    if len(records) == len(entries) and _are_evenly_spaced(names):
+        frames = timeline.locate(file, np.array(records))[found]
+    else:
+        images = sorted(set(filter(None, names)))
+        frame_by_name = dict(zip(images, timeline.locate_names(file, images, first=0), strict=True))
+        frames = np.array([frame_by_name[names[n]] for n in found])
     points = keypoints[..., :2]
     confidence = clip_confidence(keypoints[..., 2], points, PEAKS_OR_FLAGS, str(file))
     confidence = confidence.clip(min=_MIN_DCPOSE_CONFIDENCE)
@@ -96,6 +107,19 @@ def read_dcpose(file: File, timeline: Timeline) -> People:
     return make_people(
         file, timeline.header, frames, DCPOSE_17, ids=ids if any(ids) else None, **arrays
     )
+
+
+def _are_evenly_spaced(names: Sequence[str]) -> bool:
+    """Tell whether the numbers at the end of image names rise by a constant step, as in 1, 6, 11.
+
+    An empty name, which stands for an empty entry, fits any number.
+    """
+    matches = {n: re.search(r"\d+$", name) for n, name in enumerate(names) if name}
+    numbers = [int(match[0]) for match in matches.values() if match]
+    if len(numbers) < len(matches):
+        return False
+    steps = np.diff(numbers) / np.diff(list(matches))
+    return bool(np.all(steps > 0) and np.all(steps == steps[:1]))
 
 
 def read_metro(file: File, timeline: Timeline) -> People:
@@ -111,20 +135,13 @@ def read_metro(file: File, timeline: Timeline) -> People:
 
     Returns:
         The poses of the first person in each frame, in m, with METRO's weak-perspective cameras.
-        Further people are ignored with a warning.
+        Further people, and a file that ends before the video, get a warning.
 
     Raises:
         InputError: The file is malformed, does not fit the video, or has crops of different sizes.
     """
     source = f"{file}: results"
-    results = read_pickled(file, "results")
-    people_by_frame = dict(enumerate(results)) if isinstance(results, list) else results
-    if not isinstance(people_by_frame, dict) or not people_by_frame:
-        raise InputError(f"{source}: expected a record for each frame, found none ({_REMEDY})")
-    bad_keys = [key for key in people_by_frame if not isinstance(key, Integral)]
-    problem = f"expected records keyed by frame number, found {reprlib.repr(bad_keys)}"
-    check(not bad_keys, source, problem, _REMEDY)
-
+    people_by_frame = _read_records(file)
     frames = sorted(people_by_frame)
     records = [_parse_first_person(people_by_frame[t], f"{source}[{t}]") for t in frames]
     if crowded := [t for t in frames if len(people_by_frame[t]) > 1]:
@@ -140,15 +157,36 @@ def read_metro(file: File, timeline: Timeline) -> People:
         np.array([record.crop_start for record in records]),
         crop_size,
     )
+    located = timeline.locate(source, np.array(frames))
+    # The authors' code stops at the end of the file. Without `frames`, `locate` has warned already.
+    n_missing = len(timeline.video_frames) - frames[-1] - 1
+    if timeline.frames and n_missing > FRAME_COUNT_TOLERANCE:
+        message = (
+            "%s: the file ends %d records before the video does, so the last frames have no "
+            "estimate (is the file complete, and of this video?)"
+        )
+        _log.warning(message, file, n_missing)
     return make_people(
         source,
         timeline.header,
-        timeline.locate(source, np.array(frames), is_array=True),
+        located,
         METRO_14,
         joints_3d=np.array([record.joints for record in records], np.float32),
         axes="crop",
         weak_camera=WeakCamera(np.array([record.camera for record in records], np.float32), crop),
     )
+
+
+def _read_records(file: File) -> dict[int, Any]:
+    """Load METRO's output for each frame, by the file's frame number, without parsing it."""
+    source, results = f"{file}: results", read_pickled(file, "results")
+    records = dict(enumerate(results)) if isinstance(results, list) else results
+    if not isinstance(records, dict) or not records:
+        raise InputError(f"{source}: expected a record for each frame, found none ({_REMEDY})")
+    bad_keys = [key for key in records if not isinstance(key, Integral)]
+    problem = f"expected records keyed by frame number, found {reprlib.repr(bad_keys)}"
+    check(not bad_keys, source, problem, _REMEDY)
+    return records
 
 
 def _parse_first_person(people: object, where: str) -> _MetroRecord:

@@ -42,6 +42,12 @@ class Timeline:
     header: FramesHeader
     frames: Mapping[str, int] | None = None
 
+    @property
+    def video_frames(self) -> range:
+        """The frames of the video for which a complete file has an entry."""
+        first, step = (self.frames["first"], self.frames["step"]) if self.frames else (0, 1)
+        return range(first, self.header.video.n_frames, step)
+
     def check_fingerprint(self, source: File, fingerprint: str) -> None:
         """Check that a result file from an earlier flowpose run belongs to the current video.
 
@@ -98,9 +104,8 @@ class Timeline:
             InputError: The file has no detections, or has too many or too few frames for the video.
         """
         check(len(numbers), source, "the file contains no people", "check the tool's output")
-        first, step = (self.frames["first"], self.frames["step"]) if self.frames else (0, 1)
         n_frames = self.header.video.n_frames
-        expected, found = len(range(first, n_frames, step)), length or int(numbers.max()) + 1
+        expected, found = len(self.video_frames), length or int(numbers.max()) + 1
         problem = f"the file has {format_count(found, 'frame')}, but the video has {n_frames}"
         if self.frames:
             problem += f", of which the file's setting frames selects {expected}"
@@ -113,7 +118,7 @@ class Timeline:
                 remedy = f"{_REMEDY}. If the file only ends early, set frames: {{step: 1}}"
                 check(length is None and found > expected / 2 + 1, source, problem, remedy)
                 _log.warning("%s: %s (%s)", source, problem, remedy)
-        return first + step * numbers
+        return self.video_frames.start + self.video_frames.step * numbers
 
     def locate_names(
         self, source: File, names: Sequence[str], first: int | None, *, has_all: bool = False
