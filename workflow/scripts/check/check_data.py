@@ -15,5 +15,6 @@ with job(snakemake):
         name: SequenceFiles(**files | {"settings": VideoSettings(**files["settings"])})
         for name, files in params.sequences.items()
     }
-    scores, errors = check_data(sequences, snakemake.threads, progress(snakemake, "sequence"))
-    write_check(snakemake.output, scores, params.missing | errors, params.difference)
+    bar = progress(snakemake, "sequence")
+    scores, errors, shifts = check_data(sequences, snakemake.threads, bar)
+    write_check(snakemake.output, scores, params.missing | errors, params.difference, shifts)

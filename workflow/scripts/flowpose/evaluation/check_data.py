@@ -2,18 +2,22 @@
 
 The input 3D poses, which come from the pose estimator METRO, are scored against the ground truth.
 If the files are the right ones, the errors match those published for METRO. `tables.check_table`
-makes that comparison.
+makes that comparison. The 2D keypoints are also tested for a shift in time.
 """
 
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from flowpose.arrays import File, Progress, Size
-from flowpose.errors import FlowposeError
+import numpy as np
+
+from flowpose.arrays import File, Joints2D, Progress, Size
+from flowpose.errors import FlowposeError, format_count
 from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.formats import SourceKeys, read_source
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_selection import select_used
 from flowpose.io.video.rotation import rotate_video
@@ -21,6 +25,12 @@ from flowpose.people.extract_frames import extract_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.sources.files import read_files
 from flowpose.settings import VideoSettings
+
+# A shift counts as better if it lowers the error to this fraction. In 25 excerpts of a recording of
+# Human3.6M, the right timing had at most 0.88 of the error of a shift by one frame at 10 Hz.
+_BETTER_FRACTION = 0.9
+# In fewer frames, noise alone may favour a shift.
+_MIN_FRAMES = 8
 
 
 @dataclass(frozen=True)
@@ -49,7 +59,7 @@ class SequenceFiles:
 
 def check_data(
     sequences: Mapping[str, SequenceFiles], threads: int = 1, progress: Progress = iter
-) -> tuple[dict[str, Scores], dict[str, str]]:
+) -> tuple[dict[str, Scores], dict[str, str], dict[str, str]]:
     """Compute the errors of the initial pose estimates in several videos, and collect bad files.
 
     Nothing is written to disk, and no optical flow is computed. A sequence with a missing or
@@ -62,22 +72,55 @@ def check_data(
         progress: A function that wraps an iterable to show progress, such as `tqdm`.
 
     Returns:
-        Two dictionaries by sequence name: the pose metrics of the sequences that could be scored,
-        and the error message of each sequence that could not.
+        Three dictionaries by sequence name: the pose metrics of the sequences that could be scored,
+        the error message of each sequence that could not, and the result of `describe_shift` for
+        each sequence whose keypoints seem shifted.
     """
-    scores, errors = {}, {}
+    scores, errors, shifts = {}, {}, {}
     for name in progress(sequences):
         try:
-            scores[name] = _score_initial_estimate(sequences[name], threads)
+            scores[name], shifts[name] = _score_initial_estimate(sequences[name], threads)
         except FlowposeError as error:
             errors[name] = str(error)
-    return scores, errors
+    return scores, errors, {name: text for name, text in shifts.items() if text}
 
 
-def _score_initial_estimate(files: SequenceFiles, threads: int) -> Scores:
+def describe_shift(keypoints: Joints2D, labels: Joints2D, header: FramesHeader) -> str:
+    """Test whether 2D keypoints fit the labels better one processed frame earlier or later.
+
+    Each joint's median offset from its label is removed first, because a detector may define a
+    joint differently than the labels do.
+
+    Args:
+        keypoints: The detected joints in pixels of the video, with NaN where undetected.
+        labels: The true joints in the same frames and pixels, with NaN where missing.
+        header: The numbers of these frames in the video.
+
+    Returns:
+        A text that names the better shift, or "" if there is none.
+    """
+    inner = keypoints[1:-1]
+    residuals = np.stack([inner - labels[:-2], inner - labels[1:-1], inner - labels[2:]])
+    is_compared = is_finite(residuals).all(0)
+    if is_compared.any(1).sum() < _MIN_FRAMES:
+        return ""
+    residuals[:, ~is_compared] = np.nan
+    residuals = residuals[:, :, is_compared.any(0)]
+    distances = norm(residuals - np.nanmedian(residuals, axis=1, keepdims=True))
+    earlier_px, own_px, later_px = np.nanmean(distances, axis=(1, 2))
+    best_px, direction = min((earlier_px, "earlier"), (later_px, "later"))
+    if best_px >= _BETTER_FRACTION * own_px:
+        return ""
+    frames = format_count(header.frame_range.step, "frame")
+    errors = f"{best_px:.1f} px instead of {own_px:.1f} px"
+    return f"the keypoints fit the labels better {frames} {direction} in the video: {errors}"
+
+
+def _score_initial_estimate(files: SequenceFiles, threads: int) -> tuple[Scores, str]:
     """Compute the errors of one video's initial 3D pose estimates against its ground truth.
 
     The 2D keypoints, the 3D poses and the ground-truth joints are read from the paths in `files`.
+    The second result is that of `describe_shift`.
     """
     video, settings = rotate_video(files.video, files.settings.rotate), files.settings
     used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
@@ -90,4 +133,7 @@ def _score_initial_estimate(files: SequenceFiles, threads: int) -> Scores:
         keypoints, poses, settings, header=header, calibrated_size=files.calibrated_size
     )
     truth = assemble_truth(read_source("truth", files.truth), header)
-    return score_pose(initial.pose, initial.pose, truth, initial.keypoints, header.crop)
+    scores = score_pose(initial.pose, initial.pose, truth, initial.keypoints, header.crop)
+    detected, labels = initial.keypoints.detected_joints(), truth.metro_joints_2d()
+    to_video = header.crop.to_video
+    return scores, describe_shift(to_video(detected), to_video(labels), header)

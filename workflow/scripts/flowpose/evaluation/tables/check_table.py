@@ -13,7 +13,7 @@ import numpy as np
 import pandas as pd
 
 from flowpose.arrays import File
-from flowpose.errors import check
+from flowpose.errors import check, format_count
 from flowpose.evaluation.metrics.metric import Scores, pooled_mean
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.io.storage.atomic import write_text
@@ -25,6 +25,10 @@ _TOLERANCE_MM = 0.5
 # The 2D error is added, because it reveals labels or videos that do not match the estimates.
 _METRICS = (*METRO_PUBLISHED, "error_2d_px")
 _SEQUENCES_HEADING = "# Sequences"
+_SHIFTED = (
+    "Keypoints seem shifted in time, which would harm the refined poses. Correct `frames` beside "
+    "the keypoints' format, as docs/reproduce.md shows."
+)
 # The names of the first two rows. The parentheses keep them from clashing with a sequence's name.
 POOLED = "(all frames)"
 PUBLISHED = "(published)"
@@ -37,6 +41,7 @@ def write_check(
     scores: Mapping[str, Scores],
     missing: Mapping[str, str],
     difference: str | None,
+    shifts: Mapping[str, str] | None = None,
 ) -> None:
     """Write a report of the errors of the unrefined pose estimates, to verify a user's input files.
 
@@ -52,6 +57,7 @@ def write_check(
         difference: A phrase for the report that says how the evaluated videos differ from METRO's
             test set. Pass "" if they are the complete test set. Pass None to omit the comparison
             with METRO.
+        shifts: For each sequence whose keypoints seem shifted in time, the text that says so.
 
     Raises:
         InputError: No sequence could be scored.
@@ -77,6 +83,10 @@ def write_check(
     means = table[: len(lead)].replace({"sequence": titles}).rename(columns={"sequence": ""})
     blocks = [f"**{name_missing(missing)}**"] if missing else []
     blocks += ["# The initial estimates", _format(means), *verdict]
+    if shifts:
+        found = [f"* {name}: {text}" for name, text in shifts.items()]
+        blocks += [f"**{_SHIFTED}**", "\n".join(found)]
+        _log.warning("%s The report lists %s.", _SHIFTED, format_count(len(shifts), "sequence"))
     blocks += [_SEQUENCES_HEADING, _format(table[len(lead) :])]
     write_text(markdown, "\n\n".join(blocks) + "\n")
 

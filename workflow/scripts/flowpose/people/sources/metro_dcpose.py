@@ -162,8 +162,8 @@ def read_metro(file: File, timeline: Timeline) -> People:
     n_missing = len(timeline.video_frames) - frames[-1] - 1
     if timeline.frames and n_missing > FRAME_COUNT_TOLERANCE:
         message = (
-            "%s: the file ends %d records before the video does, so the last frames have no "
-            "estimate (is the file complete, and of this video?)"
+            "%s: the file ends %d records before the video does, so its last pose stands in for "
+            "these frames (is the file complete, and of this video?)"
         )
         _log.warning(message, file, n_missing)
     return make_people(
