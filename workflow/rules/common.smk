@@ -132,6 +132,20 @@ def run_if(condition):
     return str(TRIGGER)
 
 
+def run_if_missing(*outputs):
+    """Make a dummy input that forces a job to run if one of these outputs has been deleted."""
+
+    # Snakemake would make a deleted file again only if a job that must run needs it. But the deleted
+    # file may have been the only sign that later results are outdated.
+    def trigger(w):
+        # A cluster's node runs the job anyway, and must not touch the file that all jobs share.
+        if workflow.remote_exec:
+            return []
+        return [] if all(Path(path.format(**w)).exists() for path in outputs) else run_if(True)
+
+    return trigger
+
+
 @cache
 def settings_text(key):
     """Generate the JSON that the settings file `key` should contain with the current config."""

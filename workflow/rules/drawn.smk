@@ -18,6 +18,7 @@ rule draw_pose_flow:
         step=settings("flow_step"),
         pose=GUIDED_POSE.after(1),
         flow=INITIAL_FLOW,
+        trigger=run_if_missing(DRAWN_FLOW),
     output:
         DRAWN_FLOW,
     log:

@@ -17,6 +17,7 @@ rule filter_pose:
         refinement=settings("refinements/{refinement}"),
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
+        trigger=run_if_missing(FILTERED_POSE),
     output:
         FILTERED_POSE,
     log:

@@ -8,6 +8,7 @@ rule extract_frames:
         code=code("extract_frames"),
         settings=settings("sequences/{sequence}/frames"),
         video=video,
+        trigger=run_if_missing(FRAMES),
     output:
         FRAMES,
     log:

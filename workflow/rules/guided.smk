@@ -38,6 +38,7 @@ rule refine_pose:
         keypoints=KEYPOINTS,
         # The sparse flow is in keypoints.h5.
         flow=branch(lambda w: study.refinements[w.refinement].flow == "dense", then=INITIAL_FLOW),
+        trigger=run_if_missing(f"{GUIDED_1}/pose_1.h5"),
     output:
         f"{GUIDED_1}/pose_1.h5",
     log:
@@ -63,6 +64,7 @@ rule adapt_flow:
         frames=FRAMES,
         pose=GUIDED_POSE.current,
         flow=GUIDED_FLOW.previous,
+        trigger=run_if_missing(f"{GUIDED}/flow_{{cycle}}.h5"),
     output:
         f"{GUIDED}/flow_{{cycle}}.h5",
     log:
@@ -93,6 +95,7 @@ use rule refine_pose as refine_pose_again with:
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
         flow=GUIDED_FLOW.previous,
+        trigger=run_if_missing(f"{GUIDED}/pose_{{cycle}}.h5"),
     output:
         f"{GUIDED}/pose_{{cycle}}.h5",
     log:

@@ -2,6 +2,11 @@
 # estimates of METRO and DCPose. The labels are converted only if `human36m.raw` is set, and the
 # estimates are downloaded only if their folders are not in the working directory.
 
+LABEL_FILES = {
+    "labels_3d": f"{DATASET}/labels/data_3d_h36m.npz",
+    "labels_2d": f"{DATASET}/labels/data_2d_h36m_gt.npz",
+}
+
 
 rule prepare_videopose3d_npz:
     """Convert the original labels of Human3.6M to the two npz files of VideoPose3D."""
@@ -9,9 +14,9 @@ rule prepare_videopose3d_npz:
         unpack(original_labels),
         code=code("prepare_videopose3d_npz"),
         settings=settings("labels"),
+        trigger=run_if_missing(*LABEL_FILES.values()),
     output:
-        labels_3d=f"{DATASET}/labels/data_3d_h36m.npz",
-        labels_2d=f"{DATASET}/labels/data_2d_h36m_gt.npz",
+        **LABEL_FILES,
     log:
         f"{DATASET_LOGS}/prepare_videopose3d_npz.log",
     priority: INPUT_PRIORITY

@@ -12,6 +12,7 @@ rule run_pose_model:
         settings=settings("sequences/{sequence}/models/{model}"),
         weights=lambda w: given(pose_model(w).weights),
         video=video,
+        trigger=run_if_missing(f"{SEQUENCE}/models/{{model}}.h5"),
     output:
         f"{SEQUENCE}/models/{{model}}.h5",
     log:
@@ -42,6 +43,7 @@ rule assemble_estimates:
         # A given height only silences this job's warning about the person's size. The results are
         # the same, so a new height does not repeat the job.
         height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
+        trigger=run_if_missing(INITIAL_POSE, KEYPOINTS),
     output:
         pose=INITIAL_POSE,
         keypoints=KEYPOINTS,
@@ -64,6 +66,7 @@ rule estimate_flow:
         step=settings("flow_step"),
         network=settings("flows/{flow}"),
         frames=FRAMES,
+        trigger=run_if_missing(INITIAL_FLOW),
     output:
         INITIAL_FLOW,
     log:
@@ -92,6 +95,7 @@ rule import_flow:
         settings=settings("sequences/{sequence}/flows/{flow}"),
         folder=lambda w: given(dataset[w.sequence].locate_flows(w.flow, CONFIG.flows[w.flow])),
         frames=FRAMES,
+        trigger=run_if_missing(INITIAL_FLOW),
     output:
         INITIAL_FLOW,
     log:

@@ -45,6 +45,7 @@ rule finetune:
         frames=FRAMES,
         pose=INITIAL_POSE,
         flow=branch(training_reads_flow, then=INITIAL_FLOW),
+        trigger=run_if_missing(f"{PAPER_1}/weights_1.pt"),
     output:
         weights=f"{PAPER_1}/weights_1.pt",
         loss=f"{PAPER_1}/weights_1.h5",
@@ -78,6 +79,7 @@ rule estimate_finetuned_flow:
         flow=branch(is_continued, then=INITIAL_FLOW),
         estimate=branch(is_continued, then=INITIAL_POSE),
         keypoints=branch(is_continued, then=KEYPOINTS),
+        trigger=run_if_missing(f"{PAPER_1}/flow_1.h5"),
     output:
         f"{PAPER_1}/flow_1.h5",
     log:
@@ -104,6 +106,7 @@ rule refine_pose_paper:
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
         flow=branch(lambda w: w.finetuning == NONE, then=INITIAL_FLOW, otherwise=PAPER_FLOW.current),
+        trigger=run_if_missing(f"{PAPER}/pose_{{cycle}}.h5"),
     output:
         f"{PAPER}/pose_{{cycle}}.h5",
     log:
@@ -129,6 +132,7 @@ use rule finetune as finetune_again with:
         weights=PAPER_WEIGHTS.previous,
         pose=PAPER_POSE.previous,
         flow=branch(training_reads_flow, then=PAPER_FLOW.previous),
+        trigger=run_if_missing(f"{PAPER}/weights_{{cycle}}.pt"),
     output:
         weights=f"{PAPER}/weights_{{cycle}}.pt",
         loss=f"{PAPER}/weights_{{cycle}}.h5",
@@ -152,6 +156,7 @@ use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
         flow=branch(is_continued, then=PAPER_FLOW.previous),
         estimate=branch(is_continued, then=INITIAL_POSE),
         keypoints=branch(is_continued, then=KEYPOINTS),
+        trigger=run_if_missing(f"{PAPER}/flow_{{cycle}}.h5"),
     output:
         f"{PAPER}/flow_{{cycle}}.h5",
     log:

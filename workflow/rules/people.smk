@@ -11,6 +11,7 @@ rule find_people:
         video=video,
         detector=DETECTOR,
         landmarks=lambda w: given(dataset[w.sequence].settings.landmarks or LANDMARKS),
+        trigger=run_if_missing(f"{SEQUENCE}/people.h5"),
     output:
         people=f"{SEQUENCE}/people.h5",
         picture=f"{SEQUENCE}/people.png",

@@ -12,6 +12,7 @@ rule score:
         code=code("score"),
         has_true_flow=settings("sequences/{sequence}/has_true_flow"),
         truth=TRUTH,
+        trigger=run_if_missing(SCORES),
     output:
         SCORES,
     log:
@@ -32,6 +33,7 @@ rule score_true_flow:
         true_flow=TRUE_FLOW,
         frames=FRAMES,
         truth=TRUTH,
+        trigger=run_if_missing(f"{SEQUENCE}/scores/truth.h5"),
     output:
         f"{SEQUENCE}/scores/truth.h5",
     log:

@@ -8,6 +8,7 @@ rule assemble_truth:
         code=code("assemble_truth"),
         settings=settings("sequences/{sequence}/truth"),
         frames=FRAMES,
+        trigger=run_if_missing(TRUTH),
     output:
         TRUTH,
     log:
@@ -28,6 +29,7 @@ rule assemble_true_flow:
         code=code("assemble_true_flow"),
         settings=settings("sequences/{sequence}/true_flow"),
         frames=FRAMES,
+        trigger=run_if_missing(TRUE_FLOW),
     output:
         TRUE_FLOW,
     log:
