@@ -13,17 +13,18 @@ from functools import cache
 from flowpose.errors import check
 from flowpose.settings.parts import NONE
 from flowpose.io.storage.manifest import has_other_source
+from planning.cost import Extent, limit_finetuning_minutes, limit_flow_minutes
 from planning.dataset import any_of
 from planning.gpus import has_gpu
 from planning.human36m import compare_with_test_set
 from planning.memory import (
     SMALL_JOB_MB,
+    assume_size,
     finetuning_job_mb,
     flow_job_mb,
     fusion_mb,
     has_compiled_raft,
     locate_size,
-    read_shape,
 )
 from planning.methods import INITIAL, Algorithm
 from planning.networks import locate_weights
@@ -68,8 +69,8 @@ TORCH_ENVIRONMENT = "../../envs/torch.yaml"
 # Jobs that read the user's files, or make the pose, run first. So bad files are found before a
 # network runs, and users who only need the pose get it early.
 INPUT_PRIORITY = 10
-# A sequence is finished before the next one begins, while its encoded frames are in the cache.
-CYCLE_PRIORITY = 5
+# A result is scored at once, so that `make status` can show it.
+SCORE_PRIORITY = 5
 # Nothing is known about a user's model or detector, so its memory is a guess.
 USER_MODEL_MB = 3000
 # Some formats hold the labels or the estimates of all sequences, which a reader must load at once.
@@ -245,6 +246,17 @@ def lifter(refinement):
 # --- Environments and resources ---
 
 
+@cache
+def rank_sequences():
+    return {name: -rank for rank, name in enumerate(dataset.sequences)}
+
+
+def by_sequence(w):
+    """Return the priority with which the sequences are finished one after another."""
+    # So results show early, and a sequence's encoded frames are still in the cache.
+    return rank_sequences().get(w.sequence, 0)
+
+
 def environment_of_flow(flow):
     """Return the conda environment in which the named flow preset runs."""
     return f"../../envs/{CONFIG.flows[flow].kind.environment}.yaml"
@@ -273,6 +285,23 @@ def minutes(limit):
     return lambda w, attempt: attempt * limit
 
 
+def minutes_of_flow(w, input, threads, attempt):
+    """Choose the time limit of a job that computes optical flow, from its frames."""
+    flow, on_crops = w.get("crop_flow") or w.flow, bool(w.get("crop_flow"))
+    extent = Extent(assume_size(input.frames).n_frames - 1, math.prod(shape_of_images(w, input)))
+    options = {"threads": threads, "gpu": bool(gpus_of_flow(flow)), "on_crops": on_crops}
+    return attempt * limit_flow_minutes(extent, CONFIG.flows[flow], **options)
+
+
+def minutes_of_finetuning(w, input, threads, attempt):
+    """Choose the time limit of a finetuning, from its frames and its steps."""
+    size = assume_size(input.frames)
+    extent = Extent(size.n_frames - 1, math.prod(size.shape))
+    parts = CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning]
+    options = {"threads": threads, "gpu": bool(gpus_of_flow(w.flow))}
+    return attempt * limit_finetuning_minutes(extent, *parts, **options)
+
+
 def gpus_of_flow(flow):
     """Count the GPUs that a job requests to run the named flow preset: 0 or 1."""
     return gpus_if(CONFIG.flows[flow].is_network)
@@ -282,7 +311,7 @@ def shape_of_images(w, input):
     """Return the height and width in px of the frames, or of the zoomed crops if larger."""
     crop_area_px = w.get("crop_flow") and CONFIG.flows[w.crop_flow].crop_area_px
     side = math.isqrt(crop_area_px or 0)
-    return max(read_shape(input.frames), (side, side), key=math.prod)
+    return max(assume_size(input.frames).shape, (side, side), key=math.prod)
 
 
 def memory_of_flow(w, input, threads, attempt):
@@ -308,7 +337,7 @@ def memory_of_finetuning(w, input, attempt):
     """Estimate the memory in MB for a job that finetunes a flow network, from the image size."""
     parts = CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning]
     return attempt * finetuning_job_mb(
-        read_shape(input.frames), *parts, gpu=bool(gpus_of_flow(w.flow))
+        assume_size(input.frames).shape, *parts, gpu=bool(gpus_of_flow(w.flow))
     )
 
 

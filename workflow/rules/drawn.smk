@@ -23,6 +23,7 @@ rule draw_pose_flow:
         DRAWN_FLOW,
     log:
         f"{LOGS}/draw_pose_flow.{{estimator}}.{{flow}}.{{refinement}}.log",
+    priority: by_sequence
     conda:
         ENVIRONMENT
     script:

@@ -22,6 +22,7 @@ rule filter_pose:
         FILTERED_POSE,
     log:
         f"{LOGS}/filter_pose.{{estimator}}.{{refinement}}.log",
+    priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
     script:

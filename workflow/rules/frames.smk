@@ -13,7 +13,7 @@ rule extract_frames:
         FRAMES,
     log:
         f"{LOGS}/extract_frames.log",
-        # The frame size as text, from which the memory of the flow jobs is estimated.
+        # The size and the number of the frames as text, for the resources of the flow jobs.
         size_px=locate_size(FRAMES),
     priority: INPUT_PRIORITY
     conda:

@@ -71,13 +71,14 @@ rule adapt_flow:
         f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.log",
     benchmark:
         f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.tsv"
+    priority: by_sequence
     conda:
         lambda w: environment_of_flow(w.crop_flow)
     threads: lambda w: threads_of_flow(w.crop_flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.crop_flow),
         mem_mb=memory_of_adaptation,
-        runtime=minutes(120),
+        runtime=minutes_of_flow,
     params:
         starts_from_dis=lambda w: w.cycle == "1" and CONFIG.flows[w.flow].model == "dis",
     script:

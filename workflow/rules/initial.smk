@@ -75,13 +75,14 @@ rule estimate_flow:
         f"{LOGS}/estimate_flow.{{flow}}.tsv"
     wildcard_constraints:
         flow=any_of(name for name, flow in CONFIG.flows.items() if not flow.folder),
+    priority: by_sequence
     conda:
         lambda w: environment_of_flow(w.flow)
     threads: lambda w: threads_of_flow(w.flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
         mem_mb=memory_of_flow,
-        runtime=minutes(120),
+        runtime=minutes_of_flow,
     script:
         "../scripts/initial/estimate_flow.py"
 
@@ -102,6 +103,7 @@ rule import_flow:
         f"{LOGS}/import_flow.{{flow}}.log",
     wildcard_constraints:
         flow=any_of(name for name, flow in CONFIG.flows.items() if flow.folder),
+    priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT
     script:

@@ -54,14 +54,14 @@ rule finetune:
         loss=f"{PAPER_1}/weights_1.loss.csv",
     benchmark:
         f"{LOGS}/finetune.{{estimator}}.{{flow}}.{{finetuning}}.tsv"
-    priority: CYCLE_PRIORITY
+    priority: by_sequence
     conda:
         lambda w: environment_of_flow(w.flow)
     threads: lambda w: threads_of_flow(w.flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
         mem_mb=memory_of_finetuning,
-        runtime=minutes(480),
+        runtime=minutes_of_finetuning,
     script:
         "../scripts/paper/finetune.py"
 
@@ -86,14 +86,14 @@ rule estimate_finetuned_flow:
         f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.log",
     benchmark:
         f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.tsv"
-    priority: CYCLE_PRIORITY
+    priority: by_sequence
     conda:
         lambda w: environment_of_flow(w.flow)
     threads: lambda w: threads_of_flow(w.flow)
     resources:
         gpu=lambda w: gpus_of_flow(w.flow),
         mem_mb=memory_of_flow,
-        runtime=minutes(120),
+        runtime=minutes_of_flow,
     script:
         "../scripts/paper/estimate_finetuned_flow.py"
 
@@ -111,7 +111,7 @@ rule refine_pose_paper:
         f"{PAPER}/pose_{{cycle}}.h5",
     log:
         f"{LOGS}/refine_pose_paper.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.log",
-    priority: CYCLE_PRIORITY
+    priority: by_sequence
     conda:
         TORCH_ENVIRONMENT
     resources:

@@ -19,6 +19,7 @@ rule score:
         f"{LOGS}/score.{{method}}.log",
     wildcard_constraints:
         method=any_of(method.id for method in study.methods),
+    priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
     script:
@@ -38,6 +39,7 @@ rule score_true_flow:
         f"{SEQUENCE}/scores/truth.h5",
     log:
         f"{LOGS}/score_true_flow.log",
+    priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
     script:
@@ -52,6 +54,7 @@ rule gather_scores:
         touch(GATHERED),
     log:
         f"{LOGS}/gather_scores.log",
+    priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
     shell:

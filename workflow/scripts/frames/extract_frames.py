@@ -1,7 +1,7 @@
 """Snakemake script: decode, crop and scale a video's frames, and save them in an HDF5 file.
 
-The config selects the frames to use. The script also writes their width and height to a small text
-file. This lets Snakemake estimate how much memory later jobs need, without opening the HDF5 file.
+The config selects the frames to use. The script also writes their size and number to a small text
+file, from which Snakemake estimates the memory and the time of later jobs.
 """
 
 from flowpose.io.storage.atomic import write_text
@@ -28,4 +28,5 @@ with job(snakemake) as provenance:
         progress=progress(snakemake, "frame"),
     )
     write_frames(snakemake.output[0], frames, provenance)
-    write_text(snakemake.log.size_px, "{} {}\n".format(*frames.header.crop.size))
+    width, height = frames.header.crop.size
+    write_text(snakemake.log.size_px, f"{width} {height} {len(frames.header.index)}\n")

@@ -14,8 +14,9 @@ from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.errors import FlowposeError, check
 from flowpose.io.storage.atomic import format_size, measure_free
 from flowpose.paper.training.schedule import count_steps
-from flowpose.settings import FinetuningSettings, VideoSettings
+from flowpose.settings import FinetuningSettings, FlowSettings, VideoSettings
 from planning.dataset import Dataset
+from planning.memory import is_fast
 
 # Typical bytes per pixel of a stored frame. The demo's frames take 1.7 to 2.1.
 _FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
@@ -26,6 +27,20 @@ _FLOW_BYTES = {0: 6.2, 1 / 128: 0.6, 1 / 64: 0.43, 1 / 32: 0.3, 1 / 16: 0.2, 1 /
 _SCRATCH_BYTES = 8
 # The CPU time of one optimiser step on a whole network, in seconds per million pixels.
 _WHOLE_STEP_S = 120
+# One flow takes this fraction of such a step (`make results-cost`), and so does at most one of
+# RAFT's steps in the fast mode.
+_FLOW_PER_STEP = 0.35
+# These times are for RAFT with this many iterations. Other networks are assumed to be as fast.
+_ITERATIONS = 20
+# A step on a GPU in seconds per million pixels: 8.4 TFLOP at an assumed 10 TFLOP/s.
+_GPU_STEP_S = 0.84
+# A GPU is no faster on frames below this size, because it waits for Python.
+_MIN_GPU_PX = 250_000
+# The CPU time of dense inverse search in seconds per million pixels, and of the guided method's
+# fusion in seconds per pair.
+_DIS_S, _FUSION_S = 1, 1
+# A time limit is this multiple of the expected time, plus some minutes for the start of the job.
+_TIME_MARGIN, _START_MINUTES = 2, 10
 # With `device: auto`, exact finetunings may take this long without a GPU.
 _MAX_EXACT_HOURS = 2
 
@@ -131,6 +146,58 @@ def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> fl
         The processor time in seconds, summed over all cores.
     """
     return count_steps(finetuning, extent.n_pairs) * _WHOLE_STEP_S * extent.frame_px / 1e6
+
+
+def limit_flow_minutes(
+    extent: Extent, flow: FlowSettings, *, threads: int, gpu: bool, on_crops: bool = False
+) -> int:
+    """Choose the time limit in minutes for the first attempt of a job that estimates a flow.
+
+    Args:
+        extent: The number and the size of the images.
+        flow: The settings of the flow estimator.
+        threads: The job's number of threads.
+        gpu: Whether the network runs on a GPU.
+        on_crops: Whether the job is the guided method's, which also fuses several flows.
+    """
+    if flow.is_network:
+        flow_s = _FLOW_PER_STEP * _guess_step_s(extent, flow, threads, gpu)
+    else:
+        flow_s = _DIS_S * extent.frame_px / 1e6
+    # Only the exact inference has no backward flow.
+    pair_s = flow_s * (1 if flow.inference == "exact" else 2) + _FUSION_S * on_crops
+    return _limit_minutes(extent.n_pairs * pair_s)
+
+
+def limit_finetuning_minutes(
+    extent: Extent, flow: FlowSettings, finetuning: FinetuningSettings, *, threads: int, gpu: bool
+) -> int:
+    """Choose the time limit in minutes for the first attempt of a finetuning.
+
+    Args:
+        extent: The number and the size of the frames.
+        flow: The settings of the network.
+        finetuning: The training settings, which determine the number of optimiser steps.
+        threads: The job's number of threads.
+        gpu: Whether the training runs on a GPU.
+    """
+    n_steps = count_steps(finetuning, extent.n_pairs)
+    n_whole_steps = n_steps * (_FLOW_PER_STEP if is_fast(flow, finetuning) else 1)
+    if finetuning.batch_norm == "train":
+        n_whole_steps += _FLOW_PER_STEP * extent.n_pairs
+    return _limit_minutes(n_whole_steps * _guess_step_s(extent, flow, threads, gpu))
+
+
+def _guess_step_s(extent: Extent, flow: FlowSettings, threads: int, gpu: bool) -> float:
+    """Estimate the seconds on the clock for one optimiser step on a whole network."""
+    factor = max(1, (flow.iterations or 0) / _ITERATIONS)
+    if gpu:
+        return factor * _GPU_STEP_S * max(extent.frame_px, _MIN_GPU_PX) / 1e6
+    return factor * _WHOLE_STEP_S * extent.frame_px / 1e6 / threads
+
+
+def _limit_minutes(expected_s: float) -> int:
+    return _START_MINUTES + math.ceil(_TIME_MARGIN * expected_s / 60)
 
 
 def check_time_without_gpu(seconds: float) -> None:

@@ -6,6 +6,7 @@ cluster.
 
 import math
 from pathlib import Path
+from typing import NamedTuple
 
 from flowpose._utils.memory import (
     PROCESS_MB,
@@ -28,8 +29,17 @@ _WINDOW_FRACTION = 1 / 4
 _FUSION_MB_PER_PX = 1e-3
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 4000
-# Height and width of images whose size was not recorded, in px: the size of Human3.6M's frames.
-_ASSUMED_SHAPE_PX = (1002, 1000)
+
+
+class FramesSize(NamedTuple):
+    """The number of a sequence's processed frames, and their height and width in px."""
+
+    n_frames: int
+    shape: tuple[int, int]
+
+
+# For frames whose size was not recorded: the longest video of Human3.6M's test set.
+_ASSUMED_SIZE = FramesSize(1200, (1002, 1000))
 
 
 def flow_job_mb(
@@ -63,7 +73,7 @@ def flow_job_mb(
         return _GPU_JOB_MB
     is_exact = flow.inference == "exact"
     n_pairs = 1 if is_exact else count_parallel_pairs(threads, math.prod(shape))
-    is_continued = _is_fast(flow, finetuning) and not is_exact
+    is_continued = is_fast(flow, finetuning) and not is_exact
     tensors_mb = n_pairs * estimate_inference_mb(*shape, _WINDOW_FRACTION if is_continued else 1)
     is_small = flow.precision == "int8" and is_compiled and not finetuning
     return math.ceil((SMALL_JOB_MB if is_small else PROCESS_MB) + tensors_mb)
@@ -100,7 +110,7 @@ def finetuning_job_mb(
     """
     if gpu:
         return _GPU_JOB_MB
-    if _is_fast(flow, finetuning):
+    if is_fast(flow, finetuning):
         # If BatchNorm is trained, the job first estimates the flow of whole frames.
         fraction = _WINDOW_FRACTION if finetuning.batch_norm == "frozen" else 1
         return math.ceil(PROCESS_MB + estimate_inference_mb(*shape, fraction))
@@ -120,7 +130,7 @@ def has_compiled_raft(results: str) -> bool:
     return any(path.stat().st_size > 100_000 for path in Path(results).glob(".cache/int8/*.zip"))
 
 
-def read_shape(images: str) -> tuple[int, int]:
+def read_size(images: str) -> FramesSize | None:
     """Read the size of a sequence's frames from the text file that is saved beside frames.h5.
 
     The HDF5 file itself is not opened, because Snakemake's environment may lack h5py.
@@ -129,30 +139,35 @@ def read_shape(images: str) -> tuple[int, int]:
         images: The path of frames.h5.
 
     Returns:
-        The height and the width in px. If the text file cannot be read, the size of Human3.6M's
-        frames is assumed.
+        The size, or None if the text file cannot be read.
+    """
+    try:
+        width, height, n_frames = map(int, Path(locate_size(images)).read_text().split())
+    except (OSError, ValueError):
+        return None
+    return FramesSize(n_frames, (height, width))
+
+
+def assume_size(images: str) -> FramesSize:
+    """Return the size of the frames in frames.h5, or that of Human3.6M if it was not recorded.
 
     Raises:
         FileNotFoundError: frames.h5 does not exist yet. Snakemake then evaluates the job's
             resources again later.
     """
     Path(images).stat()
-    try:
-        width, height = map(int, Path(locate_size(images)).read_text().split())
-    except (OSError, ValueError):
-        return _ASSUMED_SHAPE_PX
-    return height, width
+    return read_size(images) or _ASSUMED_SIZE
 
 
 def locate_size(images: str) -> str:
-    """Return the path of the text file that stores the width and height of a video's frames.
+    """Return the path of the text file that stores the width, height and number of the frames.
 
     `images` is the HDF5 file with the frames. For example, `a/frames.h5` gives `a/.frames.size`.
     """
     return str(Path(images).with_name(f".{Path(images).stem}.size"))
 
 
-def _is_fast(flow: FlowSettings, finetuning: FinetuningSettings | None) -> bool:
+def is_fast(flow: FlowSettings, finetuning: FinetuningSettings | None) -> bool:
     """Tell whether the settings select the fast mode of finetuning the flow network RAFT.
 
     This mode trains on an image region around the person instead of on whole frames.
