@@ -10,11 +10,15 @@ CONFIGFILE = $(if $(CONFIG),--configfile $(CONFIG))
 ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
 SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 
-.PHONY: table video h36m-demo h36m pose detectors ptlflow gpu-check site help
+.PHONY: table status video h36m-demo h36m pose detectors ptlflow gpu-check site help
 .DELETE_ON_ERROR:
 
 table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml.
 	@$(CALM) all table $(CONFIGFILE) $(SET_KEYS)
+
+# This must not update the packages under a run that is going on.
+status: $(if $(wildcard .venv/pose),,.venv/pose) ## Show the progress of a run, and its table so far.
+	@$(BIN)/python -m monitoring.status "$(or $(DIRECTORY),.)"
 
 video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))
@@ -58,6 +62,7 @@ help: ## Show this list.
 	@echo
 	@echo "Options: CORES=4, PYTHON=python3.12, DEVICE=cpu or DEVICE=cuda."
 	@echo "PROFILE=profiles/slurm runs make h36m-demo on a cluster."
+	@echo "DIRECTORY=h36m-demo shows the status of a run in that folder."
 	@echo "KEYS='height=1.8' changes keys of a study's config."
 	@echo "OPTIONS='--export bvh' passes options to the command of make video."
 	@echo "maintainers.mk has the targets for tests, linters, benchmarks and docs."

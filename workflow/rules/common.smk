@@ -104,8 +104,9 @@ TRIGGER = Path(".snakemake/flowpose/triggers", CONFIG.dataset)
 if not TRIGGER.exists():
     TRIGGER.parent.mkdir(parents=True, exist_ok=True)
     TRIGGER.touch()
-# The settings files on which the targets of this run depend.
-needed_settings = set()
+# The keys of the settings files on which the targets of this run depend. The value is the date of
+# an outdated file, which this run will rewrite, and otherwise None.
+needed_settings = {}
 
 
 def settings(key):
@@ -163,12 +164,14 @@ def new_settings(w):
 
 def run_if_settings_differ(w):
     """Return a dummy input that makes `write_settings` run if its file is missing or outdated."""
-    needed_settings.add(w.key)
+    needed_settings.setdefault(w.key)
     path = Path(settings(w.key))
     if not path.exists():
         return run_if(True)
     with exit_on_input_error():
         differs = not is_current(dataset, w.key, settings_text(w.key))
+        if differs:
+            needed_settings[w.key] = path.stat().st_mtime
         trigger = run_if(differs)
         is_stuck = differs and path.stat().st_mtime >= TRIGGER.stat().st_mtime
         problem = "the file is out of date, but its modification time is in the future"

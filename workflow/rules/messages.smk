@@ -1,7 +1,9 @@
-# The warnings before a run's first job, and the summary after its last one. If another workflow
-# includes this one as a module, that workflow is responsible for such messages.
+# The warnings before a run's first job, its record for `make status`, and the summary after its last
+# job. If another workflow includes this one as a module, that workflow is responsible for these.
 import atexit
+from urllib.parse import quote
 
+from monitoring.records import RUNS, Recorder
 from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
 from planning.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
@@ -12,7 +14,31 @@ if not IS_MODULE:
     report: "../report/workflow.rst"
 
 
+def record_run():
+    """Write what `make status` needs to know of this run, which it cannot plan itself."""
+    scored = [name for name in dataset.sequences if f"sequences/{name}/truth" in needed_settings]
+    recorder = Recorder(
+        RUNS / f"{quote(DATASET, safe='')}.json",
+        folder=DATASET,
+        logs=[DATASET_LOGS, f"{DOWNLOADS}/logs"],
+        settings={settings(key): old_date for key, old_date in needed_settings.items()},
+        scores={name: scores_of(name) for name in scored},
+        tables=dataset.describe_tables(),
+    )
+    atexit.register(recorder.end)
+
+
+def stop_polling():
+    """Keep Snakemake idle while it waits for a job. This is our one use of its internals."""
+    # No option turns off the limit on the rate of jobs, whose timers take up to a core: see
+    # findings/snakemake-timers-pile-up.sh. A cluster needs that limit.
+    scheduler = getattr(workflow, "scheduler", None)
+    if workflow.local_exec and hasattr(scheduler, "job_rate_limiter"):
+        scheduler.job_rate_limiter = None
+
+
 onstart:
+    stop_polling()
     with exit_on_input_error():
         shards.prepare()
     for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
@@ -37,6 +63,8 @@ onstart:
             ]
             with exit_on_input_error():
                 check_exact_finetunings(dataset, needed)
+    if "code/tables/score" in needed_settings:
+        record_run()
 
 
 onsuccess:

@@ -33,6 +33,7 @@ from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.user_files import delete_bytecode
 from flowpose.run.inputs import digest_value
 from flowpose.settings import VideoSettings
+from monitoring.records import Recorder, locate_record
 from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
 
@@ -300,8 +301,11 @@ def logged(snakemake) -> Iterator[None]:
     """
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     _start_log(snakemake, log := Path(snakemake.log[0]))
+    recorder = None
     try:
+        recorder = _start_record(snakemake, log)
         yield
+        logging.info("finished")
     except KeyboardInterrupt:
         logging.error("interrupted")
         sys.exit(130)
@@ -312,7 +316,23 @@ def logged(snakemake) -> Iterator[None]:
             message = f"{type(error).__name__}: {error} (traceback: {log})"
         logging.error("failed: %s: %s", _describe_job(snakemake), message)
         sys.exit(f"\n{_describe_job(snakemake)}: {message}\n")
-    logging.info("finished")
+    finally:
+        if recorder:
+            recorder.end()
+
+
+def _start_record(snakemake, log: Path) -> Recorder:
+    """Write what `make status` needs to know of a job."""
+    return Recorder(
+        locate_record(log),
+        name=_describe_job(snakemake),
+        rule=snakemake.rule,
+        sequence=snakemake.wildcards.get("sequence"),
+        inputs=list(snakemake.input),
+        outputs=list(snakemake.output),
+        log=str(log),
+        loss=snakemake.log.get("loss"),
+    )
 
 
 def _start_log(snakemake, log: Path) -> None:

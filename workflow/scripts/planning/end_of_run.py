@@ -1,17 +1,11 @@
 """The summary printed after a Snakemake run: where the results are, or why jobs have failed."""
 
-import re
 import shlex
 from pathlib import Path
 
 from flowpose.settings import DOWNLOADS
+from monitoring.records import read_error
 from planning.dataset import Dataset
-
-# The last lines of the log of a job that was not killed; see `jobs.job`.
-_LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
-_KILLED = "killed, probably because the machine ran out of memory (try a smaller frames.max_side)"
-# This is how `faulthandler` logs an illegal instruction, a segmentation fault and the like.
-_CRASH = re.compile(r"^Fatal Python error: (.*)", re.M)
 
 
 def describe_results(dataset: Dataset, since: float) -> str:
@@ -83,7 +77,8 @@ def report_failures(dataset: Dataset, since: float) -> str:
         *Path(dataset.config.results, "logs", dataset.config.dataset).rglob("*.log"),
         *Path(DOWNLOADS, "logs").rglob("*.log"),
     ]
-    errors = {log: error for log in sorted(logs) if (error := _read_error(log, since))}
+    new = sorted(log for log in logs if log.stat().st_mtime >= since)
+    errors = {log: error for log in new if (error := read_error(log))}
     folders = {folder for log in errors for folder in log.parents}
     failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
     lines = [f"{log}: {error}" for log, error in errors.items()]
@@ -91,18 +86,3 @@ def report_failures(dataset: Dataset, since: float) -> str:
         option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")
         lines.append(f"For tables without these sequences, add {option} to --config.")
     return "\n".join(lines)
-
-
-def _read_error(log: Path, since: float) -> str:
-    """Read the error message from a Snakemake job's log, or return "" if the job did not fail.
-
-    Every job ends its log with a status line. If that line is missing, the job is reported as
-    crashed or killed. An empty log gives "", and so does a log that was last changed before the
-    time `since`.
-    """
-    if log.stat().st_mtime < since or not (text := log.read_text(errors="replace")):
-        return ""
-    if crash := _CRASH.search(text):
-        return f"crashed: {crash[1]} (this log shows where)"
-    end = _LOG_END.search(text)
-    return (end[2] or "").strip() if end else _KILLED

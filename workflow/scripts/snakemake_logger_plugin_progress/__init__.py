@@ -44,7 +44,8 @@ class LogHandler(LogHandlerBase):
         bar: The progress bar, or None before the first job starts.
         planned: The number of planned jobs of each rule, and their sum under "total".
         running: The rule of each running job, by job ID.
-        reasons: The error messages to print at the end.
+        reasons: Snakemake's own error messages, to print at the end.
+        failures: The error message of each job whose latest attempt has failed, by job ID.
         last_exit: A few words on how the most recent failed job ended, such as "ended by a signal
             (Killed)".
         is_interrupted: Whether the user has interrupted the run.
@@ -63,6 +64,7 @@ class LogHandler(LogHandlerBase):
         self.planned: dict[str, int] = {}
         self.running: dict[int, str] = {}
         self.reasons: list[str] = []
+        self.failures: dict[int, str] = {}
         self.last_exit = ""
         self.is_interrupted = False
         self.has_ended = threading.Event()
@@ -85,13 +87,17 @@ class LogHandler(LogHandlerBase):
                 if self.bar is None:
                     self._start()
                 self.running[fields["jobid"]] = fields["rule_name"]
+                self.failures.pop(fields["jobid"], None)
             case LogEvent.JOB_FINISHED if self.bar is not None:
                 self._show()
                 self.output.progress.pop(self.running.pop(fields["job_id"], ""), None)
                 self.bar.n += 1
+                if self.bar.n == self.bar.total:
+                    # Any errors so far were of attempts that have been repeated with success.
+                    self.reasons.clear()
             case LogEvent.JOB_ERROR:
                 if rule := self.running.pop(fields["jobid"], None):
-                    self._explain_job(rule, fields.get("log") or [])
+                    self.failures[fields["jobid"]] = self._explain_job(rule, fields.get("log") or [])
             case _ if message.startswith("Terminating processes on user request"):
                 self.is_interrupted = True
             case _ if "CalledProcessError" in message:
@@ -107,7 +113,8 @@ class LogHandler(LogHandlerBase):
             if self.bar is not None:
                 self._show()
                 self.bar.close()
-            for reason in [_INTERRUPTED] if self.is_interrupted else dict.fromkeys(self.reasons):
+            reasons = dict.fromkeys(filter(None, [*self.reasons, *self.failures.values()]))
+            for reason in [_INTERRUPTED] if self.is_interrupted else reasons:
                 print(reason, file=sys.stderr)
         super().close()
 
@@ -141,18 +148,18 @@ class LogHandler(LogHandlerBase):
         self.bar.set_description_str(", ".join(map(str.strip, steps)), refresh=False)
         self.bar.update(0)
 
-    def _explain_job(self, rule: str, logs: list[str]) -> None:
-        """Store an error message for a Snakemake job that failed before its script began to log.
+    def _explain_job(self, rule: str, logs: list[str]) -> str:
+        """Compose an error message for a Snakemake job that failed before its script began to log.
 
-        The message is printed when the run ends. Nothing is stored for a job that failed later,
-        because the workflow reports that error from the job's log. `logs` are the paths of the
-        job's log files.
+        The message is empty for a job that failed later, because the workflow reports that error
+        from the job's log. `logs` are the paths of the job's log files.
         """
         self._show()
         texts = [Path(log).read_text(errors="replace") for log in logs[:1] if Path(log).is_file()]
         if self.last_exit and not any(" threads: " in text for text in texts):
             details = "".join(texts)[-500:].strip() or self.output.explain_failure()
-            self.reasons.append(f"{rule}: {self.last_exit}. {details}".strip())
+            return f"{rule}: {self.last_exit}. {details}".strip()
+        return ""
 
 
 def _describe_exit(message: str) -> str:

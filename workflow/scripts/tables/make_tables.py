@@ -3,7 +3,8 @@
 from flowpose.evaluation.tables.action_table import write_action_table
 from flowpose.evaluation.tables.csv_tables import build_sequences, build_summary, build_table
 from flowpose.evaluation.tables.study import StudyDescription, read_means
-from flowpose.evaluation.tables.text_tables import write_main_table, write_text_tables
+from flowpose.evaluation.tables.text_tables import format_main_table, write_text_tables
+from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
 from jobs import job
 from planning.misfits import read_misfits
@@ -17,6 +18,6 @@ with job(snakemake):
     write_csv(build_table(study, summary), output.csv)
     write_csv(build_sequences(study, means), output.sequences)
     write_text_tables(study, means, summary, output.md, output.tex)
-    write_main_table(study, means, summary, output.main)
+    write_text(output.main, format_main_table(study, means, summary))
     if output.get("by_action"):
         write_action_table(study, means, *output.by_action)

@@ -133,10 +133,8 @@ def write_text_tables(
     write_tables(study, tables, markdown, latex)
 
 
-def write_main_table(
-    study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File
-) -> None:
-    """Write a short Markdown table of the methods' mean errors, to print at the end of a run.
+def format_main_table(study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame) -> str:
+    """Format a short Markdown table of the methods' mean errors, to print during or after a run.
 
     To keep the table short, ablations are left out. A method counts as an ablation if the
     experiment compares it with another method, and not with the initial estimate. If at least half
@@ -149,7 +147,6 @@ def write_main_table(
         study: The description of the experiment, with its methods and videos.
         means: The mean of each metric for each method and video, from `read_means`.
         summary: Each method's statistics over the videos, from `build_summary`.
-        markdown: The file to write, usually main_table.md.
     """
     methods = {row.name for row in study.compared}
     controls = [
@@ -160,7 +157,7 @@ def write_main_table(
     is_ablation = 2 * len(controls) >= len(methods)
     main = summary if is_ablation else summary[~summary["method"].isin(controls)]
     tables = _tabulate_means(study, means, main, select_main_metrics(list(means), study.metrics))
-    _write_markdown(study, [table.to_markdown() for table in tables], markdown)
+    return _join_markdown(study, [table.to_markdown() for table in tables])
 
 
 def _tabulate_means(
@@ -217,7 +214,7 @@ def write_tables(
     """
     sections = [table.to_markdown() for table in tables]
     sections.append("All metrics of each single sequence are in sequences.csv.")
-    _write_markdown(study, sections, markdown)
+    write_text(markdown, _join_markdown(study, sections))
     notice = f"{name_missing(study.missing)}. " if study.missing else ""
     if study.misfits:
         notice += "WARNING: some input files do not match their video; see table.md. "
@@ -229,17 +226,17 @@ def write_tables(
     write_text(latex, "\n".join(floats))
 
 
-def _write_markdown(study: StudyDescription, sections: list[str], path: File) -> None:
-    """Write formatted result tables to a Markdown file, together with the experiment's warnings.
+def _join_markdown(study: StudyDescription, sections: list[str]) -> str:
+    """Join formatted result tables to a Markdown text, together with the experiment's warnings.
 
-    If videos are missing from the results, the file starts with a notice. If input files, such as
-    the ground truth, do not match their video, the file ends with up to ten warnings about them.
+    If videos are missing from the results, the text starts with a notice. If input files, such as
+    the ground truth, do not match their video, the text ends with up to ten warnings about them.
     """
     missing = [f"**{name_missing(study.missing)}**"] if study.missing else []
     sections = [*missing, *sections, *study.misfits[:_MAX_MISFITS]]
     if (n_more := len(study.misfits) - _MAX_MISFITS) > 0:
         sections.append(f"The logs have {format_count(n_more, 'more warning')} of this kind.")
-    write_text(path, "\n\n".join(sections) + "\n")
+    return "\n\n".join(sections) + "\n"
 
 
 def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFrame:

@@ -1,0 +1,139 @@
+"""Find out from the records of a run which of its sequences are finished, running or failed."""
+
+import time
+from collections import defaultdict
+from dataclasses import dataclass
+from pathlib import Path
+from statistics import mean
+
+from monitoring.records import KILLED, Record, read_error
+from planning.memory import read_size
+
+FINISHED, RUNNING, FAILED, WAITING = STATES = "finished", "running", "failed", "waiting"
+# The rule, and the file, of the one input that is marked as ancient: its date does not count.
+_ANCIENT_INPUT = "assemble_estimates", "height.json"
+
+
+@dataclass(frozen=True)
+class Job:
+    """The latest attempt of one job, which may belong to an earlier run.
+
+    Attributes:
+        record: The job's record. `jobs._start_record` lists its facts.
+        is_running: Whether the job runs now, even if Snakemake itself was killed.
+        error: Why the job has failed in this run, or "" if it has not.
+    """
+
+    record: Record
+    is_running: bool
+    error: str
+
+    def __getitem__(self, fact: str):
+        return self.record.facts[fact]
+
+    @property
+    def seconds(self) -> float:
+        """The time that the job has taken so far."""
+        return (time.time() if self.is_running else self.record.last_seen) - self.record.started
+
+
+class RunState:
+    """The state of one run of Snakemake at this moment. Nothing is planned or written.
+
+    Args:
+        run: Snakemake's record. messages.smk lists its facts.
+
+    Attributes:
+        is_running: Whether Snakemake still runs.
+        jobs: All jobs that have left a record, in the order in which they started.
+        states: One of `STATES` for each sequence of the run, by name.
+    """
+
+    def __init__(self, run: Record) -> None:
+        self.run, self.is_running = run, run.is_running()
+        self._folder = Path(run.facts["folder"])
+        folders = [*map(Path, run.facts["logs"]), *self._folder.glob("*/logs")]
+        records = [Record.read(path) for folder in folders for path in folder.rglob(".*.job")]
+        self.jobs = list(map(self._read_job, sorted(records, key=lambda item: item.started)))
+        self._makers = {output: job for job in self.jobs for output in job["outputs"]}
+        self._jobs_of = defaultdict(list)
+        for job in self.jobs:
+            self._jobs_of[job["sequence"]].append(job)
+        self._dates: dict[str, float | None] = {}
+        self.states = {name: self._find_state(name) for name in run.facts["scores"]}
+
+    def list_sequences(self, *states: str) -> list[str]:
+        """List the names of the sequences that are in any of the given states."""
+        return [name for name, state in self.states.items() if state in states]
+
+    def list_useful_jobs(self, sequence: str) -> list[Job]:
+        """List the jobs of a sequence that are running, or whose results are up to date."""
+        return [
+            job
+            for job in self._jobs_of[sequence]
+            if job.is_running or all(map(self._get_date, job["outputs"]))
+        ]
+
+    def estimate_remaining_s(self) -> float | None:
+        """Estimate the seconds until the run ends, or return None if no sequence is finished yet.
+
+        The finished sequences give the jobs' time for each frame. The work that remains is divided
+        by the number of jobs that have run at once so far, so the estimate also suits a cluster.
+        """
+        finished, run = self.list_sequences(FINISHED), self.run
+        busy_s = sum(job.seconds for job in self.jobs if job.record.started >= run.started)
+        if not (finished and busy_s > 0):
+            return None
+        spent_s = {name: sum(j.seconds for j in self.list_useful_jobs(name)) for name in self.states}
+        sizes = {name: read_size(f"{self._folder}/{name}/frames.h5") for name in self.states}
+        known = {name: size.n_frames for name, size in sizes.items() if size}
+        # The length of a video is unknown until its frames are extracted.
+        n_frames = dict.fromkeys(sizes, mean(known.values() or [1])) | known
+        frame_s = sum(map(spent_s.get, finished)) / sum(map(n_frames.get, finished))
+        unfinished = self.list_sequences(RUNNING, WAITING)
+        work_s = sum(max(0, frame_s * n_frames[name] - spent_s[name]) for name in unfinished)
+        return work_s * (time.time() - run.started) / busy_s
+
+    def _read_job(self, record: Record) -> Job:
+        is_running = record.is_running()
+        # This run repeats the jobs that have failed in an earlier one.
+        is_over = not is_running and record.started >= self.run.started
+        error = read_error(Path(record.facts["log"])) if is_over else ""
+        # A job that was killed together with Snakemake is not at fault.
+        if error == KILLED and not (self.is_running or self.run.has_ended):
+            error = ""
+        return Job(record, is_running, error)
+
+    def _find_state(self, sequence: str) -> str:
+        jobs, scores = self._jobs_of[sequence], self.run.facts["scores"][sequence]
+        if all(path in self._makers and self._get_date(path) for path in scores):
+            return FINISHED
+        if any(job.error for job in jobs):
+            return FAILED
+        return RUNNING if any(job.is_running for job in jobs) else WAITING
+
+    def _get_date(self, path: str) -> float | None:
+        """Return the date of a result or a settings file, or None if it is missing or outdated."""
+        if path not in self._dates:
+            self._dates[path] = self._check_date(path)
+        return self._dates[path]
+
+    def _check_date(self, path: str) -> float | None:
+        """Judge a file as Snakemake does: its inputs must be up to date, and no newer than it."""
+        try:
+            date = Path(path).stat().st_mtime
+        except FileNotFoundError:
+            return None
+        if "/.settings/" in path:
+            # The run may not have rewritten a changed settings file yet.
+            old_date = self.run.facts["settings"].get(path, date)
+            return None if date == old_date else date
+        job = self._makers.get(path)
+        for item in job["inputs"] if job else ():
+            # The settings files stand for the user's own files.
+            is_result = item in self._makers or "/.settings/" in item
+            if is_result and (job["rule"], Path(item).name) != _ANCIENT_INPUT:
+                input_date = self._get_date(item)
+                if input_date is None or input_date > date:
+                    return None
+        return date
