@@ -47,7 +47,7 @@ def _ask_torch() -> str:
 
 
 def _ask_driver() -> str:
-    """Ask nvidia-smi whether the driver and the GPUs are recent enough for PyTorch.
+    """Ask nvidia-smi whether the driver and any GPU are recent enough for PyTorch.
 
     The result is an empty string if they are, and otherwise states the requirements.
     """
@@ -57,6 +57,6 @@ def _ask_driver() -> str:
         gpus = [(int(line.split(".")[0]), float(line.split(",")[1])) for line in lines]
     except (ValueError, IndexError):
         gpus = []
-    if gpus and all(driver >= _MIN_DRIVER and chip >= _MIN_CAPABILITY for driver, chip in gpus):
+    if any(driver >= _MIN_DRIVER and chip >= _MIN_CAPABILITY for driver, chip in gpus):
         return ""
     return f"PyTorch needs at least driver {_MIN_DRIVER} and compute capability {_MIN_CAPABILITY}"

@@ -1,6 +1,7 @@
 """Choose a PyTorch device, and set PyTorch up for reproducible computations.
 
-A process locks the GPU that it chooses, so that parallel flowpose jobs never share a GPU.
+A process locks the GPU that it chooses, so that parallel flowpose jobs of the same user do not share a
+GPU. The locks are in the temporary folder, so the jobs need the same `TMPDIR`.
 """
 
 import logging
@@ -89,14 +90,18 @@ def select_device(device: torch.device) -> Iterator[None]:
             yield
     except torch.OutOfMemoryError as error:
         problem = str(error).splitlines()[0]
-        raise FlowposeError(f"out of GPU memory: {problem} (use smaller frames)") from error
+        remedy = (
+            "see with nvidia-smi whether another program fills the GPU, or use a larger GPU. "
+            "Smaller frames need less memory, too, but give other results"
+        )
+        raise FlowposeError(f"out of GPU memory: {problem} ({remedy})") from error
 
 
 def find_gpu_problem() -> str:
-    """Check whether PyTorch can use this machine's GPUs, and describe the problem if it cannot.
+    """Check whether PyTorch can use any GPU of this machine, and describe the problem if it cannot.
 
     Returns:
-        An empty string if the GPUs are usable. Otherwise, a message with the cause (no GPU, no
+        An empty string if a GPU is usable. Otherwise, a message with the cause (no GPU, no
         CUDA, or a driver or GPU that is too old) and a remedy.
     """
     if not torch.cuda.is_available():
@@ -105,16 +110,26 @@ def find_gpu_problem() -> str:
         reason = f"the machine has none, or its driver is too old for CUDA {torch.version.cuda}"
         remedy = f"check nvidia-smi, then update the driver or {_OLDER_BUILD_REMEDY}"
         return f"PyTorch finds no GPU: {reason} ({remedy})"
-    # Such as sm_75, for the compute capability 7.5. AMD's architectures have other names.
-    supported = re.findall(r"sm_(\d+)", " ".join(torch.cuda.get_arch_list()))
-    oldest = min(map(int, supported), default=0)
-    for gpu in map(torch.cuda.get_device_properties, range(torch.cuda.device_count())):
-        if 10 * gpu.major + gpu.minor < oldest:
-            return (
-                f"{gpu.name} has compute capability {gpu.major}.{gpu.minor}, and this build of "
-                f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {_OLDER_BUILD_REMEDY})"
-            )
-    return ""
+    if _list_supported_gpus():
+        return ""
+    gpu, oldest = torch.cuda.get_device_properties(0), _find_oldest_capability()
+    return (
+        f"{gpu.name} has compute capability {gpu.major}.{gpu.minor}, and this build of "
+        f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {_OLDER_BUILD_REMEDY})"
+    )
+
+
+def _find_oldest_capability() -> int:
+    """Find the lowest compute capability for which PyTorch has kernels, such as 75 for 7.5."""
+    # AMD's architectures have other names than sm_75.
+    return min(map(int, re.findall(r"sm_(\d+)", " ".join(torch.cuda.get_arch_list()))), default=0)
+
+
+def _list_supported_gpus() -> list[int]:
+    """List the indices of the GPUs that PyTorch can use, which leaves out an old display card."""
+    gpus = map(torch.cuda.get_device_properties, range(torch.cuda.device_count()))
+    oldest = _find_oldest_capability()
+    return [index for index, gpu in enumerate(gpus) if 10 * gpu.major + gpu.minor >= oldest]
 
 
 def _reserve_gpu(locks: ExitStack) -> int:
@@ -125,20 +140,53 @@ def _reserve_gpu(locks: ExitStack) -> int:
     """
     # Users cannot open each other's files. On Windows, each has a temporary folder of their own.
     user = os.getuid() if hasattr(os, "getuid") else ""
+    uuids = {index: torch.cuda.get_device_properties(index).uuid for index in _list_supported_gpus()}
+    gpu_locks = {
+        index: _get_lock(Path(gettempdir(), f"flowpose-{user}-{uuid}.lock"), os.getpid())
+        for index, uuid in uuids.items()
+    }
+    # A process that already has a GPU stays on it.
+    held = {index: lock for index, lock in gpu_locks.items() if lock.is_locked}
+    gpu_locks = held or gpu_locks
     while True:
-        for index in range(torch.cuda.device_count()):
-            uuid = torch.cuda.get_device_properties(index).uuid
-            path = Path(gettempdir(), f"flowpose-{user}-{uuid}.lock")
-            # Some file systems have no locks.
-            with suppress(OSError):
-                try:
-                    locks.enter_context(_get_lock(path, os.getpid()))
-                except Timeout:
-                    continue
-            _log.info("running on GPU %s", uuid)
-            return index
+        with ExitStack() as trial:
+            unlocked = [index for index, lock in gpu_locks.items() if _try_lock(lock, trial)]
+            index = _choose_gpu(unlocked, can_wait=len(unlocked) < len(gpu_locks))
+            if index is not None:
+                _try_lock(gpu_locks[index], locks)
+                _log.info("running on GPU %s", uuids[index])
+                return index
         _log.info("waiting for a free GPU")
         time.sleep(_POLL_INTERVAL_S)
+
+
+def _try_lock(lock: BaseFileLock, stack: ExitStack) -> bool:
+    """Hold a lock until the exit stack closes, or return False if another process has it."""
+    # Some file systems have no locks.
+    with suppress(OSError):
+        try:
+            stack.enter_context(lock)
+        except Timeout:
+            return False
+    return True
+
+
+def _choose_gpu(indices: list[int], *, can_wait: bool) -> int | None:
+    """Choose the GPU with the most free memory, or return None if waiting is better.
+
+    `can_wait` says that another flowpose job has a GPU, which it will give back. That GPU is better
+    than one that somebody else has filled by more than half.
+    """
+    if len(indices) == 1 and not can_wait:
+        return indices[0]
+    memory = {}
+    for index in indices:
+        # Even the question fails on a GPU that is full, or in exclusive use.
+        with suppress(RuntimeError):
+            memory[index] = torch.cuda.mem_get_info(index)
+    if can_wait:
+        indices = [index for index, (free, total) in memory.items() if free > total / 2]
+    return max(indices, key=lambda index: memory.get(index, (0, 0))[0], default=None)
 
 
 @cache

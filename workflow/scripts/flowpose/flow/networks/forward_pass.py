@@ -24,10 +24,13 @@ class ForwardPass(ABC):
     Attributes:
         model: The PyTorch module. All of its weights that get a gradient are trained.
         dtype: The floating-point type in which the training loss is computed.
+        recompute: Whether `predict` saves memory by gradient checkpointing. It may be switched on
+            between two steps. None if the network has no gradient checkpointing.
     """
 
     model: nn.Module
     dtype: type[np.floating]
+    recompute: bool | None = None
 
     def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
         """Estimate the optical flow of frame pairs without computing gradients.

@@ -4,7 +4,13 @@
 Changing the code of this module makes the workflow repeat all finetunings.
 """
 
+import gc
+import logging
 import math
+from contextlib import suppress
+from copy import deepcopy
+from dataclasses import replace
+from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -27,6 +33,8 @@ _LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
 _WARM_UP_FRACTION = 0.1
 # The authors' learning rate, which is the default in the exact mode.
 _EXACT_LEARNING_RATE = 1e-5
+
+_log = logging.getLogger(__name__)
 
 
 class StepPlan(NamedTuple):
@@ -53,7 +61,8 @@ def train(
 ) -> Losses:
     """Train a flow network with Adam to predict target flows, one frame pair per step.
 
-    A checkpoint is passed to `options.save` after each epoch.
+    A checkpoint is passed to `options.save` after each epoch. If the GPU runs out of memory, the
+    current epoch is repeated with gradient checkpointing, which gives the same weights.
 
     Args:
         forward: An object that holds the network and the video's frames, and runs the forward pass
@@ -71,6 +80,31 @@ def train(
         FlowposeError: The network has no parameters, fewer than 1 % of them get a gradient, a loss
             or a weight is not finite, or the disk is full.
     """
+    take_steps = partial(_take_steps, forward, plan, targets, loss_name)
+    if forward.recompute is not False:
+        return take_steps(options)
+    # A failed step leaves BatchNorm's statistics changed, so a copy of the state is needed.
+    latest = options.resume_from or Checkpoint(deepcopy(forward.model.state_dict()), [])
+
+    def save_and_keep(checkpoint: Checkpoint) -> None:
+        nonlocal latest
+        options.save(checkpoint)
+        latest = deepcopy(checkpoint)
+
+    with suppress(torch.OutOfMemoryError):
+        return take_steps(replace(options, save=save_and_keep))
+    message = "out of GPU memory; continuing after step %d with gradient checkpointing"
+    _log.warning(message, len(latest.losses))
+    # The activations of the failed step may hang in a reference cycle with its traceback.
+    gc.collect()
+    forward.recompute = True
+    return take_steps(replace(options, resume_from=latest))
+
+
+def _take_steps(
+    forward: ForwardPass, plan: StepPlan, targets: Flows, loss_name: str, options: TrainingOptions
+) -> Losses:
+    """Run the training loop of `train`, from the checkpoint in `options` if there is one."""
     model, checkpoint = forward.model, options.resume_from
     problem = "the network has no parameters to finetune"
     check(list(model.parameters()), "flow.model", problem, "choose a trainable PyTorch network")

@@ -56,7 +56,7 @@ class ExactPass(ForwardPass):
         self.model: RAFT = raft.model
         self._raft, self._iterations, self._frames = raft, raft.iterations, frames
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
-        self._recompute = should_recompute(
+        self.recompute = should_recompute(
             self._device, self._shape, iterations=raft.iterations, memory_mb=memory_mb
         )
 
@@ -74,7 +74,7 @@ class ExactPass(ForwardPass):
             The flow in pixels, without the padding.
         """
         images = as_images(torch.stack(inputs))
-        recompute = self._recompute and torch.is_grad_enabled()
+        recompute = bool(self.recompute) and torch.is_grad_enabled()
         with self._raft.autocast():
             flow = predict_flow(
                 self.model, images, iterations=self._iterations, recompute=recompute
