@@ -54,7 +54,7 @@ rule unpack_download:
 rule fetch_checkpoint:
     """Download the weights of a ptlflow model, given by a checkpoint name such as `things`."""
     output:
-        f"{CHECKPOINTS}/{{model}}/{{checkpoint}}.ckpt",
+        f"{CHECKPOINTS['ptlflow']}/{{model}}/{{checkpoint}}.ckpt",
     log:
         f"{DOWNLOADS}/logs/ptlflow.checkpoints/{{model}}/{{checkpoint}}.log",
     priority: INPUT_PRIORITY
@@ -63,6 +63,20 @@ rule fetch_checkpoint:
         "../../envs/ptlflow.yaml"
     script:
         "../scripts/fetch/fetch_checkpoint.py"
+
+
+rule fetch_raft:
+    """Download the weights of RAFT, given by one of torchvision's names such as `C_T_V1`."""
+    output:
+        f"{CHECKPOINTS['torchvision']}/{{model}}/{{checkpoint}}.ckpt",
+    log:
+        f"{DOWNLOADS}/logs/torchvision.checkpoints/{{model}}/{{checkpoint}}.log",
+    priority: INPUT_PRIORITY
+    localrule: True
+    conda:
+        TORCH_ENVIRONMENT
+    script:
+        "../scripts/fetch/fetch_raft.py"
 
 
 rule fetch:

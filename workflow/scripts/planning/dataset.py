@@ -71,7 +71,8 @@ class Dataset:
             for name, entry in self._list_entries().items()
         }
         self.flows = {name: config.flows[name] for name in study.list_names("flow", "crop_flow")}
-        self._downloads = (CHECKPOINTS, *(f"{DOWNLOADS}/{n}" for n in config.list_downloads()))
+        downloads = (f"{DOWNLOADS}/{name}" for name in config.list_downloads())
+        self._downloads = (*CHECKPOINTS.values(), *downloads)
         self.missing = self._find_excluded()
         unused = self.missing | self.left_out
         self.sequences = {name: item for name, item in self._all.items() if name not in unused}

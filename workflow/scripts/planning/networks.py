@@ -15,8 +15,9 @@ from flowpose.io.storage.user_files import check_user_code
 from flowpose.settings import DOWNLOADS, FlowSettings
 from planning.code_digest import SCRIPTS, digest_modules
 
-# The folder for ptlflow's checkpoints. The dot keeps it apart from the downloads of any config.
-CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"
+# The folder for the checkpoints that each package publishes. The dot keeps it apart from the
+# downloads of any config.
+CHECKPOINTS = {name: f"{DOWNLOADS}/{name}.checkpoints" for name in ("torchvision", "ptlflow")}
 
 
 def check_networks(flows: Mapping[str, FlowSettings], uses_conda: bool) -> None:
@@ -46,12 +47,12 @@ def check_networks(flows: Mapping[str, FlowSettings], uses_conda: bool) -> None:
 def locate_weights(flow: FlowSettings) -> str | None:
     """Return the path of a flow network's weights, or None if the estimator has no weights file.
 
-    If the setting `weights` names one of ptlflow's pretrained checkpoints, such as `things`, the
+    If the setting `weights` names a published checkpoint, such as `C_T_V1` or `things`, the
     result is the path to which the workflow downloads that checkpoint.
     """
     if flow.weights_file or not (flow.is_network and flow.weights):
         return flow.weights_file
-    return f"{CHECKPOINTS}/{flow.name}/{flow.weights}.ckpt"
+    return f"{CHECKPOINTS[flow.kind.package or 'torchvision']}/{flow.name}/{flow.weights}.ckpt"
 
 
 def digest_library_code(flow: FlowSettings, uses_conda: bool) -> dict[str, str]:

@@ -198,9 +198,13 @@ def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module
     """Return the source of a flow network's weights: a PyTorch module or a checkpoint file.
 
     If the user has passed a module as `network`, it is returned. Otherwise, the result is the
-    checkpoint that the settings `flow` specify; the default one is downloaded if necessary. The
-    result is None for a flow estimator without a checkpoint.
+    checkpoint that the settings `flow` specify; the default one, or one of torchvision's, is
+    downloaded if necessary. The result is None for a flow estimator without a checkpoint.
     """
+    if network is None and flow.weights in flow.kind.checkpoint_names:
+        from flowpose.flow.networks.raft.weights import download_raft
+
+        return download_raft(flow.model, flow.weights)
     return locate_file(flow.weights_file) if network is None and flow.weights_file else network
 
 

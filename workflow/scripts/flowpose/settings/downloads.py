@@ -29,3 +29,5 @@ DEMO_VIDEO = f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
 MEDIAPIPE = f"{DOWNLOADS}/mediapipe/mediapipe/modules"
 DETECTOR = f"{MEDIAPIPE}/pose_detection/pose_detection.tflite"
 LANDMARKS = f"{MEDIAPIPE}/pose_landmark/pose_landmark_full.tflite"
+# torchvision publishes these as ports of the checkpoints of RAFT's authors.
+TORCHVISION_PORTS = {"raft-things.pth": "C_T_V1", "raft-sintel.pth": "C_T_SKHT_V1"}

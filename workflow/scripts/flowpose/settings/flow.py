@@ -4,6 +4,7 @@ A config file can define several named sets of these settings: estimators under 
 finetunings under the key `finetunings`.
 """
 
+import re
 from typing import Annotated, Any, Literal
 
 from pydantic import Field, model_validator
@@ -42,8 +43,9 @@ class FlowSettings(Model):
     """
 
     weights: FilePath | None = f"{DOWNLOADS}/raft-sintel/raft-sintel.pth"
-    """A checkpoint of the network, such as a finetuned one. Only `raft_large` has a default. A
-    ptlflow model also accepts a checkpoint name, such as `things`.
+    """A checkpoint of the network, such as a finetuned one. Only `raft_large` has a default. RAFT
+    also accepts torchvision's names, such as `C_T_V1`, and a ptlflow model accepts ptlflow's, such
+    as `things`.
     """
 
     files: list[FilePath] = []
@@ -115,9 +117,14 @@ class FlowSettings(Model):
                 check(getattr(self, name) == default, f"{where}.{name}", *unused)
             return
         names = ", or the name of a checkpoint" if kind.has_named_checkpoints else ""
+        names += "".join(f", or {name}" for name in kind.checkpoint_names)
         problem = f"must be set for {model}: give the path of a file{names}"
         check(self.file or self.weights, f"{where}.weights", problem)
         if kind.is_optimised:
+            is_mistyped = re.fullmatch(r"(?i)C_T_\w*", self.weights_file or "")
+            problem = f"torchvision has no weights {self.weights} for {model}"
+            remedy = f"choose one of {', '.join(kind.checkpoint_names)}"
+            check(not is_mistyped, f"{where}.weights", problem, remedy)
             check(self.iterations, f"{where}.iterations", f"must be set for {model}", "try 20")
             is_offered = self.precision != "int8" or self.inference == "fast"
             check(is_offered, f"{where}.precision", "int8 also needs `inference: fast`")
@@ -169,12 +176,12 @@ class FlowSettings(Model):
         """The path of the flow network's weights file, or None if the settings give no such path.
 
         There is no path if the estimator is not a network, if `weights` is not set, or if `weights`
-        is the name of a downloadable ptlflow checkpoint, such as `things`.
+        is the name of a downloadable checkpoint, such as `things` or `C_T_V1`.
         """
         if not (self.is_network and self.weights):
             return None
         is_name = self.kind.has_named_checkpoints and is_checkpoint_name(self.weights)
-        return None if is_name else self.weights
+        return None if is_name or self.weights in self.kind.checkpoint_names else self.weights
 
 
 def is_checkpoint_name(weights: object) -> bool:

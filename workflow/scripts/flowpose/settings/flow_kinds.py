@@ -27,7 +27,8 @@ class FlowKind:
         is_optimised: Whether this is flowpose's own implementation of RAFT, which supports
             bfloat16, int8, a fast training step, and recomputing activations to save memory.
         has_named_checkpoints: Whether the setting `weights` may be the name of a published
-            checkpoint, such as `things`, instead of a path.
+            checkpoint, such as `things`, instead of a path. Only the package knows these names.
+        checkpoint_names: torchvision's names of weights, which `weights` may have instead of a path.
     """
 
     pattern: str
@@ -37,16 +38,27 @@ class FlowKind:
     defaults: Mapping[str, Any] = field(default_factory=dict)
     is_optimised: bool = False
     has_named_checkpoints: bool = False
+    checkpoint_names: tuple[str, ...] = ()
 
 
 _NO_NETWORK = {"weights": None, "iterations": None, "inference": "fast", "precision": "float32"}
 
 DIS = FlowKind("(dis)", defaults=_NO_NETWORK)
 FOLDER = FlowKind(r"folder:((?:[^{}]|\{\w+\})+)", defaults=_NO_NETWORK)
-RAFT = FlowKind(
-    "(raft_large)", network_class="raft.network:RaftNetwork", environment="torch", is_optimised=True
+RAFT_SMALL = FlowKind(
+    "(raft_small)",
+    network_class="raft.network:RaftNetwork",
+    environment="torch",
+    defaults={"weights": None},
+    is_optimised=True,
+    checkpoint_names=("C_T_V1", "C_T_V2"),
 )
-RAFT_SMALL = replace(RAFT, pattern="(raft_small)", defaults={"weights": None})
+RAFT = replace(
+    RAFT_SMALL,
+    pattern="(raft_large)",
+    defaults={},
+    checkpoint_names=tuple(f"C_T{data}_V{n}" for data in ("", "_SKHT", "_SKHT_K") for n in (1, 2)),
+)
 CUSTOM = FlowKind(
     r"([^{}]+\.py):\w+",
     network_class="custom_network:CustomNetwork",

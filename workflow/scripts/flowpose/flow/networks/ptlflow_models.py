@@ -5,7 +5,6 @@ messages that say what to do. `ptlflow_network` builds on them.
 """
 
 import io
-import re
 import warnings
 from contextlib import redirect_stdout
 from difflib import get_close_matches
@@ -19,6 +18,7 @@ from torch import Tensor
 
 from flowpose._utils.stderr import silence_stderr
 from flowpose.errors import InputError, check
+from flowpose.flow.networks.weight_files import download_weights
 
 
 def build_model(model: str) -> Any:
@@ -86,19 +86,7 @@ def download_checkpoint(model: str, checkpoint: str, path: Path | None = None) -
     urls = getattr(reference, "pretrained_checkpoints", {})
     where, remedy = f"flow.weights: {checkpoint}", f"set it to a file, or one of: {', '.join(urls)}"
     check(checkpoint in urls, where, f"ptlflow:{model} has no checkpoint of this name", remedy)
-    url = urls[checkpoint]
-    name = url.rpartition("/")[2]
-    path = path or Path(torch.hub.get_dir(), "checkpoints", name)
-    if not path.exists():
-        # The name of the file ends in the first digits of its SHA-256.
-        digits = re.search(r"-([0-9a-f]{8,})\.", name)
-        try:
-            path.parent.mkdir(parents=True, exist_ok=True)
-            torch.hub.download_url_to_file(url, str(path), digits and digits[1], progress=False)
-        except (OSError, RuntimeError) as error:
-            remedy = f"download it manually to {path}"
-            raise InputError(f"{where}: cannot download {url}: {error} ({remedy})") from error
-    return path
+    return download_weights(urls[checkpoint], path, where)
 
 
 def _import_ptlflow(model: str) -> ModuleType:

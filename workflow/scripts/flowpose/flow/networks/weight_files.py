@@ -5,6 +5,7 @@ belongs to another network raises an error that says what to do.
 """
 
 import io
+import re
 import zipfile
 from copy import deepcopy
 from pathlib import Path
@@ -160,3 +161,28 @@ def has_finite_weights(model: nn.Module) -> bool:
     flags += [buffer.isnan().any() for buffer in model.buffers()]
     # A GPU is waited for only once.
     return not (flags and torch.stack(flags).cpu().any())
+
+
+def download_weights(url: str, path: Path | None, where: str) -> Path:
+    """Download a published checkpoint, unless the file already exists, and return its path.
+
+    Args:
+        url: The address. If the file's name ends in the first digits of its SHA-256, as those of
+            torchvision and ptlflow do, the download is verified.
+        path: The file to write. None uses PyTorch's hub cache, where those packages look, too.
+        where: The setting that names the checkpoint, for the error message.
+
+    Raises:
+        InputError: The download has failed.
+    """
+    name = url.rpartition("/")[2]
+    path = path or Path(torch.hub.get_dir(), "checkpoints", name)
+    if not path.exists():
+        digits = re.search(r"-([0-9a-f]{8,})\.", name)
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            torch.hub.download_url_to_file(url, str(path), digits and digits[1], progress=False)
+        except (OSError, RuntimeError) as error:
+            remedy = f"download it manually to {path}"
+            raise InputError(f"{where}: cannot download {url}: {error} ({remedy})") from error
+    return path

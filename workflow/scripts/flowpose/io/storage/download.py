@@ -27,6 +27,7 @@ from flowpose.io.storage.manifest import (
     write_manifest,
 )
 from flowpose.io.storage.user_files import list_files_below
+from flowpose.settings.downloads import TORCHVISION_PORTS
 
 # A server that is silent for this long has failed.
 _TIMEOUT_S = 60
@@ -173,7 +174,13 @@ def _fetch_from_archives(
         except FlowposeError as error:
             failures.append(f"{source}: {error.__cause__ or error}")
         _log.info(failures[-1])
-    raise FlowposeError(f"{'; '.join(failures)} ({_REMEDY.format(path)})")
+    remedy = _REMEDY.format(path)
+    if port := TORCHVISION_PORTS.get(path.name):
+        remedy += (
+            f". Or set the flow's weights to {port}, which torchvision publishes as a port of this "
+            "checkpoint; we could not compare the two files"
+        )
+    raise FlowposeError(f"{'; '.join(failures)} ({remedy})")
 
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:

@@ -5,13 +5,15 @@ namings are accepted.
 """
 
 import re
+from pathlib import Path
 
 import torch
+from torchvision.models import get_model_weights
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check
-from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
+from flowpose.flow.networks.weight_files import download_weights, read_checkpoint, set_weights
 
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 
@@ -63,6 +65,23 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
             raise InputError(f"{path}: {problem} ({remedy})")
     set_weights(raft, state, path, model)
     return raft.eval()
+
+
+def download_raft(model: str, name: str, path: Path | None = None) -> Path:
+    """Download weights of RAFT that torchvision publishes, unless the file already exists.
+
+    Args:
+        model: The architecture, "raft_large" or "raft_small".
+        name: torchvision's name of the weights, such as "C_T_V1".
+        path: The file to write. None uses PyTorch's hub cache.
+
+    Returns:
+        The path of the checkpoint file.
+
+    Raises:
+        InputError: The download has failed.
+    """
+    return download_weights(get_model_weights(model)[name].url, path, f"flow.weights: {name}")
 
 
 def _convert_key(key: str) -> str | None:
