@@ -11,8 +11,8 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
-.PHONY: lint lint-python lint-workflow wheel bench bench-busy scenes fusion-pairs train-fusion results-fusion docs animation flow-figure lock
-.PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
+.PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure lock
+.PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-flow-step results-h36m-poses results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -131,6 +131,16 @@ endif
 bench-busy: .venv/workflow
 	$(BENCH_BUSY)
 
+# The disk, and the time besides RAFT, that the paper's experiment takes, compared with an earlier commit.
+# The first call also computes ten flows of the real recording at full size, in up to an hour.
+bench-scale: .venv/workflow results/h36m-full-size/table.csv
+	$(SNAKEMAKE) fetch
+	$(BIN)/python -m benchmarks.bench_scale
+
+results/h36m-full-size/table.csv: | .venv/workflow
+	$(CONVERT_C2F)
+	$(CALM) $@ --configfile config/h36m.yaml benchmarks/configs/h36m_full_size.yaml --config device=$(or $(DEVICE),cpu)
+
 # Render the scenes of benchmarks/configs/scenes.yaml to data/scenes.
 scenes: .venv/scenes/installed
 	$(ONE_THREAD) -m benchmarks.scenes.render
@@ -188,7 +198,7 @@ results-clips: .venv/pose
 	$(WRITE_TABLES) clips
 
 # C2F is a checkout of the repository that docs/benchmarks.md names.
-CONVERT_C2F = $(if $(C2F),,$(error name the checkout: make $@ C2F=<folder>; see docs/benchmarks.md)) \
+CONVERT_C2F = $(if $(C2F),,$(error name the checkout: make $(MAKECMDGOALS) C2F=<folder>; see docs/benchmarks.md)) \
   $(BIN)/python -m benchmarks.h36m_sample "$(C2F)" data/h36m-sample
 
 results-good-poses: .venv/pose
@@ -207,6 +217,13 @@ results-h36m-modes: .venv/workflow
 	$(CONVERT_C2F)
 	$(CALM) table --configfile benchmarks/configs/h36m_windows.yaml --config device=$(or $(DEVICE),cpu)
 	$(WRITE_TABLES) h36m-modes
+
+results-flow-step: .venv/workflow
+	$(CONVERT_C2F)
+	for n in 128 16; do \
+	  $(CALM) table --configfile benchmarks/configs/h36m_windows.yaml benchmarks/configs/flow_step.yaml \
+	    --config device=$(or $(DEVICE),cpu) dataset=flow-step-$$n flow_step_px=1/$$n || exit; done
+	$(WRITE_TABLES) flow-step
 
 results-h36m-poses: .venv/workflow
 	$(CONVERT_C2F)

@@ -16,11 +16,10 @@ frames: {first: 192, step: 1, count: 11}
 estimators:
   c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}, keypoints: *c2f, error_mm: 70}
 
-# One epoch of one cycle already takes half an hour on a CPU.
+# One epoch of one cycle already takes up to an hour on a CPU.
 finetunings:
   exact: {epochs: 1}
 flows:
   raft-exact: {weights: resources/downloads/raft-sintel/raft-sintel.pth}
 methods:
-  - &exact {name: exact mode, algorithm: paper, estimator: c2f, flow: raft-exact, finetuning: exact, cycles: 1}
-  - {<<: *exact, name: "control: exact mode without training", finetuning: exact-no-steps, compared_with: exact mode}
+  - {name: exact mode, algorithm: paper, estimator: c2f, flow: raft-exact, finetuning: exact, cycles: 1}

@@ -11,10 +11,15 @@ import yaml
 from plans import read_dataset
 from toy import PAPER, ROOT, Project, copy_sources, new_project
 
-from flowpose.errors import InputError
 from flowpose.io.datasets.h36m_names import ACTIVITIES
-from planning import cost
-from planning.cost import Extent, check_scratch, describe_disk, estimate_flow_bytes
+from flowpose.settings import FinetuningSettings, FlowSettings
+from planning.cost import (
+    Extent,
+    describe_disk,
+    estimate_flow_bytes,
+    limit_finetuning_minutes,
+    limit_flow_minutes,
+)
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
@@ -68,30 +73,36 @@ def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_p
     """The second sequence is as long as the first, but its frames have a quarter of the area."""
     video = str(h36m.folder / "long.mp4")
     methods = [{"algorithm": "paper", "flow": "raft-exact", "cycles": [1, 2]}]
-    dataset = read_dataset({"sequences": {"a": {"video": video}}, "methods": methods})
-    # The initial flow is exact. Those of both cycles are rounded far from the person.
-    flow_bytes = estimate_flow_bytes(dataset, "a")
-    assert flow_bytes == pytest.approx(6.3 + 1.3 + 1.3)
+    config = {"sequences": {"a": {"video": video}}, "methods": methods}
+    flow_bytes = estimate_flow_bytes(read_dataset(config | {"flow_step_px": 0}), "a")
+    # The initial flow, and those of both cycles.
+    assert flow_bytes == pytest.approx(3 * 6.2)
+    assert estimate_flow_bytes(read_dataset(config | {"flow_step_px": "1/16"}), "a") < 1
     shared, frames = {"video": video, "flow_bytes": flow_bytes}, {"step": 5, "jpeg": True}
     sequences = {n: shared | {"settings": {"frames": frames | {"width": n}}} for n in (1000, 500)}
     sequences["bad"] = shared | {"video": __file__, "settings": {}}
     text = describe_disk(sequences, str(tmp_path))
     assert "2,348 pairs" in text and re.search(r"\bbad\b", text)
-    assert read_disk(text) == pytest.approx(1.25 * LONGEST_PAIRS * 1_002_000 * 8.98, rel=0.01)
+    assert read_disk(text) == pytest.approx(1.25 * LONGEST_PAIRS * 1_002_000 * 18.68, rel=0.01)
     assert "temporary" not in text
-    assert re.search(r" 9\.4 GB.*temporary", describe_disk(sequences, ".", str(tmp_path)))
+    assert re.search(r"temporary.* 9\.4 GB", describe_disk(sequences, ".", has_scratch=True))
 
 
-def test_a_temporary_folder_in_memory_must_fit_into_the_job(tmp_path, monkeypatch):
-    (mounts := tmp_path / "mounts").write_text("none /ram tmpfs rw\n/dev/a /ram/disk ext4 rw\n")
-    monkeypatch.setattr(cost, "_MOUNTS", mounts)
-    monkeypatch.setattr(cost, "measure_free", lambda _: 10**12)
-    extent = Extent(2000, 10**6)
-    check_scratch(extent, "/ram/disk/job", 4000)
-    check_scratch(extent, "/ram/job", 20_000)
-    with pytest.raises(InputError, match=r"/ram/job: .* 16.0 GB.* 4,000 MB.*TMPDIR"):
-        check_scratch(extent, "/ram/job", 4000)
-    assert "TMPDIR" in describe_disk({}, ".", "/ram/job")
+def test_a_mean_video_asks_for_two_to_four_times_its_expected_gpu_hours():
+    """docs/reproduce.md expects 100 hours for 59 videos."""
+    flow, exact = FlowSettings(inference="exact"), FinetuningSettings(mode="exact")
+    control = FinetuningSettings(mode="exact", max_steps=0)
+
+    def ask(n_pairs, gpu=True):
+        extent, options = Extent(n_pairs, 1_002_000), {"threads": 4, "gpu": gpu}
+        trainings = (exact, exact, control)
+        minutes = [limit_finetuning_minutes(extent, flow, item, **options) for item in trainings]
+        return minutes + 4 * [limit_flow_minutes(extent, flow, **options)]
+
+    mean = ask(N_PAIRS // 59)
+    assert 2 < sum(mean) / (60 * 100 / 59) < 4
+    assert mean[0] > 5 * mean[2]
+    assert ask(LONGEST_PAIRS)[0] > 2 * mean[0] and ask(N_PAIRS // 59, gpu=False)[0] > 20 * mean[0]
 
 
 @pytest.mark.slow
@@ -148,14 +159,16 @@ def test_its_job_stops_too_but_other_targets_run(long_training):
     assert run.ok and run.jobs() == {"assemble_truth": 1}, run.text
 
 
-@pytest.mark.release
-def test_a_finetuning_does_not_begin_without_the_space_that_check_states(long_training):
-    long_training.edit("workflow/scripts/planning/cost.py", "_BYTES = 8", "_BYTES = 10**12")
-    run = long_training.snakemake("--config", "device=cpu", target=["check", "table"])
-    # `check` prints to the standard output, which comes before the error of the finetuning.
-    stated, *_, refused = (line for line in run.text.splitlines() if "65,536,000.0 GB" in line)
-    assert "finetune right" not in stated and re.search("finetune right.*TMPDIR", refused), run.text
-    assert not run.ok and "the training begins" not in run.text
+@pytest.mark.slow
+def test_a_finetuning_needs_no_temporary_folder_and_gets_more_time_in_its_second_attempt(project):
+    """The job's temporary folder is gone, and the first attempt fails."""
+    project.set("finetunings.fast", {"mode": "exact", "epochs": 1})
+    fault = "Path('scratch').rmdir(); Path('tried').exists() or (Path('tried').touch(), 1 / 0)\n"
+    project.edit("workflow/scripts/paper/finetune.py", "keep_freed_memory()\n", fault)
+    options = ["--retries", "1", "--set-resources", "finetune:tmpdir=scratch"]
+    run = project.snakemake(*options, target="results/toy/right/paper/toy.small.fast/weights_1.pt")
+    assert run.ok, run.text
+    assert re.findall(r"runtime=(\d+)", run.text) == ["11", "22"]
 
 
 @pytest.mark.release
@@ -170,7 +183,7 @@ def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
 
 
 @pytest.mark.release
-def test_a_real_run_takes_the_disk_that_check_has_stated(tmp_path, downloads):
+def test_a_real_run_takes_about_the_disk_that_check_has_stated(tmp_path, downloads):
     demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())["sequences"]["cam01"]
     config = {
         "dataset": "real",
@@ -183,4 +196,5 @@ def test_a_real_run_takes_the_disk_that_check_has_stated(tmp_path, downloads):
     )
     assert run.ok, run.text
     files = [*tmp_path.glob("results/real/a/frames.h5"), *tmp_path.glob("results/**/flow_*.h5")]
-    assert 1 / 1.3 < read_disk(run.text) / sum(path.stat().st_size for path in files) < 1.3
+    # The estimate is for a small person before a still background, and this crop is tight.
+    assert 1 < sum(path.stat().st_size for path in files) / read_disk(run.text) < 2

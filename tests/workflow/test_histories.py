@@ -107,15 +107,6 @@ def delete_flows(history: History) -> None:
         path.unlink(missing_ok=True)
 
 
-def is_mended_by_a_plain_run(history: History) -> bool:
-    succeed(history)
-    try:
-        history.compare_tables()
-    except AssertionError:
-        return False
-    return True
-
-
 def check_end(history: History) -> None:
     """The table must be right before the last survivors end, and after that."""
     history.check_table()
@@ -135,15 +126,8 @@ def test_random_histories(installation, tmp_path, direction):
     for number, switch in enumerate(islice(cycle(SWITCHES[::direction]), n_histories), 1):
         rng, goal, events = random.Random(f"{direction} {number}"), history.switches ^ {switch}, []
         try:
-            may_be_stale = False
             for step in draw_steps(rng, switch):
-                # Snakemake misses a change whose only newer file is deleted (docs/results.md).
-                if step in ("no result", "no flows") and history.run("--dry-run").jobs():
-                    may_be_stale = True
                 events += take_step(history, step, rng).split(", ")
-            if may_be_stale and not is_mended_by_a_plain_run(history):
-                succeed(history, "--forceall")
-                events.append("stale until --forceall")
             check_end(history)
             print(f"{number} passed: {', '.join(events)}", flush=True)
         except (AssertionError, OSError) as error:
@@ -238,25 +222,26 @@ def test_a_bad_settings_file_does_not_hide_a_change(history, damage):
 # --- Deleted results ---
 
 
-@pytest.mark.release
-def test_a_forced_run_brings_a_new_flow_to_the_table_if_the_flow_was_deleted_before(history):
-    """Snakemake then has no date to compare. docs/results.md gives this remedy."""
-    history.switch("epochs")
-    succeed(history, LAST_FLOW)
-    delete_flows(history)
-    succeed(history, "--forceall")
-    history.compare_tables()
+@pytest.mark.parametrize("deleted", [LAST_FLOW, pytest.param(WEIGHTS, marks=pytest.mark.release)])
+def test_a_deleted_result_of_an_unfinished_run_leaves_no_outdated_row(history, deleted):
+    """The deleted file is the only input that was newer than the results that follow it."""
+    history.switch("training code")
+    succeed(history, deleted)
+    (history.folder / deleted).unlink()
+    history.check_table()
     assert len(history.list_trainings()) == 2
 
 
 @pytest.mark.release
-def test_a_deleted_flow_that_is_only_made_again_takes_nothing_with_it(history):
-    (history.folder / LAST_FLOW).unlink()
-    assert not history.fail(Fault("job"), LAST_FLOW).ok
-    assert history.planned() == {}
-    succeed(history, LAST_FLOW)
+def test_two_rows_that_share_a_deleted_flow_are_both_brought_up_to_date(history):
+    """Snakemake compares a missing file's inputs with only one of the files that are made of it."""
+    history.switch("added method")
+    succeed(history)
+    history.switch("added method", "epochs")
+    succeed(history)
     delete_flows(history)
-    assert history.planned() == {}
+    history.switch("added method")
+    history.check_table()
 
 
 # --- The user's network ---

@@ -33,7 +33,7 @@ PAPER = "results/table.csv --configfile config/h36m.yaml"
 CHECK = "check --configfile config/h36m.yaml"
 FETCH = "fetch --configfile config/h36m.yaml"
 TRIAL = (
-    f"{PAPER} --config dataset=trial device=cuda "
+    "table --configfile config/h36m.yaml --config results=results/trial device=cuda "
     '"human36m={subjects: [S9], actions: [Walking 1]}" "frames={count: 26}"'
 )
 CLUSTER = f"--profile profiles/slurm {PAPER} --config device=cuda"
@@ -171,6 +171,7 @@ def run_the_papers_experiment(folder, server, downloads) -> list[float]:
     refused = run(folder, CHECK, "--config", "frames={width: 128}")
     assert not refused.ok, refused.text
     assert re.search(r"raft-things: .*raft-things\.pth.* fcfa4125d6418f4de95d84", refused.text)
+    assert re.search("C_T_V1.*could not compare", refused.text)
     assert not (folder / "resources/downloads/raft-things/raft-things.pth").exists()
 
     small = [*ONE_THREAD, "--config", "frames={width: 128}", "device=cpu"]
@@ -183,7 +184,7 @@ def run_the_papers_experiment(folder, server, downloads) -> list[float]:
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
     # The page's estimate of the hours adds the times of the seven jobs with RAFT.
     seconds = [pd.read_table(file).s[0] for file in folder.glob("results/h36m/*/logs/*.tsv")]
-    awk = re.search("awk .*", (ROOT / "docs/reproduce.md").read_text())[0].replace("trial", "h36m")
+    awk = re.search("awk .*", (ROOT / "docs/reproduce.md").read_text())[0].replace("trial/", "")
     hours = float(subprocess.check_output(awk, shell=True, cwd=folder).split()[0])
     assert len(seconds) == 7 and hours == pytest.approx(0.3 * sum(seconds), rel=0.01)
     trained = torch.load(results / "paper/weights_2.pt")

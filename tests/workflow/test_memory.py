@@ -6,7 +6,7 @@ import pytest
 from toy import NETWORK_RULES, VIDEOS
 
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.memory import finetuning_job_mb, flow_job_mb, fusion_mb, read_shape
+from planning.memory import assume_size, finetuning_job_mb, flow_job_mb, fusion_mb
 
 ADAPTED = [f"results/toy/{sequence}/guided/toy.small.guided/small/flow_1.h5" for sequence in VIDEOS]
 FUSION_MB = fusion_mb((128, 128), threads=1)
@@ -14,7 +14,7 @@ FUSION_MB = fusion_mb((128, 128), threads=1)
 
 def asked(project, finetuning=None):
     """The memory that a flow job of the toy project requests, MB."""
-    shape = read_shape(str(project.folder / "results" / "toy" / "right" / "frames.h5"))
+    shape = assume_size(str(project.folder / "results" / "toy" / "right" / "frames.h5")).shape
     flow = FlowSettings(**project.config["flows"]["small"])
     return finetuning_job_mb(shape, flow, finetuning) if finetuning else flow_job_mb(shape, flow)
 
@@ -40,7 +40,7 @@ def machine(project):
 
 def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project):
     size = project.folder / "results" / "toy" / "right" / ".frames.size"
-    assert size.read_text() == "128 128\n"
+    assert size.read_text() == "128 128 5\n"
     small = asked(project)
     size.unlink()
     assert asked(project) > 2 * small

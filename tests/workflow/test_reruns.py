@@ -35,6 +35,7 @@ FILTER = CONFIG["methods"][0]
 CHANGES = [
     ("refinements.guided.sigma_bone_m", 0.02, 2 * FROM_GUIDED_POSE),
     ("flows.small.iterations", 3, 2 * FROM_FLOW),
+    ("flow_step_px", "1/16", 2 * FROM_FLOW),
     ("methods", [FILTER, PAPER | {"cycles": 3}, GUIDED], 2 * FROM_PAPER_POSE),
     ("methods", [FILTER, PAPER | {"cycles": 1}, GUIDED], 2 * ["score"]),
     ("sequences.again", CONFIG["sequences"]["right"], FROM_VIDEO),
@@ -303,14 +304,13 @@ def test_a_mistyped_or_deleted_file_is_an_error_also_if_there_are_results(projec
 
 @pytest.mark.slow
 def test_removed_files(project):
-    """They are made again only if they are targets, or if a job that must run needs them."""
+    """They are made again, with all that follows from them."""
+    (project.folder / RIGHT / GUIDED_POSE).unlink()
+    assert project.planned() == Counter(FROM_GUIDED_POSE + TABLES)
     (project.folder / WEIGHTS).unlink()
     assert project.planned(target=WEIGHTS) == {"finetune": 1}
-    for file in ("frames.h5", GUIDED_POSE, "flows/small/flow_0.h5", "scores/initial.toy.small.h5"):
-        (project.folder / RIGHT / file).unlink()
-    assert project.planned() == {}
-    project.set("sequences.right.truth.camera", "left")
-    assert stages(project.planned()) == Counter(FROM_VIDEO + TABLES)
+    (project.folder / RIGHT / "flows/small/flow_0.h5").unlink()
+    assert project.planned() == Counter(FROM_FLOW + TABLES)
 
 
 @pytest.mark.slow

@@ -301,9 +301,8 @@ def logged(snakemake) -> Iterator[None]:
     """
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     _start_log(snakemake, log := Path(snakemake.log[0]))
-    recorder = None
+    recorder = _start_record(snakemake, log)
     try:
-        recorder = _start_record(snakemake, log)
         yield
         logging.info("finished")
     except KeyboardInterrupt:
@@ -317,8 +316,7 @@ def logged(snakemake) -> Iterator[None]:
         logging.error("failed: %s: %s", _describe_job(snakemake), message)
         sys.exit(f"\n{_describe_job(snakemake)}: {message}\n")
     finally:
-        if recorder:
-            recorder.end()
+        recorder.end()
 
 
 def _start_record(snakemake, log: Path) -> Recorder:

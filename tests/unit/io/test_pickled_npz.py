@@ -16,6 +16,7 @@ from pickled_npz import save
 
 from flowpose.errors import InputError
 from flowpose.io.npz import _Unpickler, read_pickled
+from planning.code_digest import SCRIPTS
 
 
 def test_arrays_tensors_and_containers_survive_a_round_trip(tmp_path):
@@ -25,7 +26,29 @@ def test_arrays_tensors_and_containers_survive_a_round_trip(tmp_path):
     read = read_pickled(tmp_path / "good.npz", "results")
     np.testing.assert_array_equal(read[0][0], value[0][0])
     assert read[0][1] == {"scale": 0.5, "size": 224}
-    assert torch.equal(read[1], torch.tensor([1.0, 3.0])) and read["s"] == "x"
+    assert read[1].tolist() == [1, 3] and read["s"] == "x"
+
+
+@pytest.mark.parametrize("dtype", ["float64", "float16", "bfloat16", "int64", "uint8", "bool"])
+def test_tensors_become_arrays_with_their_values_and_layout(tmp_path, dtype):
+    whole = torch.arange(24.0).reshape(2, 3, 4).to(getattr(torch, dtype))
+    tensors = [whole, whole.permute(2, 0, 1)[1:, :, ::2], whole[1, 2, 3], whole[:0]]
+    tensors.append(whole[0, 1].expand(3, 4))
+    save(tmp_path / "good.npz", dict(enumerate(tensors)))
+    arrays = read_pickled(tmp_path / "good.npz", "results").values()
+    for array, tensor in zip(arrays, tensors, strict=True):
+        assert isinstance(array, np.ndarray) and array.shape == tensor.shape
+        np.testing.assert_array_equal(array, tensor.double())
+
+
+def test_the_readers_of_human36m_do_not_import_pytorch():
+    metro = Path(__file__).parents[2] / "golden" / "metro_cuda_fixture_results.npz"
+    code = f"""
+import sys
+import flowpose.io.datasets.h36m_raw, flowpose.people.sources.metro_dcpose as estimates
+assert len(estimates.read_pickled({str(metro)!r}, "results")) == 6 and "torch" not in sys.modules
+"""
+    subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)
 
 
 def test_a_command_is_refused_and_not_run(tmp_path):
@@ -140,11 +163,12 @@ def test_a_tensor_larger_than_its_storage_is_refused(tmp_path):
     rebuild, (storage, *_) = tensor.__reduce_ex__(2)
     for size, stride, offset in (((5,), (1,), 0), ((2, 2), (2, 2), 0), ((1,), (1,), 4)):
         save(tmp_path / "evil.npz", Calls(rebuild, storage, offset, size, stride, False, {}))
-        with pytest.raises(InputError, match="out of bounds for storage"):
+        with pytest.raises(InputError, match="out of bounds"):
             read_pickled(tmp_path / "evil.npz", "results")
-    for size, stride, offset in (((1,), (1,), -1), ((2,), (-1,), 1), ((-1,), (1,), 0)):
+    negative = ((1,), (1,), -1), ((2,), (-1,), 1), ((-1,), (1,), 0)
+    for size, stride, offset in (*negative, ((5000,), (0,), 0)):
         save(tmp_path / "evil.npz", Calls(rebuild, storage, offset, size, stride, False, {}))
-        with pytest.raises(InputError, match=r"[Nn]egative|invalid|overflowed"):
+        with pytest.raises(InputError, match="refused: a tensor"):
             read_pickled(tmp_path / "evil.npz", "results")
 
 

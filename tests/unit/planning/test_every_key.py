@@ -114,6 +114,7 @@ CONCERNS = {
     "action": "",
     "dataset": "",
     "methods": "method",
+    "flow_step_px": "flow_step",
     "metrics": "",
     "note": "",
     "show": "method",

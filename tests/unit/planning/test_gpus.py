@@ -33,7 +33,13 @@ def test_auto_falls_back_to_the_cpu_if_pytorch_cannot_use_the_gpu(nvidia_smi, ca
 
 @pytest.mark.parametrize(
     ("answer", "works"),
-    [("580.65.06, 8.6", True), ("535.1, 8.6", False), ("580.1, 7.0", False), ("failed", False)],
+    [
+        ("580.65.06, 8.6", True),
+        ("580.1, 6.1\n580.1, 8.9", True),
+        ("535.1, 8.6", False),
+        ("580.1, 7.0", False),
+        ("failed", False),
+    ],
 )
 def test_with_conda_the_driver_decides(nvidia_smi, answer, works):
     nvidia_smi(answer)

@@ -7,7 +7,7 @@ from meta_device import audit_finetuning
 from flowpose._utils.memory import PROCESS_MB
 from flowpose.flow.networks.raft.recomputation import should_recompute
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.memory import finetuning_job_mb, flow_job_mb, read_shape
+from planning.memory import assume_size, finetuning_job_mb, flow_job_mb
 
 
 @pytest.mark.parametrize(("shape", "recompute"), [((432, 432), False), ((1002, 1000), True)])
@@ -47,5 +47,5 @@ def test_a_job_on_a_gpu_asks_for_the_same_whatever_its_frames():
 def test_frames_that_are_not_there_yet_are_named(tmp_path):
     """By this Snakemake knows that it has to ask again later."""
     with pytest.raises(FileNotFoundError) as error:
-        read_shape(str(tmp_path / "missing.h5"))
+        assume_size(str(tmp_path / "missing.h5"))
     assert error.value.filename == str(tmp_path / "missing.h5")

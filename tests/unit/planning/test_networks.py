@@ -35,9 +35,15 @@ def test_a_folder_is_adapted_only_with_a_crop_flow(method, crop_flow):
 
 @pytest.mark.parametrize(
     ("model", "weights", "file"),
-    [("ptlflow:gma", "things", None), ("ptlflow:gma", "a.ckpt", "a.ckpt"), (MODULE, "a", "a")],
+    [
+        ("ptlflow:gma", "things", None),
+        ("ptlflow:gma", "a.ckpt", "a.ckpt"),
+        ("raft_large", "C_T_V1", None),
+        ("raft_large", "C_T_V1.pth", "C_T_V1.pth"),
+        (MODULE, "C_T_V1", "C_T_V1"),
+    ],
 )
-def test_only_ptlflow_has_names_for_checkpoints(model, weights, file):
+def test_only_ptlflow_and_raft_have_names_for_checkpoints(model, weights, file):
     assert parse({"model": model, "weights": weights}).weights_file == file
 
 
@@ -53,6 +59,7 @@ def test_only_ptlflow_has_names_for_checkpoints(model, weights, file):
         ({"model": FOLDER}, {"crop_flow": "own"}, "methods.0.crop_flow: .*folder"),
         ({"model": FOLDER}, {"algorithm": "paper"}, "methods.0.flow: .*own.*finetuning: none"),
         ({"model": FOLDER, "weights": "a.pt"}, {}, "flows.own.weights: .*folder:flows"),
+        ({"model": "raft_small", "weights": "C_T_SKHT_V1"}, {}, "flows.own.weights: .*C_T_V2"),
         ({"files": ["a.yaml"]}, {}, "flows.own.files: .*raft_large"),
     ],
 )

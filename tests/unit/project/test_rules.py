@@ -38,6 +38,15 @@ def test_every_rule_that_computes_a_result_depends_on_its_code(rule):
     assert (f'code=code("{rule}")' in RULES[rule]) != is_exempt
 
 
+def test_every_rule_whose_result_is_read_again_makes_it_again_if_it_is_deleted():
+    for path in WORKFLOW.glob("rules/*.smk"):
+        text = "" if path.stem in ("figures", "exports") else path.read_text()
+        pattern = r"code=code\((.*)\n(?: .*\n)*? {4}output:\n *(?:\w+=|\*\*)?(.*),"
+        for rule in re.finditer(pattern, text):
+            if "make_tables" not in rule[1]:
+                assert re.search(rf"run_if_missing\(\*?{re.escape(rule[2])}", rule[0]), rule[1]
+
+
 def test_a_rule_that_is_used_again_with_other_inputs_keeps_its_settings():
     text = "".join(path.read_text() for path in WORKFLOW.glob("rules/*.smk"))
     settings = re.compile(r"\w+=(?:code|settings)\(.*")
@@ -61,6 +70,9 @@ def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
     files = [*WORKFLOW.rglob("*.smk"), *WORKFLOW.rglob("*.py")]
     for path in [*files, WORKFLOW / "Snakefile", WORKFLOW.parent / "Snakefile"]:
         assert not re.findall("|".join(forbidden), path.read_text()), path
+    # The one exception.
+    uses = [path.name for path in files if "getattr(workflow" in path.read_text()]
+    assert uses == ["messages.smk"]
 
 
 def test_a_script_defines_no_functions():

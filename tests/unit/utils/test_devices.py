@@ -26,10 +26,17 @@ def two_gpus(monkeypatch, tmp_path):
     monkeypatch.setattr(torch.cuda, "device", lambda index: nullcontext())
     monkeypatch.setattr(torch.cuda, "get_arch_list", lambda: ["sm_75", "sm_100", "compute_120"])
     gpus = [
-        SimpleNamespace(uuid=f"{os.getpid()}-{index}", name="Tesla T4", major=7, minor=5)
+        SimpleNamespace(uuid=f"{os.getpid()}-{index}", name="Tesla T4", major=7, minor=5, free=16)
         for index in range(2)
     ]
     monkeypatch.setattr(torch.cuda, "get_device_properties", gpus.__getitem__)
+
+    def measure_memory(index):
+        if gpus[index].free is None:
+            raise RuntimeError("CUDA error: out of memory")
+        return gpus[index].free, 16
+
+    monkeypatch.setattr(torch.cuda, "mem_get_info", measure_memory)
     return gpus
 
 
@@ -40,7 +47,7 @@ def test_a_process_shares_its_gpu_until_the_last_use_ends(two_gpus, tmp_path):
         0,
     ]
     first.close()
-    (path,) = tmp_path.glob("*.lock")
+    (path,) = tmp_path.glob("*-0.lock")
     with pytest.raises(Timeout):
         FileLock(path).acquire(timeout=0)
     second.close()
@@ -84,12 +91,38 @@ def test_a_job_uses_a_gpu_only_if_it_is_reserved_and_allowed(two_gpus, configure
 
 @pytest.mark.parametrize(("name", "major"), [("Tesla V100", 7), ("Tesla P100", 6)])
 def test_a_gpu_without_kernels_is_an_error_unless_the_device_is_auto(two_gpus, name, major):
-    vars(two_gpus[0]).update(name=name, major=major, minor=0)
+    for gpu in two_gpus:
+        vars(gpu).update(name=name, major=major, minor=0)
     message = rf"{name}\D+{major}\.0\D+7\.5\b.*CUDA 12\.6"
     with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
         pass
     with compute_device("auto") as device:
         assert device == torch.device("cpu")
+
+
+@pytest.mark.parametrize("old", [0, 1])
+def test_an_old_display_card_is_skipped(two_gpus, old):
+    vars(two_gpus[old]).update(name="Quadro P400", major=6, minor=1)
+    with compute_device("auto") as device:
+        assert device == torch.device("cuda", 1 - old)
+
+
+@pytest.mark.parametrize("free", [9, 1, None])
+def test_the_gpu_with_the_most_free_memory_is_taken_and_kept(two_gpus, free):
+    two_gpus[0].free = free
+    with compute_device("cuda") as first:
+        two_gpus[1].free = 0
+        with compute_device("cuda") as second:
+            assert first.index == second.index == 1
+
+
+def test_a_job_waits_for_another_one_rather_than_take_a_filled_gpu(two_gpus, monkeypatch):
+    two_gpus[0].free, context = 1, multiprocessing.get_context("fork")
+    (job := context.Process(target=hold, args=(indices := context.Queue(),), daemon=True)).start()
+    assert indices.get(timeout=30) == 1
+    monkeypatch.setattr(time, "sleep", lambda _: job.kill() or job.join())
+    with compute_device("cuda") as device:
+        assert device.index == 1 and not job.is_alive()
 
 
 def hold(indices):

@@ -5,6 +5,7 @@ from jobs import job, read_settings
 
 with job(snakemake):
     inputs, output = snakemake.input, snakemake.output
-    raw = {name: path for name, path in inputs.items() if name not in ("code", "settings")}
+    others = "code", "settings", "trigger"
+    raw = {name: path for name, path in inputs.items() if name not in others}
     joints_2d = read_settings(inputs.settings)["joints_2d"]
     write_label_files(raw, output.labels_3d, output.labels_2d, joints_2d)

@@ -10,12 +10,11 @@ import platform
 import re
 import threading
 import time
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
-
-from flowpose.io.storage.atomic import write_text
 
 # The records of Snakemake's runs, one for each data set. A job's record is beside its log.
 RUNS = Path(".snakemake/flowpose/runs")
@@ -44,15 +43,21 @@ class Recorder:
         self._path, self._has_ended = path, threading.Event()
         process = {"host": platform.node(), "pid": os.getpid(), "started": time.time()}
         self._content = process | {"facts": facts}
-        write_text(path, json.dumps(self._content))
+        self._write()
         threading.Thread(target=self._keep_touching, daemon=True).start()
 
     def end(self) -> None:
         """Note that the process has ended by itself, with or without an error."""
         self._has_ended.set()
-        # A full disk must not hide the job's own error.
-        with suppress(Exception):
-            write_text(self._path, json.dumps(self._content | {"has_ended": True}))
+        self._write(has_ended=True)
+
+    def _write(self, **more: Any) -> None:
+        # A record is no result, so a full disk must not fail the job here.
+        with suppress(OSError):
+            self._path.parent.mkdir(parents=True, exist_ok=True)
+            temporary = self._path.with_suffix(".part")
+            temporary.write_text(json.dumps(self._content | more))
+            temporary.replace(self._path)
 
     def _keep_touching(self) -> None:
         while not self._has_ended.wait(_HEARTBEAT_S):
@@ -76,11 +81,6 @@ class Record:
     last_seen: float
     has_ended: bool = False
 
-    @classmethod
-    def read(cls, path: Path) -> "Record":
-        """Read a record from its JSON file."""
-        return cls(**json.loads(path.read_bytes()), last_seen=path.stat().st_mtime)
-
     def is_running(self) -> bool:
         """Tell whether the process still runs. On another machine, a kill shows after 2 min."""
         # The jobs only write records, and their environments need not have this package.
@@ -97,6 +97,15 @@ class Record:
             return is_same and process.status() != psutil.STATUS_ZOMBIE
         except psutil.Error:
             return False
+
+
+def read_records(paths: Iterable[Path]) -> list[Record]:
+    """Read records in the order in which their processes started, and skip damaged ones."""
+    records = []
+    for path in paths:
+        with suppress(OSError, ValueError):
+            records.append(Record(**json.loads(path.read_bytes()), last_seen=path.stat().st_mtime))
+    return sorted(records, key=lambda record: record.started)
 
 
 def locate_record(log: Path) -> Path:

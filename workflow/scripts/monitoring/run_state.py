@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import mean
 
-from monitoring.records import KILLED, Record, read_error
+from monitoring.records import KILLED, Record, read_error, read_records
 from planning.memory import read_size
 
 FINISHED, RUNNING, FAILED, WAITING = STATES = "finished", "running", "failed", "waiting"
@@ -53,8 +53,8 @@ class RunState:
         self.run, self.is_running = run, run.is_running()
         self._folder = Path(run.facts["folder"])
         folders = [*map(Path, run.facts["logs"]), *self._folder.glob("*/logs")]
-        records = [Record.read(path) for folder in folders for path in folder.rglob(".*.job")]
-        self.jobs = list(map(self._read_job, sorted(records, key=lambda item: item.started)))
+        records = read_records(path for folder in folders for path in folder.rglob(".*.job"))
+        self.jobs = list(map(self._read_job, records))
         self._makers = {output: job for job in self.jobs for output in job["outputs"]}
         self._jobs_of = defaultdict(list)
         for job in self.jobs:
@@ -84,7 +84,9 @@ class RunState:
         busy_s = sum(job.seconds for job in self.jobs if job.record.started >= run.started)
         if not (finished and busy_s > 0):
             return None
-        spent_s = {name: sum(j.seconds for j in self.list_useful_jobs(name)) for name in self.states}
+        spent_s = {
+            name: sum(j.seconds for j in self.list_useful_jobs(name)) for name in self.states
+        }
         sizes = {name: read_size(f"{self._folder}/{name}/frames.h5") for name in self.states}
         known = {name: size.n_frames for name, size in sizes.items() if size}
         # The length of a video is unknown until its frames are extracted.
@@ -110,7 +112,13 @@ class RunState:
             return FINISHED
         if any(job.error for job in jobs):
             return FAILED
-        return RUNNING if any(job.is_running for job in jobs) else WAITING
+        return RUNNING if any(job.is_running or self._has_begun(job) for job in jobs) else WAITING
+
+    def _has_begun(self, job: Job) -> bool:
+        """Tell whether a job shows that its sequence is under way, also between two jobs."""
+        # The short first jobs do not count, because they run for all sequences at the start.
+        is_long = any(Path(path).name.startswith(("flow_", "weights_")) for path in job["outputs"])
+        return is_long and self.is_running and job.record.started >= self.run.started
 
     def _get_date(self, path: str) -> float | None:
         """Return the date of a result or a settings file, or None if it is missing or outdated."""

@@ -18,7 +18,7 @@ from flowpose.errors import InputError, format_count
 from flowpose.evaluation.tables.csv_tables import build_summary
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import format_main_table
-from monitoring.records import RUNS, Record
+from monitoring.records import RUNS, read_records
 from monitoring.run_state import FINISHED, STATES, Job, RunState
 from planning.misfits import read_misfits
 
@@ -48,6 +48,8 @@ def _describe_snakemake(state: RunState) -> str:
         what = f"has been running for {_format_duration(time.time() - run.started)} on {run.host}"
     elif run.has_ended:
         what = f"ended after {_format_duration(run.last_seen - run.started)}"
+        if set(state.states.values()) != {FINISHED}:
+            what += ", unfinished (Snakemake's own log is in .snakemake/log)"
     else:
         what = "was killed (to continue, run its command once with --unlock, and then as before)"
     return f"{run.facts['folder']}: the run of {start} {what}"
@@ -82,7 +84,8 @@ def _tabulate_finished(state: RunState) -> str:
         means = read_means(study, [path for name in finished for path in facts["scores"][name]])
     except InputError as error:
         return f"No table: {error}"
-    table, n_all = format_main_table(study, means, build_summary(study, means)), len(facts["tables"]["sequences"])
+    table = format_main_table(study, means, build_summary(study, means))
+    n_all = len(facts["tables"]["sequences"])
     notice = f"**PARTIAL: {len(finished)} of {n_all} sequences**\n\n"
     return notice * (len(finished) < n_all) + table
 
@@ -97,13 +100,13 @@ def _format_duration(seconds: float) -> str:
 
 def main(folder: str = ".") -> None:
     """Print the state of the runs that are going on in a working directory, or of the latest."""
-    runs = [Record.read(path) for path in Path(folder, RUNS).glob("*.json")]
+    runs = read_records(Path(folder, RUNS).glob("*.json"))
     if not runs:
         problem = "no run that makes a table has started here"
         sys.exit(f"{Path(folder).resolve()}: {problem} (for another folder, add DIRECTORY=...)")
     # The paths in the records are relative to Snakemake's directory.
     os.chdir(folder)
-    shown = [run for run in runs if run.is_running()] or [max(runs, key=lambda run: run.started)]
+    shown = [run for run in runs if run.is_running()] or runs[-1:]
     print("\n\n".join(describe_run(RunState(run)) for run in shown))
 
 

@@ -10,7 +10,6 @@ Every run starts with `Config.read`. Settings that also exist in the Python API 
 
 import os
 from collections.abc import Mapping
-from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
@@ -54,6 +53,8 @@ SOURCES = ("videos", "sequences", "human36m", "threedpw")
 # The keys for ground truth, which may be set at the top level and in each sequence.
 TRUTH_KEYS = ("truth", "true_flow")
 _DEMO_FILES = "resources/demo"
+# The values of the key `flow_step_px` as numbers. 0 stands for float32.
+FLOW_STEPS_PX = {f"1/{n}": 1 / n for n in (128, 64, 32, 16, 8)} | {0: 0.0}
 _DEFAULT_FLOW_STEP = "1/128"
 # The defaults of a config with `videos`, or without `dataset`.
 OWN_VIDEO_CONFIG = OWN_VIDEO | {
@@ -109,7 +110,6 @@ ExportedFile = Literal[
     "flow/flo",
     "flow/kitti",
 ]
-FlowStep = Literal["1/128", "1/64", "1/32", "1/16", "1/8", 0]
 MetricName = _matching(
     f"^({'|'.join(METRIC_NAMES)})$", "the name of a metric in docs/results.md, such as mpjpe_mm"
 )
@@ -380,7 +380,7 @@ class Config(SequenceSettings):
     results: Annotated[FolderPath, AfterValidator(os.path.normpath)] = "results"
     """Folder for all results."""
 
-    flow_step_px: FlowStep = _DEFAULT_FLOW_STEP
+    flow_step_px: Literal[*FLOW_STEPS_PX] = _DEFAULT_FLOW_STEP
     """[The step](../docs/results.md#the-size-of-the-flows) to which every stored flow is rounded,
     in pixels of the processed frames: `1/128`, `1/64`, `1/32`, `1/16` or `1/8`. A coarser step
     takes less disk space. `0` stores float32.
@@ -464,11 +464,11 @@ class Config(SequenceSettings):
     @property
     def step_px(self) -> float:
         """The key `flow_step_px` as a number."""
-        return float(Fraction(self.flow_step_px))
+        return FLOW_STEPS_PX[self.flow_step_px]
 
     def describe_coarse_step(self) -> str:
         """Return a sentence for the tables if `flow_step_px` exceeds its default, or else ""."""
-        is_coarse = self.step_px > Fraction(_DEFAULT_FLOW_STEP)
+        is_coarse = self.step_px > FLOW_STEPS_PX[_DEFAULT_FLOW_STEP]
         return f"The flows were stored in steps of {self.flow_step_px} px." if is_coarse else ""
 
     def _find_unused_in_benchmark(self) -> dict[str, str]:

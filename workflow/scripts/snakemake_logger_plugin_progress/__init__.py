@@ -97,7 +97,9 @@ class LogHandler(LogHandlerBase):
                     self.reasons.clear()
             case LogEvent.JOB_ERROR:
                 if rule := self.running.pop(fields["jobid"], None):
-                    self.failures[fields["jobid"]] = self._explain_job(rule, fields.get("log") or [])
+                    self.failures[fields["jobid"]] = self._explain_job(
+                        rule, fields.get("log") or []
+                    )
             case _ if message.startswith("Terminating processes on user request"):
                 self.is_interrupted = True
             case _ if "CalledProcessError" in message:

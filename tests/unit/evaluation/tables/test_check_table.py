@@ -1,12 +1,15 @@
 """The initial estimates beside METRO's published result, and tables that lack sequences."""
 
 import re
+from dataclasses import replace
 
 import numpy as np
 import pandas as pd
 import pytest
+from video_files import all_frames
 
 from flowpose.errors import InputError
+from flowpose.evaluation.check_data import describe_shift
 from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.tables.check_table import show_check, write_check
 from flowpose.settings import FrameSettings
@@ -51,6 +54,24 @@ def test_other_poses_are_not_shown_beside_metros_result(paths, caplog):
     text = paths[1].read_text()
     assert "your files" in text and "| walk" in text and "METRO" not in text
     show_check(*paths)
+
+
+@pytest.mark.parametrize(
+    ("shift", "speed", "expected"),
+    [(0, 1, ""), (1, 1, "5 frames later"), (-1, 1, "5 frames earlier"), (1, 0, "")],
+)
+def test_a_better_shift_of_the_keypoints_is_named(rng, paths, capsys, shift, speed, expected):
+    """The detector's offsets and noise are as large as the motion. A still person shows no shift."""
+    labels = 20 * np.sin(speed * np.arange(62)[:, None, None] / 4 + rng.uniform(0, 6, (14, 2)))
+    keypoints = np.roll(labels, -shift, 0) + rng.normal(0, 5, (14, 2))
+    keypoints += rng.normal(0, 3, labels.shape)
+    keypoints[:, 2], keypoints[7] = np.nan, np.nan
+    header = replace(all_frames(np.arange(60) / 10, (99, 99)), index=np.arange(1, 300, 5))
+    text = describe_shift(keypoints[1:-1], labels[1:-1], header)
+    assert expected in text and bool(text) == bool(expected)
+    write_check(paths, {"walk": make_scores(5, 9.0, 8.0)}, {}, None, {"walk": text} if text else {})
+    show_check(*paths)
+    assert (f"walk: {text}" in capsys.readouterr().out) == bool(expected)
 
 
 def test_a_bad_sequence_is_named_and_fails_the_target(paths, caplog, capsys):

@@ -20,7 +20,7 @@ from flowpose.evaluation.tables.csv_tables import (
     build_table,
 )
 from flowpose.evaluation.tables.study import read_means
-from flowpose.evaluation.tables.text_tables import write_main_table, write_text_tables
+from flowpose.evaluation.tables.text_tables import format_main_table, write_text_tables
 from flowpose.io.storage.tables import read_csv, write_csv
 
 ERRORS = np.array([10, 20, 90])
@@ -38,7 +38,7 @@ def tabulate(tmp_path):
         write_csv(build_sequences(study, means), csv)
         write_csv(build_table(study, summary), folder / "table.csv")
         write_text_tables(study, means, summary, md, tex)
-        write_main_table(study, means, summary, folder / "main_table.md")
+        (folder / "main_table.md").write_text(format_main_table(study, means, summary))
         return SimpleNamespace(
             csv=csv,
             means=folder / "table.csv",
@@ -67,7 +67,7 @@ def test_the_main_table_has_controls_only_in_an_ablation(write_study, tmp_path, 
     unchanged = [(row, {"mpjpe_mm": ERRORS}) for row in rows]
     study, files = write_study([*compare(-6, ["mpjpe_mm"]), *unchanged])
     means = read_means(study, files)
-    write_main_table(study, means, build_summary(study, means), tmp_path / "main.md")
+    (tmp_path / "main.md").write_text(format_main_table(study, means, build_summary(study, means)))
     (table,) = parse_tables((tmp_path / "main.md").read_text())
     assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"], [last, "40.0"]]
 

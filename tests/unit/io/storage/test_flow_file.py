@@ -13,7 +13,7 @@ from flowpose.io.storage.flow_file import open_flows, read_pairs, write_flows
 from flowpose.types.flow import FlowResult
 
 SHAPE = (3, 4, 5)
-DEFAULTS = {"lossless": False, "precision": "float32", "device": "cpu"}
+DEFAULTS = {"precision": "float32", "device": "cpu"}
 
 
 def round_trip(path, provenance, flows, **options):
@@ -50,21 +50,21 @@ def test_large_flow_is_kept_in_the_finest_unit_that_fits(tmp_path, provenance, l
     assert units[1] == 1 / 128 or largest > units[1] / 2 * 32767
 
 
-def test_lossless_flow_survives_a_round_trip(tmp_path, provenance, flows):
-    loaded, units = round_trip(tmp_path / "flow.h5", provenance, flows, lossless=True)
+def test_the_step_0_lets_float32_survive_a_round_trip(tmp_path, provenance, flows):
+    loaded, units = round_trip(tmp_path / "flow.h5", provenance, flows, step_px=0)
     np.testing.assert_array_equal(loaded, flows)
     assert (units == 1).all()
 
 
-@pytest.mark.parametrize("lossless", [False, True])
-def test_hdf5_itself_unpacks_the_fields(tmp_path, provenance, flows, lossless):
+@pytest.mark.parametrize("step_px", [1 / 128, 1 / 16, 0])
+def test_hdf5_itself_unpacks_the_fields(tmp_path, provenance, flows, step_px):
     path = tmp_path / "flow.h5"
     # With the memory layout of RAFT's output: channels first.
     fields = np.moveaxis(np.ascontiguousarray(np.moveaxis(flows, 3, 1)), 1, 3)
-    write_flows(path, fields, provenance, **DEFAULTS | {"lossless": lossless})
+    write_flows(path, fields, provenance, **DEFAULTS | {"step_px": step_px})
     with h5py.File(path) as h5:
         loaded = h5["flow"][...] * h5["flow_unit"][...][:, None, None, None]
-    assert np.abs(loaded - flows).max() <= (0 if lossless else 1 / 256)
+    assert np.abs(loaded - flows).max() == pytest.approx(step_px / 2, rel=0.1)
 
 
 def test_the_file_has_its_precision_and_device(tmp_path, provenance, flows):
@@ -84,10 +84,10 @@ def test_a_rounded_flow_is_stored_as_it_is(tmp_path, provenance, flows, scale):
         np.testing.assert_equal(list(reader.results), results)
 
 
-@pytest.mark.parametrize(("bad", "lossless"), [(np.nan, False), (np.inf, True)])
-def test_flow_that_is_not_finite_is_refused(tmp_path, provenance, flows, bad, lossless):
+@pytest.mark.parametrize(("bad", "step_px"), [(np.nan, 1 / 128), (np.inf, 0)])
+def test_flow_that_is_not_finite_is_refused(tmp_path, provenance, flows, bad, step_px):
     flows[1, 2, 3, 0] = bad
-    options = DEFAULTS | {"lossless": lossless}
+    options = DEFAULTS | {"step_px": step_px}
     with pytest.raises(InputError, match=r"flow.h5: .*pair 1\b"):
         write_flows(tmp_path / "flow.h5", flows, provenance, **options)
     assert list(tmp_path.iterdir()) == []
@@ -106,7 +106,7 @@ def test_the_next_flow_is_computed_while_one_is_written(tmp_path, provenance, fl
         append(*arguments)
 
     monkeypatch.setattr(hdf5, "append", append_later)
-    write_flows(tmp_path / "flow.h5", compute(), provenance, lossless=True)
+    write_flows(tmp_path / "flow.h5", compute(), provenance, step_px=0)
     np.testing.assert_array_equal(read_pairs(tmp_path / "flow.h5", [1])[1], flows[1])
 
 

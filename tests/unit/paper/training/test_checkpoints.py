@@ -101,6 +101,44 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
         np.testing.assert_allclose(losses, whole[1], rtol=tolerance)
 
 
+def make_small_gpu(failing_step, fits_with_recomputation=True):
+    """Make a small RAFT with BatchNorm, whose backward pass runs out of memory from a step on."""
+    torch.manual_seed(0)
+    model, steps = raft_small().eval(), iter(range(99))
+    model.context_encoder.convnormrelu.append(torch.nn.BatchNorm2d(32).eval())
+    network = RaftNetwork(model, 1)
+    forward = network.make_exact_pass(SCENE.frames)
+    network.make_exact_pass = lambda *_: forward
+
+    def allocate(_):
+        if next(steps) >= failing_step and not (forward.recompute and fits_with_recomputation):
+            raise torch.OutOfMemoryError("Tried to allocate 9 GiB")
+
+    # The other layers have their gradients by then.
+    model.feature_encoder.convnormrelu[0].weight.register_hook(allocate)
+    return network
+
+
+def test_after_running_out_of_memory_a_training_goes_on_with_recomputation(tmp_path, caplog):
+    def run(failing_step):
+        network, file = make_small_gpu(failing_step), open_file(tmp_path / str(failing_step))
+        losses = run_finetuning("exact", network, TrainingOptions(save=file.write))
+        assert len(file.read().losses) == 6
+        return network.model.state_dict(), torch.tensor(losses)
+
+    whole = run(99)
+    assert not caplog.messages
+    # In the first step, and in the middle of the second epoch.
+    for failing_step, kept in (0, 0), (3, 2):
+        torch.testing.assert_close(run(failing_step), whole, rtol=0, atol=0)
+        assert f"memory; continuing after step {kept} " in caplog.messages[-1]
+
+
+def test_a_training_that_does_not_fit_with_recomputation_either_fails():
+    with pytest.raises(torch.OutOfMemoryError):
+        run_finetuning("exact", make_small_gpu(0, False), TrainingOptions())
+
+
 def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     def run(steps):
         with resumable_training(open_file(tmp_path), progress=steps) as options:

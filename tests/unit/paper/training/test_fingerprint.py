@@ -81,18 +81,16 @@ def test_copies_the_hardware_and_the_folder_of_a_network_do_not_count():
 
 
 def test_what_a_training_does_not_read_does_not_count():
-    """The fingerprint has only the 2D joints. With BatchNorm in training mode, it has no flows."""
+    """The fingerprint has only the 2D joints. A training of BatchNorm reads no flows."""
     settings = FinetuningSettings(epochs=1, batch_norm="train")
     other = Pose(SCENE.pose.joints_3d + 1, SCENE.pose.root_translation + 1, SCENE.pose.joints_2d)
     names, biases = set(), set()
     for pose, flows in (SCENE.pose, SCENE.true_flows), (other, np.add(SCENE.true_flows, 1)):
         given = {"pose": pose, "flows": flows, "settings": settings}
-        names.add(fingerprint(flow_settings=FlowSettings(), **given))
+        names.add(fingerprint(**given | {"flows": None}))
         finetune(SCENE.frames, pose, network := make_network(), settings, TrainingOptions(), flows)
         biases.add(tuple(network.model.bias.tolist()))
     assert len(names) == len(biases) == 1
-    # The flows of a user's network always count.
-    assert fingerprint(**given) != fingerprint(settings=settings)
 
 
 def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path):

@@ -1,11 +1,16 @@
 import json
+from pathlib import Path
 
 import numpy as np
 import pytest
 from given_people import read, video
 
 from flowpose.errors import InputError
+from flowpose.people.sources.files import read_files
 from flowpose.people.sources.metro_dcpose import DCPOSE_17
+from flowpose.settings import EstimateSettings
+
+METRO = Path(__file__).parents[3] / "golden" / "metro_cuda_fixture_results.npz"
 
 
 def person(x=0.0):
@@ -51,3 +56,52 @@ def test_a_file_that_is_not_a_result_is_named(tmp_path, text):
     (tmp_path / "d.json").write_text(text)
     with pytest.raises(InputError, match=r"d\.json: .*DCPose"):
         read("dcpose", video(3), file=tmp_path / "d.json")
+
+
+@pytest.mark.parametrize("empty", [{"image_path": "00000001.jpg", "keypoints": []}, {}])
+def test_an_empty_entry_is_a_frame_without_a_detection(tmp_path, empty):
+    first, last = ({"image_path": f"{t:08}.jpg", "keypoints": person().tolist()} for t in (0, 2))
+    (tmp_path / "d.json").write_text(json.dumps({"Info": [first, empty, last]}))
+    assert read("dcpose", video(3), file=tmp_path / "d.json").frames.tolist() == [0, 2]
+
+
+EVERY_FIFTH = {"first": 1, "step": 5}
+
+
+def pair_with_metro(tmp_path, names, frames=EVERY_FIFTH):
+    """Read keypoints beside METRO's six records. Returns the video's frame of each entry."""
+    entries = [
+        {} if name is None else {"image_path": f"{name:08}.jpg", "keypoints": person(n).tolist()}
+        for n, name in enumerate(names)
+    ]
+    (tmp_path / "d.json").write_text(json.dumps({"Info": entries}))
+    estimator = EstimateSettings(
+        pose={"format": "metro", "file": str(METRO), "frames": EVERY_FIFTH},
+        keypoints={"format": "dcpose", "file": str(tmp_path / "d.json"), "frames": frames},
+    )
+    # The crop around the person is chosen from the keypoints alone.
+    people = read_files({"keypoints": estimator.keypoints}, video(32))["keypoints"]
+    return people.frames[np.argsort(people.joints_2d[:, 0, 0])].tolist()
+
+
+@pytest.mark.parametrize("names", [range(6), range(1, 7), range(1, 30, 5), range(100, 160, 10)])
+def test_evenly_spaced_entries_are_paired_with_as_many_records_of_metro(tmp_path, names):
+    assert pair_with_metro(tmp_path, names) == [1, 6, 11, 16, 21, 26]
+
+
+def test_an_empty_entry_keeps_its_position(tmp_path):
+    assert pair_with_metro(tmp_path, [1, 2, None, 4, 5, 6]) == [1, 6, 16, 21, 26]
+
+
+@pytest.mark.parametrize(
+    "names",
+    [[1, 2, 3, 4, 5], [0, 1, 3, 4, 5, 6], [0, 1, 1, 3, 4, 5], [5, 4, 3, 2, 1, 0]],
+    ids=["fewer", "a gap", "two people", "descending"],
+)
+def test_otherwise_the_names_decide(tmp_path, names):
+    assert pair_with_metro(tmp_path, names) == [1 + 5 * name for name in names]
+
+
+def test_the_names_decide_if_the_user_gives_the_keypoints_frames_of_their_own(tmp_path):
+    frames = pair_with_metro(tmp_path, range(6), {"first": 6, "step": 5})
+    assert frames == [6, 11, 16, 21, 26, 31]

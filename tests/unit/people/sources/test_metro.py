@@ -61,6 +61,19 @@ def test_a_missing_frame_is_left_out(tmp_path, results):
     np.testing.assert_allclose(pose.weak_camera.parameters[:, 1], [0, 0.2])
 
 
+@pytest.mark.parametrize(("n_frames", "warning"), [(42, ""), (43, " 3 records"), (90, " 12 rec")])
+def test_a_file_that_ends_before_the_video_gets_a_warning(caplog, n_frames, warning):
+    frames = {"first": 2, "step": 5}
+    pose = read("metro", video(n_frames), "pose", file=CUDA_FILE, frames=frames)
+    assert pose.frames.tolist() == [2, 7, 12, 17, 22, 27]
+    assert len(caplog.messages) == bool(warning) and warning in caplog.text
+
+
+def test_a_file_of_every_fifth_frame_is_not_taken_for_a_short_one():
+    with pytest.raises(InputError, match=r"results: .*\b6 frames.* 30\b.*step"):
+        read("metro", video(30), "pose", file=CUDA_FILE)
+
+
 def test_the_first_of_several_people_is_used_with_a_warning(tmp_path, results, caplog):
     other = results[1][0] | {"pred_camera": np.float32([9, 9, 9])}
     results[1] = {0: results[1][0], 1: other}

@@ -1,7 +1,7 @@
 """Choose a PyTorch device, and set PyTorch up for reproducible computations.
 
-A process locks the GPU that it chooses, so that parallel flowpose jobs of the same user do not share a
-GPU. The locks are in the temporary folder, so the jobs need the same `TMPDIR`.
+A process locks the GPU that it chooses, so that parallel flowpose jobs do not share a GPU. That
+holds only for jobs of the same user, with the same `TMPDIR`.
 """
 
 import logging
@@ -140,7 +140,9 @@ def _reserve_gpu(locks: ExitStack) -> int:
     """
     # Users cannot open each other's files. On Windows, each has a temporary folder of their own.
     user = os.getuid() if hasattr(os, "getuid") else ""
-    uuids = {index: torch.cuda.get_device_properties(index).uuid for index in _list_supported_gpus()}
+    uuids = {
+        index: torch.cuda.get_device_properties(index).uuid for index in _list_supported_gpus()
+    }
     gpu_locks = {
         index: _get_lock(Path(gettempdir(), f"flowpose-{user}-{uuid}.lock"), os.getpid())
         for index, uuid in uuids.items()

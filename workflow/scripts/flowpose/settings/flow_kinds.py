@@ -28,7 +28,7 @@ class FlowKind:
             bfloat16, int8, a fast training step, and recomputing activations to save memory.
         has_named_checkpoints: Whether the setting `weights` may be the name of a published
             checkpoint, such as `things`, instead of a path. Only the package knows these names.
-        checkpoint_names: torchvision's names of weights, which `weights` may have instead of a path.
+        checkpoint_names: torchvision's names of the weights, which can replace a path.
     """
 
     pattern: str

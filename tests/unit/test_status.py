@@ -1,0 +1,111 @@
+"""`make status` on records written by hand. tests/workflow/test_watching.py has real runs."""
+
+import json
+import os
+import platform
+import time
+from pathlib import Path
+
+import pytest
+
+from monitoring import records
+from monitoring.records import Record, Recorder, locate_record, read_records
+from monitoring.run_state import RunState
+from monitoring.status import _describe_job
+
+NOW = time.time() + 1
+START = NOW - 1000
+SETTINGS = "results/a/.settings/flows/raft.json"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.setattr(time, "time", lambda: NOW)
+    monkeypatch.chdir(tmp_path)
+    write(SETTINGS, date=START - 500)
+
+
+def write(path, text="", date=NOW):
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    Path(path).write_text(text)
+    os.utime(path, (date, date))
+
+
+def write_job(sequence, start, end, last_line="finished", n_frames=100):
+    """A job on another machine that makes the only score of a sequence."""
+    log, score = Path(f"results/a/{sequence}/logs/score.log"), f"results/a/{sequence}/score.h5"
+    facts = {"name": sequence, "rule": "score", "sequence": sequence, "log": str(log)}
+    facts |= {"inputs": [SETTINGS], "outputs": [score], "loss": "loss.csv"}
+    record = {"host": "node", "pid": 1, "started": start, "facts": facts}
+    write(locate_record(log), json.dumps(record | {"has_ended": bool(last_line)}), end)
+    write(log, f"date time {last_line or 'working'}\n", end)
+    write(f"results/a/{sequence}/.frames.size", f"9 9 {n_frames}")
+    if last_line == "finished":
+        write(score, date=end)
+
+
+def read_state(sequences, last_seen=NOW, old_date=None):
+    scores = {name: [f"results/a/{name}/score.h5"] for name in sequences}
+    facts = {"folder": "results/a", "logs": [], "settings": {SETTINGS: old_date}, "scores": scores}
+    return RunState(Record("login", 1, START, facts, last_seen))
+
+
+def test_jobs_on_other_machines_are_judged_by_their_logs_and_their_heartbeat():
+    write_job("done", START, NOW - 900)
+    write_job("bad", START, NOW - 900, "failed: no video")
+    write_job("bad before", START - 100, START - 90, "failed: no video")
+    write_job("alive", START, NOW - 30, "")
+    write_job("killed", START, NOW - 300, "")
+    names = ["done", "bad", "bad before", "alive", "killed", "new"]
+    states = ["finished", "failed", "waiting", "running", "failed", "waiting"]
+    assert list(read_state(names).states.values()) == states
+    # If Snakemake is dead, too, the job was killed with it. Other jobs on a cluster go on.
+    dead = read_state(names, last_seen=NOW - 300)
+    assert not dead.is_running
+    assert (dead.states["killed"], dead.states["alive"]) == ("waiting", "running")
+    # Snakemake deletes the log when it submits the second attempt.
+    Path("results/a/bad/logs/score.log").unlink()
+    assert read_state(names).states["bad"] == "waiting"
+
+
+def test_a_score_of_older_settings_is_not_finished():
+    write_job("old", START - 100, START - 90)
+    assert read_state(["old"]).states == {"old": "finished"}
+    # The run has planned to rewrite the settings, and then does.
+    planned = {"old_date": Path(SETTINGS).stat().st_mtime}
+    assert read_state(["old"], **planned).states == {"old": "waiting"}
+    write(SETTINGS, date=START + 1)
+    assert read_state(["old"], **planned).states == {"old": "waiting"}
+    write_job("old", START + 2, START + 3)
+    assert read_state(["old"], **planned).states == {"old": "finished"}
+
+
+def test_the_remaining_time_follows_from_the_frames_and_the_jobs_at_once():
+    """A frame takes 10 s, and two jobs have run at all times."""
+    write_job("long", START, NOW, "", n_frames=400)
+    assert read_state(["long"]).estimate_remaining_s() is None
+    write_job("short", START, NOW)
+    write("results/a/next/.frames.size", "9 9 200")
+    remaining_s = read_state(["long", "short", "next"]).estimate_remaining_s()
+    assert remaining_s == pytest.approx((3000 + 2000) / 2)
+
+
+def test_the_loss_is_a_mean_over_the_pairs():
+    write_job("a", START, NOW, "")
+    write("loss.csv", "step,epoch,pair,loss\n1,1,0,8\n2,1,1,2\n3,2,0,4\n4,2,")
+    (job,) = read_state(["a"]).jobs
+    assert _describe_job(job).endswith("epoch 2, step 3, loss 3 (5 in epoch 1)")
+
+
+def test_a_process_on_this_machine_is_alive_until_it_ends_and_touches_its_record(monkeypatch):
+    monkeypatch.setattr(records, "_HEARTBEAT_S", 0.01)
+    recorder = Recorder(path := Path("job.json"))
+    os.utime(path, (0, 0))
+    deadline = time.monotonic() + 30
+    while path.stat().st_mtime == 0:
+        assert time.monotonic() < deadline
+    assert read_records([path])[0].is_running()
+    recorder.end()
+    assert not read_records([path])[0].is_running()
+    # Another process has got the ID of one that was killed long ago.
+    assert not Record(platform.node(), os.getpid(), 1e9, {}, NOW).is_running()
