@@ -19,6 +19,7 @@ methods:
 
 flows:
   raft-exact:
+    # If this download fails, write C_T_V1, which torchvision publishes as a port of this checkpoint.
     weights: resources/downloads/raft-things/raft-things.pth
     # The authors compute in float16 on their GPU. TF32 rounds just as finely, but its gradients do not underflow. On a
     # CPU, this setting means float32.

@@ -14,6 +14,7 @@ from toy import CONFIG, ONE_THREAD, TABLE
 pytestmark = pytest.mark.slow
 
 FILTER = "workflow/scripts/filter/filter_pose.py"
+SNAKEMAKE = [sys.executable, "-m", "snakemake", TABLE, "--cores", "2", "--configfile"]
 IN_JOB = "with job(snakemake) as provenance"
 
 
@@ -45,8 +46,7 @@ def test_a_plain_run_is_watched_until_it_is_killed(project):
     add_to_filter(project, "open('waits', 'w'); time.sleep(600)")
     project.set("methods", CONFIG["methods"][:1])
     (gathered := project.folder / "results/toy/Walking 1/scores/.gathered").unlink()
-    command = [sys.executable, "-m", "snakemake", "--cores", "2", TABLE]
-    command += ["--configfile", project.configfile]
+    command = [*SNAKEMAKE, project.configfile]
     quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
     run = subprocess.Popen(command, cwd=project.folder, start_new_session=True, **quiet)
     try:
@@ -71,8 +71,10 @@ def test_a_job_has_failed_only_if_its_last_attempt_has(project):
     # The first attempt fails before it has a log, which only the logger can report.
     first = "import os\nos.path.exists('mended') or (open('mended', 'w'), exit(3))\n"
     project.edit(FILTER, "import os, time\n", first)
-    run = project.snakemake("--retries", "1", "--logger", "progress")
-    assert run.ok and "fail" not in run.text.lower(), run.text
+    # A fork of the tests' Snakemake would not find the logger.
+    command = [*SNAKEMAKE, project.configfile, "--retries", "1", "--logger", "progress"]
+    run = subprocess.run(command, cwd=project.folder, capture_output=True, text=True, check=True)
+    assert "steps" in run.stderr and "fail" not in run.stderr.lower(), run.stderr
     assert "2 finished, 0 running, 0 failed" in read_status(project)
 
 

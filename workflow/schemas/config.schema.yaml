@@ -503,6 +503,12 @@ $defs:
                   type: object
                 - type: 'null'
                 default: null
+              metro:
+                anyOf:
+                - pattern: ^([^{}]|\{\w+\})+$
+                  type: string
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -1034,9 +1040,12 @@ $defs:
         - type: 'null'
         default: resources/downloads/raft-sintel/raft-sintel.pth
         description: 'A checkpoint of the network, such as a finetuned one. Only `raft_large` has a default.
-          A
+          RAFT
 
-          ptlflow model also accepts a checkpoint name, such as `things`.'
+          also accepts torchvision''s names, such as `C_T_V1`, and a ptlflow model accepts ptlflow''s,
+          such
+
+          as `things`.'
       files:
         default: []
         description: 'Further files or folders that your own network reads, such as its config. If one
@@ -1062,12 +1071,9 @@ $defs:
         description: 'How the network is run, in the [fast or the exact
 
           mode](../docs/paper.md#the-fast-finetuning). `exact` runs the network as the paper''s authors
-          do,
+          do.
 
-          and saves the flow near the person without rounding. With `fast`, RAFT stops iterating once
-          the
-
-          flow has converged.'
+          With `fast`, RAFT stops iterating once the flow has converged.'
         enum:
         - fast
         - exact
@@ -2419,6 +2425,20 @@ properties:
     description: Folder for all results.
     pattern: ^[^{}]*[^{}/]$
     type: string
+  flow_step_px:
+    default: 1/128
+    description: '[The step](../docs/results.md#the-size-of-the-flows) to which every stored flow is rounded,
+
+      in pixels of the processed frames: `1/128`, `1/64`, `1/32`, `1/16` or `1/8`. A coarser step
+
+      takes less disk space. `0` stores float32.'
+    enum:
+    - 1/128
+    - 1/64
+    - 1/32
+    - 1/16
+    - 1/8
+    - 0
   exports:
     default:
     - table.csv

@@ -61,7 +61,7 @@ def test_other_poses_are_not_shown_beside_metros_result(paths, caplog):
     [(0, 1, ""), (1, 1, "5 frames later"), (-1, 1, "5 frames earlier"), (1, 0, "")],
 )
 def test_a_better_shift_of_the_keypoints_is_named(rng, paths, capsys, shift, speed, expected):
-    """The detector's offsets and noise are as large as the motion. A still person shows no shift."""
+    """A detector's offsets and noise are as large as the motion. Without motion, nothing shows."""
     labels = 20 * np.sin(speed * np.arange(62)[:, None, None] / 4 + rng.uniform(0, 6, (14, 2)))
     keypoints = np.roll(labels, -shift, 0) + rng.normal(0, 5, (14, 2))
     keypoints += rng.normal(0, 3, labels.shape)

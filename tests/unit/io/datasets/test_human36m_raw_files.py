@@ -62,6 +62,13 @@ def test_actions_get_the_names_of_the_labels(tmp_path):
         read_raw(tmp_path, "S9")
 
 
+def test_the_hidden_files_of_a_mac_are_ignored(tmp_path):
+    folder = write_subject(tmp_path / "S9", ".cdf")
+    (folder / POSITIONS_FOLDER / "._Walking.cdf").write_text("Mac OS X")
+    assert_golden(read_raw(folder, "S9"))
+    assert_golden(read_raw(write_tgz(tmp_path / "S9.tgz", folder), "S9"))
+
+
 def test_matlab_files_beside_the_cdf_files_change_nothing(tmp_path):
     folder = write_subject(tmp_path / "S9", ".cdf")
     write_mat(folder / POSITIONS_FOLDER / "Walking.cdf.mat", raw("S11", "Walking"))

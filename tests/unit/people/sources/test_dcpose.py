@@ -99,7 +99,8 @@ def test_an_empty_entry_keeps_its_position(tmp_path):
     ids=["fewer", "a gap", "two people", "descending"],
 )
 def test_otherwise_the_names_decide(tmp_path, names):
-    assert pair_with_metro(tmp_path, names) == [1 + 5 * name for name in names]
+    # Two people in the same place count as one.
+    assert pair_with_metro(tmp_path, names) == [1 + 5 * name for name in dict.fromkeys(names)]
 
 
 def test_the_names_decide_if_the_user_gives_the_keypoints_frames_of_their_own(tmp_path):
