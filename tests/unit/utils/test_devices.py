@@ -116,6 +116,16 @@ def test_the_gpu_with_the_most_free_memory_is_taken_and_kept(two_gpus, free):
             assert first.index == second.index == 1
 
 
+def test_nvidia_smi_is_asked_before_pytorch(two_gpus, tmp_path, monkeypatch):
+    script = f'case $1 in --id=GPU-{two_gpus[1].uuid}) echo "900, 1000";; *) echo "5, 1000";; esac'
+    (tmp_path / "nvidia-smi").write_text(f"#!/bin/sh\n{script}\n")
+    (tmp_path / "nvidia-smi").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.delattr(torch.cuda, "mem_get_info")
+    with compute_device("cuda") as device:
+        assert device.index == 1
+
+
 def test_a_job_waits_for_another_one_rather_than_take_a_filled_gpu(two_gpus, monkeypatch):
     two_gpus[0].free, context = 1, multiprocessing.get_context("fork")
     (job := context.Process(target=hold, args=(indices := context.Queue(),), daemon=True)).start()

@@ -119,6 +119,7 @@ def make_small_gpu(failing_step, fits_with_recomputation=True):
     return network
 
 
+@pytest.mark.slow
 def test_after_running_out_of_memory_a_training_goes_on_with_recomputation(tmp_path, caplog):
     def run(failing_step):
         network, file = make_small_gpu(failing_step), open_file(tmp_path / str(failing_step))
@@ -132,6 +133,13 @@ def test_after_running_out_of_memory_a_training_goes_on_with_recomputation(tmp_p
     for failing_step, kept in (0, 0), (3, 2):
         torch.testing.assert_close(run(failing_step), whole, rtol=0, atol=0)
         assert f"memory; continuing after step {kept} " in caplog.messages[-1]
+    # In the second step of a resumed training.
+    file, network = open_file(tmp_path), make_small_gpu(1)
+    with pytest.raises(InterruptionError):
+        options = TrainingOptions(save=file.write, progress=Steps(interrupted=2))
+        run_finetuning("exact", make_small_gpu(99), options)
+    run_finetuning("exact", network, TrainingOptions(file.read()))
+    torch.testing.assert_close(network.model.state_dict(), whole[0], rtol=0, atol=0)
 
 
 def test_a_training_that_does_not_fit_with_recomputation_either_fails():

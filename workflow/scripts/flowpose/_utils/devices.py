@@ -7,6 +7,7 @@ holds only for jobs of the same user, with the same `TMPDIR`.
 import logging
 import os
 import re
+import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
@@ -181,14 +182,24 @@ def _choose_gpu(indices: list[int], *, can_wait: bool) -> int | None:
     """
     if len(indices) == 1 and not can_wait:
         return indices[0]
-    memory = {}
-    for index in indices:
-        # Even the question fails on a GPU that is full, or in exclusive use.
-        with suppress(RuntimeError):
-            memory[index] = torch.cuda.mem_get_info(index)
+    memory = {index: _measure_memory(index) for index in indices}
     if can_wait:
         indices = [index for index, (free, total) in memory.items() if free > total / 2]
-    return max(indices, key=lambda index: memory.get(index, (0, 0))[0], default=None)
+    return max(indices, key=memory.__getitem__, default=None)
+
+
+def _measure_memory(index: int) -> tuple[int, int]:
+    """Measure the free and the total memory of a GPU in bytes; both are 0 if it does not answer."""
+    # PyTorch would keep a context of several hundred MB on each GPU that it asks.
+    query = ["--query-gpu=memory.free,memory.total", "--format=csv,noheader,nounits"]
+    command = ["nvidia-smi", f"--id=GPU-{torch.cuda.get_device_properties(index).uuid}", *query]
+    with suppress(OSError, subprocess.SubprocessError, ValueError):
+        free_mib, total_mib = map(int, subprocess.check_output(command, text=True).split(","))
+        return free_mib * 2**20, total_mib * 2**20
+    # PyTorch's question fails on a GPU that is full, or in exclusive use.
+    with suppress(RuntimeError):
+        return torch.cuda.mem_get_info(index)
+    return 0, 0
 
 
 @cache

@@ -83,8 +83,9 @@ def train(
     take_steps = partial(_take_steps, forward, plan, targets, loss_name)
     if forward.recompute is not False:
         return take_steps(options)
-    # A failed step leaves BatchNorm's statistics changed, so a copy of the state is needed.
-    latest = options.resume_from or Checkpoint(deepcopy(forward.model.state_dict()), [])
+    # A failed step has changed BatchNorm's statistics, and Adam works on the tensors of a restored
+    # checkpoint. So the state to return to must be a copy.
+    latest = deepcopy(options.resume_from or Checkpoint(forward.model.state_dict(), []))
 
     def save_and_keep(checkpoint: Checkpoint) -> None:
         nonlocal latest
