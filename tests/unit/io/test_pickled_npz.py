@@ -172,6 +172,13 @@ def test_a_tensor_larger_than_its_storage_is_refused(tmp_path):
             read_pickled(tmp_path / "evil.npz", "results")
 
 
+def test_only_a_storage_can_be_the_memory_of_a_tensor(tmp_path):
+    rebuild, _ = (tensor := torch.arange(4.0)).__reduce_ex__(2)
+    save(tmp_path / "evil.npz", Calls(rebuild, tensor, 0, (4,), (1,), False, {}))
+    with pytest.raises(InputError, match=r"evil\.npz: "):
+        read_pickled(tmp_path / "evil.npz", "results")
+
+
 @pytest.mark.parametrize("protocol", range(pickle.HIGHEST_PROTOCOL + 1))
 def test_arrays_of_every_protocol_come_back(protocol):
     for array in (

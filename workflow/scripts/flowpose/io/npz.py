@@ -18,6 +18,8 @@ import zipfile
 import zlib
 from collections import OrderedDict
 from collections.abc import Callable
+from dataclasses import dataclass
+from operator import index
 from pathlib import Path
 from typing import IO, Any, ClassVar
 
@@ -317,8 +319,15 @@ def _build_scalar(dtype: Any, content: Any) -> object:
     return _build_array(content, dtype, ())[()]
 
 
-def _build_storage(content: Any) -> np.ndarray:
-    """Read the memory of a pickled PyTorch tensor as a flat array, without importing PyTorch.
+@dataclass(frozen=True)
+class _Storage:
+    """The memory of a PyTorch tensor as a flat array, which a pickle can neither get nor change."""
+
+    numbers: np.ndarray
+
+
+def _build_storage(content: Any) -> _Storage:
+    """Read the memory of a pickled PyTorch tensor, without importing PyTorch.
 
     `content` has the format of `torch.save` before version 1.6. That is five pickles, of which the
     fourth names the type of the numbers. Then come their count, and the numbers themselves.
@@ -327,19 +336,26 @@ def _build_storage(content: Any) -> np.ndarray:
     _, _, _, (_, kind, *_), _ = (_StorageUnpickler(stream, "a tensor").load() for _ in range(5))
     count = int.from_bytes(stream.read(8), "little")
     numbers = np.frombuffer(stream.read(), _STORAGE_DTYPES[kind]).reshape(count)
-    # NumPy has no bfloat16, which is the upper half of a float32.
-    return (numbers.astype("u4") << 16).view("f4") if kind == "BFloat16Storage" else numbers
+    if kind == "BFloat16Storage":
+        # NumPy has no bfloat16, which is the upper half of a float32.
+        numbers = (numbers.astype("u4") << 16).view("f4")
+    return _Storage(numbers)
 
 
 def _build_tensor(storage: Any, offset: Any, size: Any, stride: Any, *_: Any) -> np.ndarray:
-    """Rebuild a pickled PyTorch tensor as an array, from the flat array that holds its memory.
+    """Rebuild a pickled PyTorch tensor as a read-only view of its memory.
 
-    The result is a copy, because a pickle can still replace the memory of `storage`.
+    The offset, size and stride come from an untrusted file, and must stay within that memory.
     """
-    if min(offset, *size, *stride, 0) < 0 or math.prod(size) > _MAX_EXPANSION * storage.size:
+    numbers, offset = storage.numbers, index(offset)
+    size, stride = [index(n) for n in size], [index(n) for n in stride]
+    if min(offset, *size, *stride, 0) < 0 or math.prod(size) > _MAX_EXPANSION * len(numbers):
         raise pickle.UnpicklingError(f"refused: a tensor has the size {size} and stride {stride}")
-    indices = offset + np.tensordot(np.array(stride, int), np.indices(size), 1)
-    return np.array(storage[indices])
+    last = offset + sum((n - 1) * step for n, step in zip(size, stride, strict=True))
+    if 0 not in size and last >= len(numbers):
+        raise pickle.UnpicklingError("refused: a tensor is out of bounds of its memory")
+    strides = [step * numbers.itemsize for step in stride]
+    return np.lib.stride_tricks.as_strided(numbers[offset:], size, strides, writeable=False)
 
 
 class _JoblibArray:
