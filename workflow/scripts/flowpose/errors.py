@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-# Every warning that the ground truth, a given flow or the axes of a pose seem wrong contains these
+# Every warning that the ground truth, a given flow or a given pose seems wrong contains these
 # words. Such a fault spoils a whole table of results, so the workflow searches the jobs' logs for
 # the words, and repeats those warnings in the table.
 DOES_NOT_FIT = "does not fit the video"

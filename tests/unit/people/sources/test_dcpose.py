@@ -58,7 +58,10 @@ def test_a_file_that_is_not_a_result_is_named(tmp_path, text):
         read("dcpose", video(3), file=tmp_path / "d.json")
 
 
-@pytest.mark.parametrize("empty", [{"image_path": "00000001.jpg", "keypoints": []}, {}])
+@pytest.mark.parametrize(
+    "empty",
+    [{"image_path": "1.jpg", "keypoints": []}, {"image_path": "1.jpg"}, {"keypoints": []}, {}],
+)
 def test_an_empty_entry_is_a_frame_without_a_detection(tmp_path, empty):
     first, last = ({"image_path": f"{t:08}.jpg", "keypoints": person().tolist()} for t in (0, 2))
     (tmp_path / "d.json").write_text(json.dumps({"Info": [first, empty, last]}))
@@ -68,7 +71,7 @@ def test_an_empty_entry_is_a_frame_without_a_detection(tmp_path, empty):
 EVERY_FIFTH = {"first": 1, "step": 5}
 
 
-def pair_with_metro(tmp_path, names, frames=EVERY_FIFTH):
+def pair_with_metro(tmp_path, names, frames=EVERY_FIFTH, **keys):
     """Read keypoints beside METRO's six records. Returns the video's frame of each entry."""
     entries = [
         {} if name is None else {"image_path": f"{name:08}.jpg", "keypoints": person(n).tolist()}
@@ -77,7 +80,7 @@ def pair_with_metro(tmp_path, names, frames=EVERY_FIFTH):
     (tmp_path / "d.json").write_text(json.dumps({"Info": entries}))
     estimator = EstimateSettings(
         pose={"format": "metro", "file": str(METRO), "frames": EVERY_FIFTH},
-        keypoints={"format": "dcpose", "file": str(tmp_path / "d.json"), "frames": frames},
+        keypoints={"format": "dcpose", "file": str(tmp_path / "d.json"), "frames": frames, **keys},
     )
     # The crop around the person is chosen from the keypoints alone.
     people = read_files({"keypoints": estimator.keypoints}, video(32))["keypoints"]
@@ -105,4 +108,10 @@ def test_otherwise_the_names_decide(tmp_path, names):
 
 def test_the_names_decide_if_the_user_gives_the_keypoints_frames_of_their_own(tmp_path):
     frames = pair_with_metro(tmp_path, range(6), {"first": 6, "step": 5})
+    assert frames == [6, 11, 16, 21, 26, 31]
+
+
+@pytest.mark.parametrize("names", [range(6), range(1, 7), range(1, 30, 5)])
+def test_the_documented_correction_shifts_paired_entries_by_one(tmp_path, names):
+    frames = pair_with_metro(tmp_path, names, {"first": 6, "step": 5}, metro=str(METRO))
     assert frames == [6, 11, 16, 21, 26, 31]

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from flowpose.arrays import File
-from flowpose.errors import InputError, check, wrap_parse_errors
+from flowpose.errors import DOES_NOT_FIT, InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.io.conventions import FRAME_COUNT_TOLERANCE, PEAKS_OR_FLAGS, clip_confidence
@@ -84,8 +84,11 @@ def read_dcpose(file: File, timeline: Timeline, metro: File | None = None) -> Pe
     """
     with wrap_parse_errors(file, "a DCPose result file"):
         entries = json.loads(Path(file).read_bytes())["Info"]
-        names = [Path(entry["image_path"]).stem if entry else "" for entry in entries]
-        found = [n for n, entry in enumerate(entries) if entry and entry["keypoints"]]
+        found = [n for n, entry in enumerate(entries) if entry and entry.get("keypoints")]
+        # An entry without keypoints needs no name.
+        names = [Path((entry or {}).get("image_path", "")).stem for entry in entries]
+        if not all(names[n] for n in found):
+            raise KeyError("image_path")
         ids = [entries[n].get("track_id") for n in found]
         keypoints = np.array([entries[n]["keypoints"] for n in found], np.float64)
         keypoints = keypoints.reshape(len(found), len(DCPOSE_17), 3)
@@ -162,10 +165,10 @@ def read_metro(file: File, timeline: Timeline) -> People:
     n_missing = len(timeline.video_frames) - frames[-1] - 1
     if timeline.frames and n_missing > FRAME_COUNT_TOLERANCE:
         message = (
-            "%s: the file ends %d records before the video does, so its last pose stands in for "
-            "these frames (is the file complete, and of this video?)"
+            "%s %s: the file ends %d records too early, so its last pose stands in for these "
+            "frames (is the file complete, and of this video?)"
         )
-        _log.warning(message, file, n_missing)
+        _log.warning(message, file, DOES_NOT_FIT, n_missing)
     return make_people(
         source,
         timeline.header,
