@@ -2,7 +2,6 @@
 
 import json
 import os
-import platform
 import time
 from pathlib import Path
 
@@ -16,6 +15,8 @@ from monitoring.status import _describe_job
 NOW = time.time() + 1
 START = NOW - 1000
 SETTINGS = "results/a/.settings/flows/raft.json"
+# The output of a user's own rule.
+MADE = "results/made/a.npz"
 
 
 @pytest.fixture(autouse=True)
@@ -23,6 +24,7 @@ def folder(tmp_path, monkeypatch):
     monkeypatch.setattr(time, "time", lambda: NOW)
     monkeypatch.chdir(tmp_path)
     write(SETTINGS, date=START - 500)
+    write(MADE, date=START - 500)
 
 
 def write(path, text="", date=NOW):
@@ -35,7 +37,7 @@ def write_job(sequence, start, end, last_line="finished", n_frames=100):
     """A job on another machine that makes the only score of a sequence."""
     log, score = Path(f"results/a/{sequence}/logs/score.log"), f"results/a/{sequence}/score.h5"
     facts = {"name": sequence, "rule": "score", "sequence": sequence, "log": str(log)}
-    facts |= {"inputs": [SETTINGS], "outputs": [score], "loss": "loss.csv"}
+    facts |= {"inputs": [SETTINGS, MADE, "my.mp4"], "outputs": [score], "loss": "loss.csv"}
     record = {"host": "node", "pid": 1, "started": start, "facts": facts}
     write(locate_record(log), json.dumps(record | {"has_ended": bool(last_line)}), end)
     write(log, f"date time {last_line or 'working'}\n", end)
@@ -47,7 +49,7 @@ def write_job(sequence, start, end, last_line="finished", n_frames=100):
 def read_state(sequences, last_seen=NOW, old_date=None):
     scores = {name: [f"results/a/{name}/score.h5"] for name in sequences}
     facts = {"folder": "results/a", "logs": [], "settings": {SETTINGS: old_date}, "scores": scores}
-    return RunState(Record("login", 1, START, facts, last_seen))
+    return RunState(Record("login", 1, START, facts | {"results": "results"}, last_seen))
 
 
 def test_jobs_on_other_machines_are_judged_by_their_logs_and_their_heartbeat():
@@ -78,6 +80,8 @@ def test_a_score_of_older_settings_is_not_finished():
     assert read_state(["old"], **planned).states == {"old": "waiting"}
     write_job("old", START + 2, START + 3)
     assert read_state(["old"], **planned).states == {"old": "finished"}
+    write(MADE, date=START + 4)
+    assert read_state(["old"]).states == {"old": "waiting"}
 
 
 def test_the_remaining_time_follows_from_the_frames_and_the_jobs_at_once():
@@ -108,4 +112,4 @@ def test_a_process_on_this_machine_is_alive_until_it_ends_and_touches_its_record
     recorder.end()
     assert not read_records([path])[0].is_running()
     # Another process has got the ID of one that was killed long ago.
-    assert not Record(platform.node(), os.getpid(), 1e9, {}, NOW).is_running()
+    assert not Record(records._name_host(), os.getpid(), 1e9, {}, 1e9).is_running()

@@ -19,6 +19,7 @@ def record_run():
     scored = [name for name in dataset.sequences if f"sequences/{name}/truth" in needed_settings]
     recorder = Recorder(
         RUNS / f"{quote(DATASET, safe='')}.json",
+        results=CONFIG.results,
         folder=DATASET,
         logs=[DATASET_LOGS, f"{DOWNLOADS}/logs"],
         settings={settings(key): old_date for key, old_date in needed_settings.items()},

@@ -41,7 +41,7 @@ class Recorder:
 
     def __init__(self, path: Path, **facts: Any) -> None:
         self._path, self._has_ended = path, threading.Event()
-        process = {"host": platform.node(), "pid": os.getpid(), "started": time.time()}
+        process = {"host": _name_host(), "pid": os.getpid(), "started": time.time()}
         self._content = process | {"facts": facts}
         self._write()
         threading.Thread(target=self._keep_touching, daemon=True).start()
@@ -88,15 +88,22 @@ class Record:
 
         if self.has_ended:
             return False
-        if self.host != platform.node():
-            return time.time() - self.last_seen < _MAX_SILENCE_S
+        is_fresh = time.time() - self.last_seen < _MAX_SILENCE_S
+        if self.host != _name_host():
+            return is_fresh
         try:
             process = psutil.Process(self.pid)
-            # A later process may have got the same ID.
-            is_same = process.create_time() < self.started + _START_TOLERANCE_S
+            # A later process may have got the same ID. A step of the clock shifts the start time.
+            is_same = is_fresh or process.create_time() < self.started + _START_TOLERANCE_S
             return is_same and process.status() != psutil.STATUS_ZOMBIE
         except psutil.Error:
             return False
+
+
+def _name_host() -> str:
+    """Name this machine. A container with its own process IDs counts as another machine."""
+    namespace = Path("/proc/self/ns/pid")
+    return f"{platform.node()} {namespace.readlink() if namespace.is_symlink() else ''}"
 
 
 def read_records(paths: Iterable[Path]) -> list[Record]:

@@ -138,10 +138,14 @@ class RunState:
             return None if date == old_date else date
         job = self._makers.get(path)
         for item in job["inputs"] if job else ():
-            # The settings files stand for the user's own files.
-            is_result = item in self._makers or "/.settings/" in item
-            if is_result and (job["rule"], Path(item).name) != _ANCIENT_INPUT:
+            if self._is_tracked(item) and (job["rule"], Path(item).name) != _ANCIENT_INPUT:
                 input_date = self._get_date(item)
                 if input_date is None or input_date > date:
                     return None
         return date
+
+    def _is_tracked(self, path: str) -> bool:
+        """Tell whether an input counts by its date. Settings files stand for the user's files."""
+        # A user's own rule writes no record, but its output is among the results.
+        is_result = path in self._makers or path.startswith(f"{self.run.facts['results']}/")
+        return is_result or "/.settings/" in path

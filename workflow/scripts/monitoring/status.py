@@ -45,7 +45,8 @@ def _describe_snakemake(state: RunState) -> str:
     run = state.run
     start = time.strftime("%Y-%m-%d %H:%M", time.localtime(run.started))
     if state.is_running:
-        what = f"has been running for {_format_duration(time.time() - run.started)} on {run.host}"
+        host = run.host.partition(" ")[0]
+        what = f"has been running for {_format_duration(time.time() - run.started)} on {host}"
     elif run.has_ended:
         what = f"ended after {_format_duration(run.last_seen - run.started)}"
         if set(state.states.values()) != {FINISHED}:
