@@ -131,6 +131,9 @@ def draw_jobs(algorithm: str) -> str:
             file = {"score": "scores/*.h5"}.get(rule, "download" if "fetch" in rule else name)
             lines.append(f"{rule} [label=<<b>{rule}</b><br/>{file}>]")
             lines += [f"{jobs[parent][0]} -> {rule}" for parent in sorted(parents)]
+    if algorithm == "paper":
+        # The exact mode does not read the initial flow, which would otherwise lead nowhere.
+        lines.append("estimate_flow -> score")
     for n, (title, pattern) in enumerate(_STAGES.items() if algorithm == "paper" else ()):
         members = "; ".join(rule for rule in rules if re.fullmatch(pattern, rule))
         # The arrows come from above, except in the first row.

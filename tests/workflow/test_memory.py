@@ -60,8 +60,9 @@ def test_jobs_ask_for_what_they_may_hold(project):
     assert found == {
         **dict.fromkeys(set(NETWORK_RULES) - {"adapt_flow"}, asked(project)),
         **dict.fromkeys(["finetune", "finetune_again"], training),
-        "refine_pose": 600,
-        "refine_pose_paper": 1100,
+        # Half a MB for each of the five frames.
+        "refine_pose": 602,
+        "refine_pose_paper": 1102,
     }
 
 

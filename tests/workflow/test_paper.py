@@ -45,6 +45,7 @@ CONFIG = {
         "subjects": ["S9"],
     },
     "frames": {"jpeg": True},
+    "flow_step_px": 0,
     "estimators": {"metro": ESTIMATES},
     "flows": {"raft-exact": {"weights": "raft-random.pth"}},
     "finetunings": {"exact": {"epochs": 2, "limb_width": "30 px"}},

@@ -345,10 +345,14 @@ def memory_of_finetuning(w, input, attempt):
 
 
 def memory_of_refinement(process_mb):
-    """Make the memory function of a pose refinement: `process_mb` plus half its flow file, MB."""
+    """Make the memory function of a pose refinement: `process_mb` plus its part of the flow, MB."""
 
     def memory(w, input, attempt):
-        flow_mb = Path(input.flow).stat().st_size // 2**20 if input.flow else 0
+        if not input.flow:
+            return attempt * process_mb
+        # A coarse step shrinks the file, but not the flow around the joints that the job keeps.
+        n_frames = assume_size(FRAMES.format(**w)).n_frames
+        flow_mb = max(Path(input.flow).stat().st_size // 2**20, n_frames)
         return attempt * (process_mb + flow_mb // 2)
 
     return memory
