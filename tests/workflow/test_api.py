@@ -168,6 +168,8 @@ def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folde
     monkeypatch.chdir(toy.folder)
     method, folder = method | {"estimator": "own"}, Path("results/video/images", folder)
     keys = {"videos": "images", "follow": "own", "device": "cpu", "methods": [method]}
+    # The API keeps the flows of the exact mode in float32.
+    keys |= {"flow_step_px": 0} if method.get("flow") == "whole" else {}
     toy.write_config(TOY_VIDEO | PARTS | keys)
     run = toy.snakemake(target=[f"{folder}/{file}" for file in (pose, flow) if file])
     assert run.ok, run.text

@@ -25,6 +25,7 @@ from planning.memory import (
     fusion_mb,
     has_compiled_raft,
     locate_size,
+    read_size,
 )
 from planning.methods import INITIAL, Algorithm
 from planning.networks import locate_weights
@@ -351,8 +352,8 @@ def memory_of_refinement(process_mb):
         if not input.flow:
             return attempt * process_mb
         # A coarse step shrinks the file, but not the flow around the joints that the job keeps.
-        n_frames = assume_size(FRAMES.format(**w)).n_frames
-        flow_mb = max(Path(input.flow).stat().st_size // 2**20, n_frames)
+        size = read_size(FRAMES.format(**w))
+        flow_mb = max(Path(input.flow).stat().st_size // 2**20, size.n_frames if size else 0)
         return attempt * (process_mb + flow_mb // 2)
 
     return memory
