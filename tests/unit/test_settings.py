@@ -173,7 +173,7 @@ def test_two_keys_that_say_the_same_otherwise_are_refused(frames):
     ("short", "pose", "keypoints"),
     [
         (RECORDING, MEDIAPIPE, MEDIAPIPE),
-        (METRO | {"keypoints": "d.json"}, METRO, DCPOSE),
+        (METRO | {"keypoints": "d.json"}, METRO, DCPOSE | {"metro": "m.npz"}),
         ({"pose": MEDIAPIPE, "keypoints": DCPOSE}, MEDIAPIPE, DCPOSE),
         ({"keypoints": DCPOSE}, None, DCPOSE),
     ],

@@ -36,7 +36,9 @@ def with_pose(config, file):
 
 
 def list_files(config, name, estimator="mine"):
-    return list(read_dataset(config)[name].locate_estimates(estimator).files.values())
+    return list(
+        dict.fromkeys(read_dataset(config)[name].locate_estimates(estimator).files.values())
+    )
 
 
 @pytest.mark.parametrize(

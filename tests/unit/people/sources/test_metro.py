@@ -61,7 +61,7 @@ def test_a_missing_frame_is_left_out(tmp_path, results):
     np.testing.assert_allclose(pose.weak_camera.parameters[:, 1], [0, 0.2])
 
 
-@pytest.mark.parametrize(("n_frames", "warning"), [(42, ""), (43, " 3 records"), (90, " 12 rec")])
+@pytest.mark.parametrize(("n_frames", "warning"), [(42, ""), (43, " 3 records"), (60, " 6 rec")])
 def test_a_file_that_ends_before_the_video_gets_a_warning(caplog, n_frames, warning):
     frames = {"first": 2, "step": 5}
     pose = read("metro", video(n_frames), "pose", file=CUDA_FILE, frames=frames)

@@ -160,9 +160,10 @@ def read_metro(file: File, timeline: Timeline) -> People:
         np.array([record.crop_start for record in records]),
         crop_size,
     )
-    located = timeline.locate(source, np.array(frames))
-    # The authors' code stops at the end of the file. Without `frames`, `locate` has warned already.
+    # The authors' code stops at the end of the file. But if most records are missing, the file is
+    # rather of another video. Without `frames`, `locate` itself warns of a short file.
     n_missing = len(timeline.video_frames) - frames[-1] - 1
+    located = timeline.locate(source, np.array(frames), is_array=n_missing > frames[-1] + 1)
     if timeline.frames and n_missing > FRAME_COUNT_TOLERANCE:
         message = (
             "%s %s: the file ends %d records too early, so its last pose stands in for these "
