@@ -11,6 +11,7 @@ import time
 from functools import cache
 
 from flowpose.errors import check
+from flowpose.paper.cycles import continues_flow, finetuning_reads_flow
 from flowpose.settings.parts import NONE
 from flowpose.io.storage.manifest import has_other_source
 from planning.cost import Extent, limit_finetuning_minutes, limit_flow_minutes
@@ -239,6 +240,16 @@ def pretrained(flow):
     # A user's own network may have no weights file; the input is then empty.
     network = CONFIG.flows[flow]
     return {"weights": given(locate_weights(network))} if network.is_network else {}
+
+
+def training_reads_flow(w):
+    """Tell whether the job's finetuning reads the flow of the previous cycle."""
+    return finetuning_reads_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
+
+
+def is_continued(w):
+    """Tell whether the job's finetuned network continues the flow of the previous cycle."""
+    return continues_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
 
 
 def lifter(refinement):

@@ -2,7 +2,7 @@
 # new weights, and optimises the pose against that flow:
 #
 #     pose_0, flow_0 -> weights_1 -> flow_1 -> pose_1 -> weights_2 -> flow_2
-from flowpose.paper.cycles import continues_flow, count_refinements, finetuning_reads_flow
+from flowpose.paper.cycles import count_refinements
 from flowpose.settings import PaperSettings
 from flowpose.settings.parts import PAPER_METHOD
 
@@ -23,14 +23,6 @@ ALGORITHMS["paper"] = Algorithm(
         PAPER_LOSS.after(k + 1) for k in range(parts["cycles"]) if parts["finetuning"] != NONE
     ],
 )
-
-
-def training_reads_flow(w):
-    return finetuning_reads_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
-
-
-def is_continued(w):
-    return continues_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
 
 
 # Each training is saved in results/checkpoints, under a hash of its inputs. If that checkpoint

@@ -101,7 +101,7 @@ def describe_shift(keypoints: Joints2D, labels: Joints2D, header: FramesHeader) 
     """
     inner = keypoints[1:-1]
     residuals = np.stack([inner - labels[:-2], inner - labels[1:-1], inner - labels[2:]])
-    is_compared = is_finite(residuals).all(0)
+    is_compared = np.all(is_finite(residuals), axis=0)
     if is_compared.any(1).sum() < _MIN_FRAMES:
         return ""
     residuals[:, ~is_compared] = np.nan
