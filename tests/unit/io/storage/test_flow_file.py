@@ -101,9 +101,9 @@ def test_the_next_flow_is_computed_while_one_is_written(tmp_path, provenance, fl
         has_asked.set()
         yield flows[1]
 
-    def append_later(*arguments):
+    def append_later(*arguments, **options):
         assert has_asked.wait(10)
-        append(*arguments)
+        append(*arguments, **options)
 
     monkeypatch.setattr(hdf5, "append", append_later)
     write_flows(tmp_path / "flow.h5", compute(), provenance, step_px=0)

@@ -128,6 +128,8 @@ def write_flows(
     Raises:
         InputError: A flow contains NaN or infinite values.
     """
+    # Who asks for a coarse step needs the space more than the time.
+    is_coarse = step_px > FLOW_STEP_PX
     with hdf5.create(path, provenance) as h5:
 
         def append(item: Flow | FlowResult) -> float:
@@ -137,7 +139,9 @@ def write_flows(
             check(np.isfinite(flow).all(), path, problem, remedy)
             unit = choose_flow_unit(flow, step_px) if step_px else 1.0
             stored = np.rint(flow / unit).astype("i2") if step_px else flow.astype("f4")
-            hdf5.append(h5, "flow", stored, "pair row column xy", "flow_unit px")
+            hdf5.append(
+                h5, "flow", stored, "pair row column xy", "flow_unit px", smallest=is_coarse
+            )
             if fb_error is not None:
                 hdf5.append(h5, "fb_error", fb_error.astype("f2"), "pair row column", "px")
             return unit

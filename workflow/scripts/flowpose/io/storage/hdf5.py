@@ -6,6 +6,7 @@ checksums. The file format is HDF5 1.8, which all common readers support.
 """
 
 import json
+import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import MISSING, asdict, fields
@@ -129,7 +130,15 @@ def add(
         write_text_attribute(dataset, "joints", " ".join(joints))
 
 
-def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = "") -> None:
+def append(
+    h5: h5py.Group,
+    name: str,
+    image: np.ndarray,
+    axes: str,
+    unit: str = "",
+    *,
+    smallest: bool = False,
+) -> None:
     """Append one image, flow field or mask to an HDF5 dataset, which the first call creates.
 
     Each image becomes one HDF5 chunk. The chunk is compressed in this function, which is five times
@@ -141,12 +150,14 @@ def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = 
         image: The array to append along the dataset's first axis, such as an RGB frame (H, W, 3).
         axes: The axis names of the whole dataset, such as "frame row column rgb".
         unit: The unit of the values, such as "px". Empty for values without a unit.
+        smallest: Whether to compress with zlib, which takes twenty times as long. A flow in steps
+            of 1/16 px then needs a third less space.
 
     Raises:
         ValueError: The image has another shape than the previous ones.
     """
     # Imported here, so that other jobs start faster.
-    from isal.isal_zlib import compress
+    from isal import isal_zlib
     from numcodecs import Fletcher32, Shuffle
 
     if name not in h5:
@@ -156,6 +167,7 @@ def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = 
         raise ValueError(f"{dataset.name}: shape {image.shape}, expected {dataset.shape[1:]}")
     dataset.resize(len(dataset) + 1, axis=0)
     image = np.ascontiguousarray(image, dataset.dtype)
+    compress = zlib.compress if smallest else isal_zlib.compress
     chunk = Fletcher32().encode(compress(Shuffle(image.itemsize).encode(image)))
     dataset.id.write_direct_chunk((len(dataset) - 1, *[0] * image.ndim), chunk)
 
