@@ -20,9 +20,9 @@ from planning.memory import is_fast
 
 # Typical bytes per pixel of a stored frame. The demo's frames take 1.7 to 2.1.
 _FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
-# The bytes per pixel of a stored flow, by its step in px. These are the means of RAFT's flows in a
+# The bytes per pixel of a stored flow, by its step in px. These are the finetuned RAFT's in a
 # recording of Human3.6M, whose background is still (`make bench-scale`).
-_FLOW_BYTES = {0: 6.2, 1 / 128: 0.6, 1 / 64: 0.43, 1 / 32: 0.3, 1 / 16: 0.2, 1 / 8: 0.12}
+_FLOW_BYTES = {0: 6.2, 1 / 128: 0.6, 1 / 64: 0.28, 1 / 32: 0.19, 1 / 16: 0.13, 1 / 8: 0.08}
 # A finetuning that trains BatchNorm keeps its own flows in a temporary file, as float32.
 _SCRATCH_BYTES = 8
 # The CPU time of one optimiser step on a whole network, in seconds per million pixels.
