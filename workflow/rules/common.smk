@@ -263,6 +263,7 @@ def lifter(refinement):
 
 @cache
 def rank_sequences():
+    """Give the first sequence the priority 0, the second -1, and so on."""
     return {name: -rank for rank, name in enumerate(dataset.sequences)}
 
 

@@ -55,7 +55,13 @@ class RunState:
         folders = [*map(Path, run.facts["logs"]), *self._folder.glob("*/logs")]
         records = read_records(path for folder in folders for path in folder.rglob(".*.job"))
         self.jobs = list(map(self._read_job, records))
-        self._makers = {output: job for job in self.jobs for output in job["outputs"]}
+        # The downloads are left out, because their archives may have been deleted.
+        self._makers = {
+            output: job
+            for job in self.jobs
+            for output in job["outputs"]
+            if Path(output).is_relative_to(self._folder)
+        }
         self._jobs_of = defaultdict(list)
         for job in self.jobs:
             self._jobs_of[job["sequence"]].append(job)
