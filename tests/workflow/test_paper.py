@@ -92,7 +92,8 @@ def test_the_initial_flow_and_the_first_steps(tmp_path, golden):
     project, results = make_project(tmp_path), "results/golden/S9 Walking"
     project.set("frames.count", 3)
     project.set("finetunings.exact.epochs", 1)
-    run = project.snakemake(target=f"{results}/{PAPER}/weights_1.h5")
+    targets = [f"{results}/{PAPER}/weights_1.h5", f"{results}/flows/raft-exact/flow_0.h5"]
+    run = project.snakemake(target=targets)
     assert run.ok, run.text
     stride = int(golden["flow_stride"])
     with h5py.File(project.folder / results / "flows/raft-exact/flow_0.h5") as h5:
@@ -129,9 +130,7 @@ def test_both_cycles_compute_what_the_functions_of_make_golden_do(tmp_path):
         with open_flows(project.folder / results / flow_file) as stored:
             errors = np.abs(list(stored) - after).max(-1)
         x, y = joints[0].round().astype(int).T
-        assert errors[0, y, x].max() < 1e-5 < 0.01 * np.abs(after - before)[0, y, x].max()
-        # Far from the person, a finetuned flow is rounded to 1/32 px.
-        assert errors.max() <= 1 / 64 + 1e-5
+        assert errors.max() < 1e-5 < 0.01 * np.abs(after - before)[0, y, x].max()
 
 
 @pytest.mark.release
