@@ -159,10 +159,4 @@ def test_flow_of_every_cycle(folder, golden, stage, name, tolerance):
     stride = int(golden["flow_stride"])
     with h5py.File(folder / "results" / "golden" / "S9 Walking" / f"{stage}.h5") as h5:
         errors = np.abs(h5["flow"][:, ::stride, ::stride] - golden[CASE + name]).max(-1)
-    pixels = stride * np.dstack(np.indices(errors.shape[1:])[::-1])
-    joints = golden[f"{CASE}joints_orig"][:-1, 0, :, None, None]
-    is_near = np.linalg.norm(pixels - joints, axis=-1).min(1) < 23
-    assert is_near.mean() > 0.15
-    assert_agrees(Row(stage, float(errors[is_near].max()), tolerance))
-    # Far from the person, a finetuned flow is rounded to 1/32 px.
-    assert_agrees(Row(f"{stage}, everywhere", float(errors.max()), tolerance + 1 / 64))
+    assert_agrees(Row(stage, float(errors.max()), tolerance))
