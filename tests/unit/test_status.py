@@ -87,10 +87,11 @@ def test_a_score_of_older_settings_is_not_finished():
 def test_the_remaining_time_follows_from_the_frames_and_the_jobs_at_once():
     """A frame takes 10 s, and two jobs have run at all times."""
     write_job("long", START, NOW, "", n_frames=400)
-    assert read_state(["long"]).estimate_remaining_s() is None
+    write_job("earlier run", START - 400, START - 100)
+    assert read_state(["long", "earlier run"]).estimate_remaining_s() is None
     write_job("short", START, NOW)
     write("results/a/next/.frames.size", "9 9 200")
-    remaining_s = read_state(["long", "short", "next"]).estimate_remaining_s()
+    remaining_s = read_state(["long", "earlier run", "short", "next"]).estimate_remaining_s()
     assert remaining_s == pytest.approx((3000 + 2000) / 2)
 
 

@@ -4,7 +4,7 @@ import time
 from collections import defaultdict
 from dataclasses import dataclass
 from pathlib import Path
-from statistics import mean
+from statistics import mean, median_high
 
 from monitoring.records import KILLED, Record, read_error, read_records
 from planning.memory import read_size
@@ -72,35 +72,34 @@ class RunState:
         """List the names of the sequences that are in any of the given states."""
         return [name for name, state in self.states.items() if state in states]
 
-    def list_useful_jobs(self, sequence: str) -> list[Job]:
-        """List the jobs of a sequence that are running, or whose results are up to date."""
-        return [
-            job
-            for job in self._jobs_of[sequence]
-            if job.is_running or all(map(self._get_date, job["outputs"]))
-        ]
+    def list_logs(self, sequence: str) -> list[str]:
+        """List the logs of those jobs of a sequence whose results are up to date."""
+        jobs = self._jobs_of[sequence]
+        return [job["log"] for job in jobs if all(map(self._get_date, job["outputs"]))]
 
     def estimate_remaining_s(self) -> float | None:
-        """Estimate the seconds until the run ends, or return None if no sequence is finished yet.
+        """Estimate the seconds until the run ends, or return None before it finishes a sequence.
 
-        The finished sequences give the jobs' time for each frame. The work that remains is divided
-        by the number of jobs that have run at once so far, so the estimate also suits a cluster.
+        The sequences that this run has finished give the jobs' time for each frame. An earlier run
+        may have had another machine, or other work. The remaining work is divided by the number of
+        jobs that have run at once so far, so the estimate also suits a cluster.
         """
-        finished, run = self.list_sequences(FINISHED), self.run
-        busy_s = sum(job.seconds for job in self.jobs if job.record.started >= run.started)
-        if not (finished and busy_s > 0):
-            return None
+        start = self.run.started
         spent_s = {
-            name: sum(j.seconds for j in self.list_useful_jobs(name)) for name in self.states
+            name: sum(job.seconds for job in self._jobs_of[name] if job.record.started >= start)
+            for name in self.states
         }
+        if not (finished := [name for name in self.list_sequences(FINISHED) if spent_s[name] > 0]):
+            return None
         sizes = {name: read_size(f"{self._folder}/{name}/frames.h5") for name in self.states}
         known = {name: size.n_frames for name, size in sizes.items() if size}
         # The length of a video is unknown until its frames are extracted.
         n_frames = dict.fromkeys(sizes, mean(known.values() or [1])) | known
-        frame_s = sum(map(spent_s.get, finished)) / sum(map(n_frames.get, finished))
+        # A median, because an earlier run may have done a part of a sequence.
+        frame_s = median_high(spent_s[name] / n_frames[name] for name in finished)
         unfinished = self.list_sequences(RUNNING, WAITING)
         work_s = sum(max(0, frame_s * n_frames[name] - spent_s[name]) for name in unfinished)
-        return work_s * (time.time() - run.started) / busy_s
+        return work_s * (time.time() - start) / sum(spent_s.values())
 
     def _read_job(self, record: Record) -> Job:
         is_running = record.is_running()

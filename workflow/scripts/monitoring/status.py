@@ -7,6 +7,7 @@ are running there, all are shown.
 """
 
 import os
+import signal
 import sys
 import time
 from collections import Counter
@@ -31,7 +32,7 @@ def describe_run(state: RunState) -> str:
     if state.is_running and counts[FINISHED] < counts.total():
         seconds = state.estimate_remaining_s()
         estimate = f"about {_format_duration(seconds)}" if seconds else "not known yet"
-        lines.append(f"Remaining time, by the finished sequences: {estimate}")
+        lines.append(f"Remaining time, by this run's finished sequences: {estimate}")
     if running := [_describe_job(job) for job in state.jobs if job.is_running]:
         lines += ["", "Running jobs:", *running]
     if failed := [f"  {job['log']}: {job.error}" for job in state.jobs if job.error]:
@@ -78,7 +79,7 @@ def _describe_loss(csv: str) -> str:
 def _tabulate_finished(state: RunState) -> str:
     """Format the main table for the finished sequences, marked as partial if there are others."""
     facts, finished = state.run.facts, state.list_sequences(FINISHED)
-    logs = [job["log"] for name in finished for job in state.list_useful_jobs(name)]
+    logs = [log for name in finished for log in state.list_logs(name)]
     so_far = {"sequences": finished, "misfits": read_misfits(logs)}
     study = StudyDescription.from_dict(facts["tables"] | so_far)
     try:
@@ -112,4 +113,6 @@ def main(folder: str = ".") -> None:
 
 
 if __name__ == "__main__":
+    # So that `make status | head` ends without a traceback.
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     main(*sys.argv[1:])
