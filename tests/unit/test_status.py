@@ -3,6 +3,7 @@
 import json
 import os
 import time
+from contextlib import chdir
 from pathlib import Path
 
 import pytest
@@ -110,7 +111,8 @@ def test_a_process_on_this_machine_is_alive_until_it_ends_and_touches_its_record
     while path.stat().st_mtime == 0:
         assert time.monotonic() < deadline
     assert read_records([path])[0].is_running()
-    recorder.end()
+    with chdir("results"):
+        recorder.end()
     assert not read_records([path])[0].is_running()
     # Another process has got the ID of one that was killed long ago.
     assert not Record(records._name_host(), os.getpid(), 1e9, {}, 1e9).is_running()

@@ -40,7 +40,8 @@ class Recorder:
     """
 
     def __init__(self, path: Path, **facts: Any) -> None:
-        self._path, self._has_ended = path, threading.Event()
+        # With --directory, Snakemake returns to the caller's directory before it exits.
+        self._path, self._has_ended = path.absolute(), threading.Event()
         process = {"host": _name_host(), "pid": os.getpid(), "started": time.time()}
         self._content = process | {"facts": facts}
         self._write()
@@ -53,11 +54,13 @@ class Recorder:
 
     def _write(self, **more: Any) -> None:
         # A record is no result, so a full disk must not fail the job here.
+        temporary = self._path.with_suffix(".part")
         with suppress(OSError):
             self._path.parent.mkdir(parents=True, exist_ok=True)
-            temporary = self._path.with_suffix(".part")
             temporary.write_text(json.dumps(self._content | more))
             temporary.replace(self._path)
+        with suppress(OSError):
+            temporary.unlink()
 
     def _keep_touching(self) -> None:
         while not self._has_ended.wait(_HEARTBEAT_S):
