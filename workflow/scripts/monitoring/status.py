@@ -88,8 +88,9 @@ def _tabulate_finished(state: RunState) -> str:
         return f"No table: {error}"
     table = format_main_table(study, means, build_summary(study, means))
     n_all = len(facts["tables"]["sequences"])
-    notice = f"**PARTIAL: {len(finished)} of {n_all} sequences**\n\n"
-    return notice * (len(finished) < n_all) + table
+    if len(finished) < n_all:
+        return f"**PARTIAL: {len(finished)} of {n_all} sequences**\n\n{table}"
+    return table
 
 
 def _format_duration(seconds: float) -> str:

@@ -128,7 +128,7 @@ def write_flows(
     Raises:
         InputError: A flow contains NaN or infinite values.
     """
-    # Who asks for a coarse step needs the space more than the time.
+    # A coarse step is chosen to save disk space, so the slower compression is worth its time.
     is_coarse = step_px > FLOW_STEP_PX
     with hdf5.create(path, provenance) as h5:
 
