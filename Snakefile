@@ -15,6 +15,7 @@ if not Config.names_videos(config):
 
 USER_KEYS = locate_demo_files(config, HOME)
 with exit_on_input_error():
+    check_config_files(workflow.configfiles)
     CONFIG = Config.read(USER_KEYS)
 # Scripts and the report see the complete config, too.
 config = CONFIG.model_dump(mode="json") | {"folder": CONFIG.folder}

@@ -20,6 +20,7 @@ from click import option
 import flowpose
 from flowpose.errors import FlowposeError, InputError, check, describe_error
 from flowpose.settings import Export, ExtractionSettings, merge
+from flowpose.settings.repeated_keys import check_unique_keys
 from flowpose.threads import choose_thread_variables
 
 # The values of these options go into the section `frames` of the settings.
@@ -165,8 +166,10 @@ def _parse_cuts(text: str) -> list[int] | str:
 
 def _read_config(file: Any) -> dict[str, Any]:
     """Read and validate the settings in the open YAML file of the option `--config`."""
+    text = file.read()
+    check_unique_keys(text, file.name)
     try:
-        values = yaml.safe_load(file) or {}
+        values = yaml.safe_load(text) or {}
     except yaml.YAMLError as error:
         raise InputError(f"{file.name}: not valid YAML: {' '.join(str(error).split())}") from None
     check(isinstance(values, dict), file.name, "expected keys with values, such as flow: raft")

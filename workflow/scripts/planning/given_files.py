@@ -10,13 +10,14 @@ import os
 import stat
 import sys
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from flowpose.errors import InputError
 from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.user_files import digest_network
+from flowpose.settings.repeated_keys import check_unique_keys
 
 # The cache of file hashes from earlier runs, which is safe to delete at any time.
 _DIGESTS = ".snakemake/flowpose/sha256"
@@ -38,6 +39,14 @@ def exit_on_input_error() -> Iterator[None]:
         sys.exit(str(error))
     except (SyntaxError, OSError) as error:
         sys.exit(f"{type(error).__name__}: {error}")
+
+
+def check_config_files(paths: Iterable[Path | str]) -> None:
+    """Raise an InputError if a config file that Snakemake has read has the same key twice."""
+    # A workflow that has flowpose as a module may have changed its directory since.
+    for path in filter(os.path.isfile, paths):
+        # JSON may be indented with tabs, which YAML forbids.
+        check_unique_keys(Path(path).read_bytes().replace(b"\t", b" "), path)
 
 
 def _describe_state(path: Path | str) -> str:
