@@ -1,3 +1,7 @@
+from argparse import Namespace
+from pathlib import Path
+from pickle import UnpicklingError
+
 import cv2
 import numpy as np
 import pytest
@@ -319,3 +323,35 @@ def test_only_pairs_of_small_frames_are_computed_at_the_same_time(side, is_paral
         assert n_pairs == (2 if is_parallel else 1)
         assert torch.get_num_threads() == (1 if is_parallel else 2)
     assert torch.get_num_threads() == 2
+
+
+@pytest.mark.parametrize("prefix", ["", "_orig_mod.", "model.", "net.flow._orig_mod.module."])
+def test_a_training_scripts_checkpoint_loads_from_inside_any_wrapper(saved, prefix):
+    model = random_model("raft_small")
+    state = {prefix + name: value for name, value in model.state_dict().items()}
+    options = Namespace(lr=2e-5, output_dir=Path("runs"))
+    content = {"model": state, "args": options, "best_epe": np.float64(1.5)}
+    assert_same_state(load_raft(saved(content), "raft_small"), model)
+    # Other code in the process still cannot load such objects.
+    with pytest.raises(UnpicklingError, match="Namespace"):
+        torch.load(saved(options), weights_only=True)
+
+
+def test_a_layer_may_have_been_compiled_alone(saved):
+    model = random_model("raft_small")
+    state = model.state_dict().items()
+    state = {name.replace("update_block.", "update_block._orig_mod."): x for name, x in state}
+    assert_same_state(load_raft(saved(state), "raft_small"), model)
+
+
+def test_of_two_networks_in_one_wrapper_neither_is_chosen(saved):
+    both = torch.nn.ModuleDict({"student": raft_small(), "teacher": raft_small()})
+    with pytest.raises(InputError, match=r"raft.pth: .*raft_small"):
+        load_raft(saved(both.state_dict()), "raft_small")
+
+
+def test_code_among_a_training_scripts_options_is_named_and_not_run(saved, tmp_path):
+    options = Namespace(hook=Command(tmp_path / "run"))
+    with pytest.raises(InputError, match=r"raft.pth: .*\bcode\b.* calls \w+\.\w+"):
+        load_raft(saved({"model": raft_small().state_dict(), "args": options}), "raft_small")
+    assert not (tmp_path / "run").exists()

@@ -181,8 +181,11 @@ class Network(ABC):
 
     def _make_checkpoint(self) -> dict[str, Any]:
         """Build the content of a checkpoint file: the network's `state_dict` on the CPU."""
-        state = self.model.state_dict()
-        return {name: value.detach().cpu().contiguous() for name, value in state.items()}
+        # A module's extra state need not be a tensor.
+        return {
+            name: value.detach().cpu().contiguous() if torch.is_tensor(value) else value
+            for name, value in self.model.state_dict().items()
+        }
 
 
 @contextmanager

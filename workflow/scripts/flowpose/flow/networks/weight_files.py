@@ -7,8 +7,11 @@ belongs to another network raises an error that says what to do.
 import io
 import re
 import zipfile
+from collections.abc import Iterable
 from copy import deepcopy
+from itertools import takewhile
 from pathlib import Path
+from pickle import UnpicklingError
 from typing import Any
 
 import torch
@@ -22,12 +25,35 @@ from flowpose.errors import FlowposeError, InputError, check, wrap_parse_errors
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")
 # The flag that marks an entry of a zip archive as a folder.
 _IS_FOLDER = 0x10
+# Training scripts save their options and scores beside the weights, as objects of these types.
+_SKIPPED_TYPES = (
+    "argparse.Namespace",
+    "types.SimpleNamespace",
+    "pathlib.PosixPath",
+    "pathlib.WindowsPath",
+    "pathlib._local.PosixPath",
+    "pathlib._local.WindowsPath",
+    "numpy.dtype",
+    "numpy.core.multiarray.scalar",
+    "numpy._core.multiarray.scalar",
+)
+
+
+class _Skipped:
+    """An empty object that is loaded in place of one whose type is in `_SKIPPED_TYPES`."""
+
+    def __init__(self, *_: object) -> None:
+        """Ignore the arguments that the file has for the original type."""
+
+    def __setstate__(self, _: object) -> None:
+        """Ignore the attributes that the file has for the original type."""
 
 
 def load_tensors(path: File) -> Any:
     """Load a PyTorch file onto the CPU, after verifying its checksums.
 
-    Only tensors and plain Python values are loaded, so no code in the file is executed.
+    Only tensors and plain Python values are loaded, so no code in the file is executed. A training
+    script's options, such as an `argparse.Namespace`, become empty placeholders.
 
     Args:
         path: A file that `torch.save` has written.
@@ -49,8 +75,16 @@ def load_tensors(path: File) -> Any:
     damage = _find_damage(content)
     check(not damage, path, f"damaged: {damage}", remedy)
     remedy = f"set flow.weights to a file with a state_dict; if it is damaged, {remedy}"
-    with wrap_parse_errors(path, "a checkpoint that loads without running code", remedy):
-        return torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
+    expected = "a checkpoint that loads without running code"
+    placeholders = torch.serialization.safe_globals([(_Skipped, name) for name in _SKIPPED_TYPES])
+    with wrap_parse_errors(path, expected, remedy), placeholders:
+        try:
+            return torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
+        except UnpicklingError as error:
+            if called := re.search(r"GLOBAL (\S+)", str(error)):
+                remedy = "save the network's state_dict alone, in the program that wrote the file"
+                check(False, path, f"not {expected}: it calls {called[1]}", remedy)
+            raise
 
 
 def _find_damage(content: bytes) -> str | None:
@@ -94,9 +128,36 @@ def read_checkpoint(path: File, name: str) -> tuple[dict[str, Tensor], dict[str,
     content = load_tensors(path)
     candidates = [content, *map(content.get, _STATE_KEYS)] if isinstance(content, dict) else []
     for state in candidates:
-        if isinstance(state, dict) and state and all(map(torch.is_tensor, state.values())):
+        if isinstance(state, dict) and state and all(map(_is_weight, state, state.values())):
             return state, content
     raise InputError(f"{path}: not a checkpoint: it has no dictionary of tensors ({remedy})")
+
+
+def _is_weight(name: object, value: object) -> bool:
+    """Tell whether an item can be part of a `state_dict`: a tensor, or a module's extra state."""
+    return isinstance(name, str) and (torch.is_tensor(value) or name.endswith("_extra_state"))
+
+
+def unwrap_names(names: Iterable[str]) -> list[str]:
+    """Remove what wrapping modules have added to the names in a `state_dict`.
+
+    That is the prefix that all names share, such as "module." of `DataParallel`, and "_orig_mod."
+    of `torch.compile`, which may also wrap single layers.
+
+    Args:
+        names: All names of the `state_dict`.
+
+    Returns:
+        The shortened names, in the same order.
+
+    Examples:
+        >>> unwrap_names(["model.encoder._orig_mod.weight", "model.head.weight"])
+        ['encoder.weight', 'head.weight']
+    """
+    paths = [[part for part in name.split(".") if part != "_orig_mod"] for name in names]
+    levels = zip(*(path[:-1] for path in paths), strict=False)
+    shared = list(takewhile(lambda parts: len(set(parts)) == 1, levels))
+    return [".".join(path[len(shared) :]) for path in paths]
 
 
 def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: str) -> None:
@@ -104,18 +165,21 @@ def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: st
 
     Args:
         model: The module whose weights are overwritten.
-        state: The tensors by name. The prefix "module.", which `DataParallel` adds, is accepted.
+        state: The tensors by name. Their names may differ from the module's by `unwrap_names`.
         path: The file that the weights come from, for error messages.
         name: The name of the network, for error messages.
 
     Raises:
         InputError: A tensor is missing or unexpected, has a wrong shape, or is not finite.
     """
-    if state.keys() != model.state_dict().keys():
-        # DataParallel adds this to every name.
-        state = {key.removeprefix("module."): value for key, value in state.items()}
+    own_state = model.state_dict()
+    if state.keys() != own_state.keys():
+        own_names = dict(zip(unwrap_names(own_state), own_state, strict=True))
+        names = map(own_names.get, unwrap_names(state), state)
+        state = dict(zip(names, state.values(), strict=True))
     found, expected = (
-        {(key, value.shape) for key, value in item.items()} for item in (state, model.state_dict())
+        {(key, getattr(value, "shape", ())) for key, value in item.items()}
+        for item in (state, own_state)
     )
     if found != expected:
         example, _ = min(expected - found or found - expected)

@@ -13,7 +13,12 @@ from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check
-from flowpose.flow.networks.weight_files import download_weights, read_checkpoint, set_weights
+from flowpose.flow.networks.weight_files import (
+    download_weights,
+    read_checkpoint,
+    set_weights,
+    unwrap_names,
+)
 
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 
@@ -52,7 +57,8 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
     """
     check(model in _BUILDERS, f"model: {model}", f"must be {' or '.join(_BUILDERS)}")
     state, _ = read_checkpoint(path, model)
-    if any(key.removeprefix("module.").startswith("fnet.") for key in state):
+    state = dict(zip(unwrap_names(state), state.values(), strict=True))
+    if any(key.startswith("fnet.") for key in state):
         state = {name: value for key, value in state.items() if (name := _convert_key(key))}
     # The random initial weights must not change the caller's random numbers.
     with torch.random.fork_rng(devices=[]):
@@ -90,7 +96,6 @@ def _convert_key(key: str) -> str | None:
     The original checkpoints store some normalisation layers under two names. For the redundant
     name, the result is None.
     """
-    key = key.removeprefix("module.")
     # The norm of a block's shortcut is stored twice.
     if re.search(r"layer\d\.\d\.norm[34]\.", key):
         return None
