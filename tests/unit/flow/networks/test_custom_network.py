@@ -9,6 +9,7 @@ from torch import nn
 from flowpose.errors import InputError
 from flowpose.flow.networks.custom_network import CustomNetwork
 from flowpose.flow.networks.network import open_network
+from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
 from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
@@ -69,7 +70,8 @@ def test_each_step_trains_on_the_frames_and_the_target_of_its_own_pair(mode):
     targets, seen = np.float32(10 * frames[:-1, ..., :2]), []
 
     def record(layer, images, next_images):
-        seen.append([round(255 * item.mean().item()) for item in (images, next_images)])
+        if torch.is_grad_enabled():
+            seen.append([round(255 * item.mean().item()) for item in (images, next_images)])
         return layer(images) * 1e-6
 
     settings = FinetuningSettings(mode=mode, epochs=2, loss="l1", batch_norm="frozen")
@@ -257,3 +259,51 @@ def test_a_wrong_checkpoint_is_explained(load, tmp_path, content, problem):
 def test_a_wrong_function_is_explained(load, function, problem):
     with pytest.raises(InputError, match=f"^flow.model: .*{problem}"):
         load(function)
+
+
+@pytest.mark.parametrize("is_file_wrapped", [False, True])
+def test_either_the_checkpoint_or_the_network_may_be_wrapped(tmp_path, is_file_wrapped):
+    # Both have a prefix of their own, too: "layer.".
+    plain, inner = Function(None), Function(None)
+    wrapped = nn.ModuleDict({"model": nn.DataParallel(inner)})
+    source, target = (wrapped, plain) if is_file_wrapped else (plain, wrapped)
+    set_weights(target, source.state_dict(), tmp_path, "mine")
+    assert torch.equal(plain.layer.weight, inner.layer.weight)
+
+
+def test_extra_state_is_saved_and_loaded(tmp_path):
+    class WithGain(nn.Conv2d):
+        gain = 1
+
+        def get_extra_state(self):
+            return {"gain": self.gain}
+
+        def set_extra_state(self, state):
+            self.gain = state["gain"]
+
+    saved, loaded, path = WithGain(3, 2, 1), WithGain(3, 2, 1), tmp_path / "weights.pt"
+    saved.gain = 2
+    CustomNetwork(saved).save(path)
+    set_weights(loaded, read_checkpoint(path, "mine")[0], path, "mine")
+    assert loaded.gain == 2
+
+
+def test_the_name_of_a_users_file_may_have_dots(tmp_path):
+    (tmp_path / "my_width.py").write_text("WIDTH = 5")
+    (tmp_path / "net_v1.2.py").write_text(SOURCE.replace("from my_width", "from .my_width"))
+    settings = FlowSettings(model=f"{tmp_path}/net_v1.2.py:build")
+    with open_network(settings, None, "cpu", 1) as network:
+        assert network.model.out_channels == 5
+
+
+def test_a_file_that_switches_gradients_off_on_import_is_still_finetuned(tmp_path):
+    (tmp_path / "net.py").write_text(
+        "import torch\n"
+        "torch.set_grad_enabled(False)\n"
+        "class Net(torch.nn.Conv2d):\n"
+        "    def forward(self, images, _): return super().forward(images)\n"
+        "def build(): return Net(3, 2, 1)\n"
+    )
+    with open_network(FlowSettings(model=f"{tmp_path}/net.py:build"), None, "cpu", 1) as network:
+        losses = finetune(SCENE.frames, SCENE.pose, network, EXACT, TrainingOptions())
+    assert losses[-1].mean() != losses[0].mean() and torch.is_grad_enabled()

@@ -4,7 +4,6 @@ A user's file can define a flow network, a pose model, a detector, or a loss ter
 optimisation.
 """
 
-import importlib
 import logging
 import os
 import re
@@ -12,6 +11,10 @@ import sys
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from importlib.machinery import SourceFileLoader
+from importlib.util import module_from_spec, spec_from_file_location
+from inspect import getattr_static
+from itertools import dropwhile
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -41,10 +44,37 @@ def load_function(name: str, where: str) -> Callable[..., Any]:
     """
     file, _, function_name = name.rpartition(":")
     check(Path(file).is_file(), where, "no such file", "check the path of the Python file")
-    module = importlib.import_module(f"{_PACKAGE}.{Path(file).resolve().stem}")
-    function: Any = getattr(module, function_name, None)
+    function: Any = getattr(_import_file(Path(file).resolve()), function_name, None)
     check(callable(function), where, f"{file} has no function {function_name}", "check its name")
     return function
+
+
+def _import_file(path: Path) -> ModuleType:
+    """Import a user's file as a module of `_PACKAGE`, unless it has been imported already."""
+    # Python would take a dot, as in terms_v1.2.py, for a subpackage.
+    name = f"{_PACKAGE}.{path.stem.replace('.', '_dot_')}"
+    if name not in sys.modules:
+        spec = spec_from_file_location(name, path, loader=SourceFileLoader(name, str(path)))
+        assert spec and spec.loader
+        sys.modules[name] = module_from_spec(spec)
+        try:
+            spec.loader.exec_module(sys.modules[name])
+        except BaseException:
+            del sys.modules[name]
+            raise
+    return sys.modules[name]
+
+
+def list_imported_files() -> list[str]:
+    """List the user's Python files that have been imported in the current `allow_imports` block.
+
+    Returns:
+        The absolute paths, also of files in other folders. Installed packages are left out.
+    """
+    # `sys.modules` is in the order of the imports, and the block has begun by adding the package.
+    names = dropwhile(lambda name: name != _PACKAGE, list(sys.modules))
+    files = (getattr_static(sys.modules[name], "__file__", None) for name in names)
+    return [str(Path(file).resolve()) for file in files if file and _is_users_file(file)]
 
 
 @contextmanager

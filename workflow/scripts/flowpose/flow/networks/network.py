@@ -231,7 +231,8 @@ def open_network(
             model = copy_module(weights).float()
         else:
             # Weights that no checkpoint sets are random. The seed makes them equal in all jobs.
-            with torch.random.fork_rng(devices=[]):
+            # A user's file may switch gradients off on import. Leaving `enable_grad` undoes that.
+            with torch.random.fork_rng(devices=[]), torch.enable_grad():
                 torch.default_generator.manual_seed(0)
                 model = kind.load(settings.model, weights or settings.weights)
         model = move_model(model, torch_device, precision=precision).eval()
