@@ -26,6 +26,7 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
+from flowpose._utils.user_code import list_imported_files
 from flowpose.errors import FlowposeError, check
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
@@ -147,7 +148,9 @@ def digest_training_code(snakemake, provenance: Provenance) -> str:
     """Hash the code that a finetuning job runs: the training loop and the flow network.
 
     The hash names the folder of the training's checkpoints, so that a checkpoint is never resumed
-    or reused by different code. The files of a user's own network are included.
+    or reused by different code. The files of a user's own network are included: those that the
+    config tracks, and any others that loading the network has imported. So call this function
+    while the network is open.
 
     Args:
         snakemake: The object that Snakemake defines in a rule's script.
@@ -162,7 +165,13 @@ def digest_training_code(snakemake, provenance: Provenance) -> str:
     """
     _check_unchanged(snakemake, provenance.inputs)
     network = _read_json(snakemake.input.network)
-    return digest_value([digest_training(network["code"]), list(network["user_digests"].values())])
+    model, user_digests = network["values"]["model"], {}
+    if network["user_code"]:
+        user_digests = digest_user_code({model: list_imported_files()}) | network["user_digests"]
+    # The names of the files count, but the network's folder may be moved.
+    folder = Path(model.rpartition(":")[0]).resolve().parent
+    by_name = {os.path.relpath(path, folder): digest for path, digest in user_digests.items()}
+    return digest_value([digest_training(network["code"]), by_name])
 
 
 def get_cache(snakemake, frames=None):

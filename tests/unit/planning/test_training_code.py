@@ -1,12 +1,17 @@
 """Which edits of the code cost a training."""
 
+import json
 import shutil
+from types import SimpleNamespace
 
 import pytest
 
+import jobs
+from flowpose._utils.user_code import allow_imports, load_function
 from flowpose.settings import FlowSettings
 from planning import code_digest
 from planning.code_digest import SCRIPTS, digest_training
+from planning.given_files import digest_user_code
 from planning.networks import digest_library_code
 
 INT8, PTLFLOW = FlowSettings(precision="int8"), FlowSettings(model="ptlflow:gma")
@@ -75,3 +80,42 @@ def test_the_step_and_the_network_count(trains_again, edit):
 def test_the_version_of_ptlflow_counts():
     names = digest_training(digest_network_code(PTLFLOW))
     assert any("ptlflow" in name and not name.endswith(".py") for name in names)
+
+
+@pytest.fixture
+def digest_own_network(tmp_path, monkeypatch):
+    """Writes a user's network and its files to a new folder, and hashes its training's code."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(jobs, "_check_unchanged", lambda *_: None)
+
+    def digest(folder, source, files):
+        (tmp_path / folder).mkdir()
+        for name, text in (files | {"net.py": f"{source}\ndef build(): pass"}).items():
+            (tmp_path / folder / name).write_text(text)
+        model = f"{folder}/net.py:build"
+        user_code = {model: [f"{folder}/{name}" for name in files if not name.endswith(".py")]}
+        settings = {"values": {"model": model}, "code": {}, "user_code": user_code}
+        settings["user_digests"] = digest_user_code(user_code)
+        (tmp_path / "flow.json").write_text(json.dumps(settings))
+        snakemake = SimpleNamespace(input=SimpleNamespace(network="flow.json"))
+        with allow_imports(f"{folder}/net.py"):
+            load_function(model, "flow.model")
+            return jobs.digest_training_code(snakemake, SimpleNamespace(inputs={}))
+
+    return digest
+
+
+@pytest.mark.parametrize(
+    ("source", "files", "other_files"),
+    [
+        ("import gain", {"gain.py": "X = 1"}, {"gain.py": "X = 2"}),
+        ("__import__('gain')", {"gain.py": "X = 1"}, {"gain.py": "X = 2"}),
+        ("", {"use_relu.txt": ""}, {"use_tanh.txt": ""}),
+    ],
+    ids=["an import", "an import by name", "the name of a listed file"],
+)
+def test_the_files_of_an_own_network_count_but_not_their_folder(
+    digest_own_network, source, files, other_files
+):
+    first, moved = (digest_own_network(folder, source, files) for folder in ("first", "moved"))
+    assert first == moved != digest_own_network("other", source, other_files)

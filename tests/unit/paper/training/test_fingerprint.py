@@ -1,16 +1,20 @@
 """The fingerprint changes with all that decides the finetuned weights, and with nothing else."""
 
 import sys
+from argparse import Namespace
 from copy import deepcopy
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 import pytest
 import torch
 from guided_scene import make_scene
-from one_convolution import make_network
+from one_convolution import OneConvolution, make_network
+from torch import nn
 from torchvision.models.optical_flow import raft_small
 
+from flowpose.flow.networks.custom_network import CustomNetwork
 from flowpose.flow.networks.network import open_network
 from flowpose.geometry.frames import CropTransform
 from flowpose.paper.finetune import configure_for_training, finetune
@@ -55,6 +59,70 @@ def test_the_weights_count_and_so_does_which_of_them_are_trained(edit):
     network = make_network()
     edit(network.model)
     assert fingerprint(network=network) != fingerprint()
+
+
+@dataclass
+class Options:
+    gain: float
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        (0.1, 0.2),
+        ((368, 496), (432, 960)),
+        ({"detach": True}, {"detach": False}),
+        (Namespace(gain=1), Namespace(gain=2)),
+        (Options(1), Options(2)),
+        ({"a"}, {"b"}),
+        (torch.relu, torch.tanh),
+        (partial(torch.clamp, max=1), partial(torch.clamp, max=2)),
+        (np.zeros(2), np.ones(2)),
+        (torch.zeros(2), torch.ones(2)),
+        (torch.zeros(2, dtype=torch.bfloat16), torch.zeros(2, dtype=torch.float16)),
+        (torch.eye(2).to_sparse(), torch.ones(2, 2).to_sparse()),
+        (torch.zeros(0), torch.tensor(False)),
+        (nn.ReLU(), nn.Tanh()),
+        (nn.BatchNorm2d(2, momentum=0.1), nn.BatchNorm2d(2, momentum=0.5)),
+    ],
+)
+def test_a_networks_attributes_count(values):
+    def name(value):
+        network = make_network()
+        network.model.option = deepcopy(value)
+        return fingerprint(network=network)
+
+    first, second = values
+    assert name(first) == name(first) != name(second)
+
+
+def test_the_names_and_the_bits_of_buffers_count_also_in_bfloat16():
+    def name(buffer, value):
+        network = make_network()
+        network.model.register_buffer(buffer, torch.tensor([value], dtype=torch.bfloat16))
+        return fingerprint(network=network)
+
+    assert len({name("mean", 1), name("mean", 1), name("mean", 1.01), name("std", 1)}) == 3
+
+
+def test_extra_state_counts():
+    def name(gain):
+        class WithGain(OneConvolution):
+            def get_extra_state(self):
+                return {"gain": gain}
+
+        return fingerprint(network=CustomNetwork(WithGain()))
+
+    assert name(1) == name(1) != name(2)
+
+
+def test_what_differs_between_processes_does_not_count():
+    def name(device):
+        network = make_network()
+        network.model.others = [object(), lambda: 0, torch.device(device), network.model]
+        return fingerprint(network=network)
+
+    assert name("cpu") == name("meta")
 
 
 def test_each_input_counts_to_the_last_bit():

@@ -107,8 +107,14 @@ def explain_errors(where: str) -> Iterator[None]:
         raise ModelError(f"{where}: {type(error).__name__}: {error}{last_line}") from error
 
 
+def is_users_object(value: object) -> bool:
+    """Tell whether the class of an object is the user's, and not of Python or of a package."""
+    file = getattr(sys.modules.get(type(value).__module__), "__file__", None)
+    return file is not None and _is_users_file(file)
+
+
 def _is_users_file(name: str) -> bool:
-    """Check whether a traceback's file is the user's, and not of Python, a package or flowpose."""
+    """Check whether a Python file is the user's, and not of Python, a package or flowpose."""
     # Some installers fill site-packages with links, so these are not resolved.
     if any(map(_PACKAGE_FOLDERS.fullmatch, Path(name).parts)) or not Path(name).is_file():
         return False

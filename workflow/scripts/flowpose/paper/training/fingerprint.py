@@ -8,15 +8,30 @@ weights.
 
 import hashlib
 import json
-from pathlib import Path
+from argparse import Namespace
+from collections.abc import Mapping, Set
+from enum import Enum
+from functools import partial
+from inspect import isclass, isroutine
+from numbers import Number
+from pathlib import Path, PurePath
+from types import NoneType, SimpleNamespace
 
 import numpy as np
+import torch
+from torch import Tensor, nn
 
+from flowpose._utils.user_code import is_users_object
 from flowpose.arrays import Flows, Frames
 from flowpose.flow.networks.network import Network
 from flowpose.geometry.frames import FramesHeader
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.pose import Pose
+
+# The `repr` of these types has their whole value, and is the same in every process.
+_PLAIN_TYPES = NoneType, str, bytes, Number, np.generic, Enum, PurePath, range, slice, torch.dtype
+# PyTorch's bookkeeping in every module, which differs between its versions.
+_BOOKKEEPING = vars(nn.Module()).keys() - {"_modules"}
 
 
 def compute_fingerprint(
@@ -43,7 +58,8 @@ def compute_fingerprint(
         pose: The person's pose, from which the limbs are drawn.
         flows: The T-1 flow fields from before the finetuning, in pixels. None if the finetuning
             does not read them (`finetuning_reads_flow`).
-        network: The flow network that is about to be finetuned. Its current weights are hashed.
+        network: The flow network that is about to be finetuned. Its current weights are hashed,
+            and the attributes of its layers.
         flow_settings: The network's name, number of iterations and precision.
         settings: The settings of the finetuning.
 
@@ -51,15 +67,16 @@ def compute_fingerprint(
         The hash as 32 hexadecimal digits.
     """
     model = network.model
-    # A buffer need not be in the `state_dict`.
-    tensors = model.state_dict() | dict(model.named_buffers())
     inputs = {
         "frames": [_hash_array(frames[t]) for t in range(len(frames))],
         "flows": [] if flows is None else [_hash_array(flows[t]) for t in range(len(flows))],
         "scales": header.scales,
         # `draw_target` reads nothing else of the pose.
         "pose": [pose.joints_2d, pose.paper.keypoints],
-        "weights": [tensor.numpy(force=True) for tensor in tensors.values()],
+        # A buffer need not be in the `state_dict`.
+        "weights": _describe(model.state_dict() | dict(model.named_buffers())),
+        # Such as BatchNorm's momentum, or the hyperparameters in a checkpoint of ptlflow.
+        "attributes": _describe(model),
         "trained": [name for name, value in model.named_parameters() if value.requires_grad],
         # Moving a user's network changes nothing. Its content is hashed with the training code.
         "network": Path(flow_settings.model).name,
@@ -67,6 +84,41 @@ def compute_fingerprint(
         "finetuning": settings.model_dump(),
     }
     return hashlib.sha256(json.dumps(inputs, default=_hash_array).encode()).hexdigest()[:32]
+
+
+def _describe(value: object, parents: tuple[int, ...] = ()) -> object:
+    """Convert a network, or a value in it, to lists of strings that are the same in every process.
+
+    Tensors, plain values, containers, modules and objects of the user's own classes count with
+    their content. Any other object, such as a function or a logger, counts only with its name.
+    `parents` has the IDs of the objects that contain `value`, as a layer may refer to its network.
+    """
+    describe = partial(_describe, parents=(*parents, id(value)))
+    if id(value) in parents:
+        return f"parent {parents.index(id(value))}"
+    if isinstance(value, _PLAIN_TYPES):
+        return repr(value)
+    if isinstance(value, Tensor):
+        # NumPy lacks some dtypes, such as bfloat16.
+        dense = value.dequantize() if value.is_quantized else value.detach().to_dense()
+        values = dense.cpu().resolve_conj().flatten().clone(memory_format=torch.contiguous_format)
+        return f"{value.dtype} {list(value.shape)} {_hash_array(values.view(torch.uint8).numpy())}"
+    if isinstance(value, np.ndarray):
+        return describe(value.tolist()) if value.dtype.hasobject else _hash_array(value)
+    if isinstance(value, Mapping):
+        return [[describe(key), describe(item)] for key, item in value.items()]
+    if isinstance(value, Set):
+        return sorted(map(describe, value), key=repr)
+    if isinstance(value, list | tuple):
+        return list(map(describe, value))
+    if isinstance(value, partial):
+        return describe([value.func, value.args, value.keywords])
+    if isinstance(value, nn.Module | Namespace | SimpleNamespace) or is_users_object(value):
+        ignored = _BOOKKEEPING if isinstance(value, nn.Module) else set()
+        attributes = getattr(value, "__dict__", {})
+        names = sorted(attributes.keys() - ignored)
+        return [type(value).__name__, describe({name: attributes[name] for name in names})]
+    return value.__name__ if isroutine(value) or isclass(value) else type(value).__name__
 
 
 def _hash_array(array: np.ndarray) -> str:

@@ -85,7 +85,7 @@ def keeps_encodings(raft: Network) -> bool:
 
 
 def hash_encoders(model: nn.Module) -> str:
-    """Hash the weights of RAFT's two encoders, to identify their outputs in the disk cache.
+    """Hash the layers and weights of RAFT's encoders, to identify their outputs in the cache.
 
     If RAFT is finetuned with frozen encoders, the hash stays the same, so the cached outputs can be
     reused.
@@ -98,4 +98,6 @@ def hash_encoders(model: nn.Module) -> str:
     """
     tensors = model.state_dict().items()
     names = tuple(_ENCODERS.values())
-    return hash_arrays("", (value.numpy() for name, value in tensors if name.startswith(names)))
+    # A user's RAFT may have other layers without weights, such as another activation.
+    layers = repr([model.get_submodule(name) for name in names])
+    return hash_arrays(layers, (value.numpy() for name, value in tensors if name.startswith(names)))
