@@ -454,12 +454,17 @@ def all_scores(w):
     return [path for sequence in dataset.sequences for path in scores_of(sequence)]
 
 
-def logs_of_inputs(w):
-    """List the logs of the jobs that check a user's estimates, flows and labels against a video."""
+def logs_with_warnings(w):
+    """List the logs of the finetunings, and of the jobs that check a user's files against a video."""
     # The tables repeat the warnings in these logs. The names must match the rules' `log`.
     jobs = ["extract_frames", "assemble_truth"]
     jobs += [f"assemble_estimates.{name}" for name in dataset.estimators]
     jobs += [f"import_flow.{name}" for name, flow in dataset.flows.items() if flow.folder]
+    for row in study.methods:
+        if row.algorithm == "paper" and row.has("finetuning"):
+            first = "finetune.{estimator}.{flow}.{finetuning}".format(**row.parts)
+            later = range(2, row.parts["cycles"] + 1)
+            jobs += [first, *(f"{first}.{row.parts['refinement']}.{cycle}" for cycle in later)]
     return [
         f"{item.folder}/logs/{job}.log"
         for item in dataset.sequences.values()

@@ -94,7 +94,7 @@ rule make_tables:
         ENVIRONMENT
     params:
         contents=lambda w: dataset.describe_tables(),
-        input_logs=logs_of_inputs,
+        logs=logs_with_warnings,
     script:
         "../scripts/tables/make_tables.py"
 

@@ -13,6 +13,8 @@ from pathlib import Path
 # words. Such a fault spoils a whole table of results, so the workflow searches the jobs' logs for
 # the words, and repeats those warnings in the table.
 DOES_NOT_FIT = "does not fit the video"
+# The same holds for the warning of a finetuning that has damaged the network.
+LOSS_HAS_RISEN = "the finetuning has raised the loss"
 
 
 class FlowposeError(Exception):

@@ -1,19 +1,17 @@
-"""Collect the logged warnings that an input, such as ground truth, does not match its video.
+"""Collect the logged warnings that can invalidate a table of results, to show them again there.
 
-Such a mismatch can invalidate the whole evaluation, so these warnings are shown again with the
-result tables.
+They say that an input, such as ground truth, does not match its video, or that a finetuning has
+raised its loss.
 """
 
 from collections.abc import Iterable
 from pathlib import Path
 
-from flowpose.errors import DOES_NOT_FIT
+from flowpose.errors import DOES_NOT_FIT, LOSS_HAS_RISEN
 
 
 def read_misfits(logs: Iterable[str]) -> list[str]:
-    """Search Snakemake job logs for warnings that an input file does not match its video.
-
-    An example of such an input is a file with ground-truth joints.
+    """Search Snakemake job logs for warnings of an unfitting input file or a failed finetuning.
 
     Args:
         logs: The paths of the logs, such as `results/demo/cam01/logs/assemble_truth.log`. Paths
@@ -28,6 +26,6 @@ def read_misfits(logs: Iterable[str]) -> list[str]:
             f"Warning for {log.parents[1].name}: {line.split(maxsplit=2)[2]}"
             for log in filter(Path.exists, map(Path, logs))
             for line in log.read_text("utf-8", errors="replace").splitlines()
-            if DOES_NOT_FIT in line
+            if DOES_NOT_FIT in line or LOSS_HAS_RISEN in line
         }
     )

@@ -9,6 +9,7 @@ from pathlib import Path
 
 # A line of tqdm, after the name of its job: a percentage, or a count if the total is unknown.
 _BAR = re.compile(r"(\w+)[^:]*: +(?:(\d+%)\||(\d+)[a-z]+ \[)")
+_LOSS = re.compile(r"loss=([^,\]]+)")
 # The last call of a traceback, and its exception.
 _EXCEPTION = re.compile(r'^  File "(.*)", line \d+.*\n    (.*)\n(?:    .*\n)*(\w.*)', re.MULTILINE)
 _MAX_KEPT_LINES, _MAX_SHOWN_LINES = 200, 5
@@ -22,7 +23,7 @@ class JobOutput:
 
     Attributes:
         progress: A dictionary from the name of a Snakemake rule to the latest progress that its job
-            has reported, such as "40%".
+            has reported, such as "40%", or "40% (loss 0.12)" for a finetuning.
     """
 
     def __init__(self) -> None:
@@ -46,7 +47,8 @@ class JobOutput:
             if line.startswith("Warning: "):
                 warnings.append(line)
             elif bar := _BAR.match(line):
-                self.progress[bar[1]] = bar[2] or bar[3]
+                loss = _LOSS.search(line)
+                self.progress[bar[1]] = (bar[2] or bar[3]) + (f" (loss {loss[1]})" if loss else "")
             else:
                 self._other_lines.append(line)
         return warnings

@@ -11,7 +11,7 @@ from planning.misfits import read_misfits
 
 with job(snakemake):
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    misfits = read_misfits(params.input_logs)
+    misfits = read_misfits(params.logs)
     study = StudyDescription.from_dict(params.contents | {"misfits": misfits})
     means = read_means(study, list(inputs.scores))
     summary = build_summary(study, means)

@@ -104,7 +104,7 @@ class StudyDescription:
         recordings: The subject and the action shown in each video, if known, as in Human3.6M.
         note: A text to add to the captions, such as a remark on the evaluation protocol.
         misfits: Warnings that an input file, such as imported keypoints, does not seem to match its
-            video.
+            video, or that a finetuning has raised its loss.
         metrics: The names of the metrics to show as the main columns. None selects the defaults.
     """
 

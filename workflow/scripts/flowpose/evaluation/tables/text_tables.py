@@ -203,7 +203,7 @@ def write_tables(
     """Write formatted result tables to a Markdown file and to a LaTeX file.
 
     Both files get a warning if some videos of the experiment have no results. They also get one if
-    an input file, such as the ground truth, does not match its video.
+    an input file does not match its video, or if a finetuning has raised its loss.
 
     Args:
         study: The description of the experiment, with the data set's name and the content of these
@@ -217,7 +217,7 @@ def write_tables(
     write_text(markdown, _join_markdown(study, sections))
     notice = f"{name_missing(study.missing)}. " if study.missing else ""
     if study.misfits:
-        notice += "WARNING: some input files do not match their video; see table.md. "
+        notice += "WARNING: some results may be invalid; see table.md. "
     floats = [f"% {notice}Written by flowpose {__version__}. It needs the package booktabs."]
     for table in tables:
         label = f"tab:{study.dataset}-{table.kind}".lower().replace(" ", "-")
@@ -229,8 +229,8 @@ def write_tables(
 def _join_markdown(study: StudyDescription, sections: list[str]) -> str:
     """Join formatted result tables to a Markdown text, together with the experiment's warnings.
 
-    If videos are missing from the results, the text starts with a notice. If input files, such as
-    the ground truth, do not match their video, the text ends with up to ten warnings about them.
+    If videos are missing from the results, the text starts with a notice. It ends with up to ten
+    of the warnings in `study.misfits`.
     """
     missing = [f"**{name_missing(study.missing)}**"] if study.missing else []
     sections = [*missing, *sections, *study.misfits[:_MAX_MISFITS]]

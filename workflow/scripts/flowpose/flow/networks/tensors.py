@@ -3,10 +3,13 @@
 Arrays have their channels last, and tensors have them first.
 """
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 import numpy as np
 import torch
 from jaxtyping import Float, Shaped, UInt8
-from torch import Tensor
+from torch import Tensor, nn
 
 from flowpose.flow.networks.padding import pad
 
@@ -57,3 +60,19 @@ def as_array(flow: Float[Tensor, "1 c H W"]) -> Float[np.ndarray, "H W c"]:
     If the tensor is on a GPU, this waits until the GPU has computed it.
     """
     return flow[0].permute(1, 2, 0).cpu().numpy()
+
+
+@contextmanager
+def preserve_buffers(module: object) -> Iterator[None]:
+    """Restore a module's buffers to their earlier values when the `with` block ends.
+
+    A forward pass that is no training step would otherwise update BatchNorm's running statistics.
+    For an object that is not a PyTorch module, nothing is done.
+    """
+    buffers = list(module.buffers()) if isinstance(module, nn.Module) else []
+    values = [buffer.clone() for buffer in buffers]
+    try:
+        yield
+    finally:
+        for buffer, value in zip(buffers, values, strict=True):
+            buffer.data.copy_(value)

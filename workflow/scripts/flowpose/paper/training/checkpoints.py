@@ -37,11 +37,14 @@ class Checkpoint:
         losses: The loss before each optimiser step so far. The length is the number of steps taken.
         optimizer: The `state_dict` of Adam. It is empty after the last epoch, which marks the
             finetuning as finished.
+        untrained_losses: The loss of the network before the training, on the frame pairs of the
+            training's last steps.
     """
 
     weights: Mapping[str, Tensor]
     losses: list[float]
     optimizer: dict[str, Any] = field(default_factory=dict)
+    untrained_losses: list[float] = field(default_factory=list)
 
     def restore(self, model: nn.Module, optimizer: torch.optim.Optimizer) -> None:
         """Load the checkpoint's weights into a network, and its Adam state into the optimiser.

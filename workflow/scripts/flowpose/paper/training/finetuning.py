@@ -22,7 +22,7 @@ from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flows, Losses
 from flowpose.errors import check
 from flowpose.flow.networks.forward_pass import ForwardPass
-from flowpose.flow.networks.tensors import upload
+from flowpose.flow.networks.tensors import preserve_buffers, upload
 from flowpose.paper.training.checkpoints import Checkpoint, TrainingOptions
 from flowpose.paper.training.loss_log import LossLog, check_gradients
 from flowpose.paper.training.schedule import count_steps
@@ -33,6 +33,10 @@ _LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
 _WARM_UP_FRACTION = 0.1
 # The authors' learning rate, which is the default in the exact mode.
 _EXACT_LEARNING_RATE = 1e-5
+# The loss of this many last steps is compared with the untrained network's on the same frame pairs.
+_N_COMPARED_STEPS = 3
+# A loss that starts near 0 may multiply without harm, up to the loss of this error in every pixel.
+_HARMLESS_ERROR_PX = 0.25
 
 _log = logging.getLogger(__name__)
 
@@ -62,7 +66,8 @@ def train(
     """Train a flow network with Adam to predict target flows, one frame pair per step.
 
     A checkpoint is passed to `options.save` after each epoch. If the GPU runs out of memory, the
-    current epoch is repeated with gradient checkpointing, which gives the same weights.
+    current epoch is repeated with gradient checkpointing, which gives the same weights. A warning
+    is logged if the loss ends far above that of the untrained network.
 
     Args:
         forward: An object that holds the network and the video's frames, and runs the forward pass
@@ -124,15 +129,25 @@ def _take_steps(
         inputs, target_window = forward.load_step(t, target)
         return inputs, upload(target_window, device).permute(2, 0, 1)[None]
 
+    def compute_loss(inputs: Any, target: Tensor) -> Tensor:
+        return _LOSSES[loss_name](forward.predict(inputs).to(target.dtype), target)
+
+    untrained_losses: list[float] = []
     if checkpoint:
         checkpoint.restore(model, adam)
+        untrained_losses = checkpoint.untrained_losses
+    if steps and not earlier_losses:
+        # The first steps cannot serve as the start: they see other pairs, or a changed network.
+        with torch.no_grad(), preserve_buffers(model):
+            before = [compute_loss(*load_example(step)) for step in steps[-_N_COMPARED_STEPS:]]
+        untrained_losses = torch.stack(before).cpu().tolist()
 
     # A GPU may finish a step faster than a single thread can load the next example.
     examples = prefetch_map(load_example, steps, threads=1 if on_cpu else torch.get_num_threads())
     for step, (inputs, target) in zip(log.show(steps), examples, strict=True):
         adam.param_groups[0]["lr"] = learning_rates[step]
         adam.zero_grad()
-        loss = _LOSSES[loss_name](forward.predict(inputs).to(target.dtype), target)
+        loss = compute_loss(inputs, target)
         if loss.requires_grad:
             loss.backward()
         adam.step()
@@ -143,7 +158,10 @@ def _take_steps(
                 check_gradients(model, adam)
             # After the last step, only the weights are needed.
             optimizer = adam.state_dict() if step != steps[-1] else {}
-            options.save(Checkpoint(model.state_dict(), log.losses, optimizer))
+            options.save(Checkpoint(model.state_dict(), log.losses, optimizer, untrained_losses))
+    if untrained_losses:
+        harmless_loss = _LOSSES[loss_name](torch.tensor(_HARMLESS_ERROR_PX), torch.tensor(0.0))
+        log.warn_of_rise(untrained_losses, float(harmless_loss), max(learning_rates))
     model.eval()
     losses = np.full((math.ceil(len(order) / n_pairs), n_pairs), np.nan)
     losses[np.arange(len(order)) // n_pairs, order] = log.losses

@@ -1,7 +1,7 @@
 """Monitor the loss and the gradients while an optical flow network is being finetuned.
 
-`LossLog` reports the loss on the progress bar and in a CSV file, and stops a training that has
-diverged. `check_gradients` stops a training whose gradients do not reach the network's weights.
+`LossLog` reports the loss on the progress bar, in the log and in a CSV file, and stops a training
+that has diverged. `check_gradients` stops a training whose gradients do not reach the weights.
 """
 
 import logging
@@ -9,10 +9,11 @@ import math
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+import numpy as np
 import torch
 from torch import Tensor, nn
 
-from flowpose.errors import check
+from flowpose.errors import LOSS_HAS_RISEN, check
 from flowpose.flow.networks.weight_files import has_finite_weights
 from flowpose.io.storage.atomic import wrap_disk_full
 from flowpose.paper.training.checkpoints import DivergenceError, TrainingOptions
@@ -22,6 +23,8 @@ _GPU_INTERVAL_STEPS = 100
 # This limit is far below any intended freezing: even with a frozen backbone, a network trains a
 # quarter of its weights or more.
 _MIN_TRAINED_FRACTION = 0.01
+# A loss that has grown by this factor is "far above" its start.
+_MAX_RISE = 3
 _REMEDY = "lower finetuning.learning_rate"
 
 _log = logging.getLogger(__name__)
@@ -55,6 +58,8 @@ class LossLog:
         self._bar: Iterable[int] = ()
         self._write("step,epoch,pair,loss\n", "w")
         self._record(earlier_losses)
+        if options.loss_csv is not None:
+            _log.info("the loss of each step is in %s", options.loss_csv)
 
     def show(self, steps: range) -> Iterator[int]:
         """Iterate over the remaining optimiser steps while showing a progress bar with the loss."""
@@ -81,6 +86,32 @@ class LossLog:
         if loss.is_cpu or ends_epoch or len(self._unread) == _GPU_INTERVAL_STEPS:
             losses, self._unread = torch.stack(self._unread).cpu().tolist(), []
             self._record(losses)
+        if ends_epoch:
+            epoch = math.ceil(len(self.losses) / self._epoch_steps)
+            mean = np.mean(self.losses[(epoch - 1) * self._epoch_steps :])
+            _log.info("epoch %d, up to step %d: mean loss %.4g", epoch, len(self.losses), mean)
+
+    def warn_of_rise(
+        self, untrained_losses: Sequence[float], harmless_loss: float, learning_rate: float
+    ) -> None:
+        """Log a warning if most of the last steps have a far higher loss than before the training.
+
+        Args:
+            untrained_losses: The untrained network's loss on the frame pair of each of these steps.
+            harmless_loss: A loss that is too small for a warning, however much it has risen.
+            learning_rate: The training's highest learning rate, for the message.
+        """
+        before, after = np.array(untrained_losses), np.array(self.losses[-len(untrained_losses) :])
+        if np.mean(after > np.maximum(_MAX_RISE * before, harmless_loss)) >= 0.5:
+            _log.warning(
+                "%s from %.3g to %.3g on the same frame pairs, so the flow is probably worse than "
+                "before; the learning rate %g may be too high (%s)",
+                LOSS_HAS_RISEN,
+                before.mean(),
+                after.mean(),
+                learning_rate,
+                _REMEDY,
+            )
 
     def check_weights(self, model: nn.Module) -> None:
         """Check that a network's weights are still finite after the latest optimiser step.

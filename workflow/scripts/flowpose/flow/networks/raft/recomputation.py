@@ -5,15 +5,16 @@ takes more time, but gives the same gradients.
 """
 
 import logging
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from collections.abc import Callable
+from contextlib import nullcontext
 from typing import Any
 
 import torch
-from torch import Tensor, nn
+from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 
 from flowpose._utils.memory import PROCESS_MB, estimate_training_mb
+from flowpose.flow.networks.tensors import preserve_buffers
 
 # Activations may fill this fraction of a GPU's free memory. The rest is left for cuDNN's workspaces
 # and for fragmentation.
@@ -45,7 +46,13 @@ def should_recompute(
         return False
     needed_mb = estimate_training_mb(*image_shape, iterations=iterations, recompute=False)
     if needed_mb > available_mb:
-        _log.info("gradient checkpointing: %.0f MB needed, %.0f MB free", needed_mb, available_mb)
+        _log.info(
+            "gradient checkpointing, which is slower but gives the same weights: storing all "
+            "activations would take %.0f MB, and %s leaves %.0f MB",
+            needed_mb,
+            "the GPU" if device.type == "cuda" else "this job's allowance (the resource mem_mb)",
+            available_mb,
+        )
     return needed_mb > available_mb
 
 
@@ -65,21 +72,5 @@ def call(function: Callable[..., Any], *inputs: Tensor, recompute: bool) -> Any:
     """
     if not recompute:
         return function(*inputs)
-    contexts = nullcontext(), _preserve_buffers(function)
+    contexts = nullcontext(), preserve_buffers(function)
     return checkpoint(function, *inputs, use_reentrant=False, context_fn=lambda: contexts)
-
-
-@contextmanager
-def _preserve_buffers(module: object) -> Iterator[None]:
-    """Restore a module's buffers to their earlier values when the `with` block ends.
-
-    Recomputing activations would otherwise update BatchNorm's running statistics a second time. For
-    an object that is not a PyTorch module, nothing is done.
-    """
-    buffers = list(module.buffers()) if isinstance(module, nn.Module) else []
-    values = [buffer.clone() for buffer in buffers]
-    try:
-        yield
-    finally:
-        for buffer, value in zip(buffers, values, strict=True):
-            buffer.data.copy_(value)
