@@ -26,11 +26,11 @@ methods:
   # One row for each changed energy. The first finetuning comes before the pose refinement, so these rows share it with
   # the full method. Each row refines its own pose, and then needs its own second finetuning.
   - <<: *paper
-    name: exact mode with another energy
+    name: "ablation: another energy"
     refinement: [paper-without-flow, no-keypoints, no-smoothness, no-bone-lengths, no-prior]
     compared_with: exact mode
   # One row for each changed training. These rows are the most expensive, as each needs both finetunings of its own.
   - <<: *paper
-    name: exact mode with another training
+    name: "ablation: another training"
     finetuning: [higher-rate, l1-loss, narrow-limbs, frozen-batch-norm]
     compared_with: exact mode

@@ -43,6 +43,8 @@ def test_the_page_from_top_to_bottom(tmp_path, downloads):
     assert run.jobs()["refine_pose_paper"] == run.jobs()["finetune_again"] == 2
     assert not run.jobs().keys() & {"find_people", "estimate_flow", "finetune"}
 
+    assert re.search(r"\| smooth +\| fast mode +\|", run.text)
+
     def read_terms(refinement):
         results = project.folder / "results/mine/my/paper/mediapipe.raft-int8.fast"
         with h5py.File(results / refinement / "pose_1.h5") as h5:

@@ -399,7 +399,7 @@ def list_targets():
     targets = dataset.list_exports()
     if "table.csv" not in CONFIG.exports:
         return targets
-    if any(method.has("flow") for method in study.list_main()):
+    if any(method.has("flow") for method in study.list_main() + study.list_own()):
         targets.append(f"{DATASET}/figure.png")
     if list_finetuned():
         targets.append(f"{DATASET}/cycles.png")
@@ -526,17 +526,19 @@ def evaluation(w):
 
 def example_methods():
     """Choose the rows for figure.png: an initial estimate, and up to three methods with a flow."""
-    # Each algorithm is represented by its last method that is not a control.
-    with_flow = [method for method in study.list_main() if method.has("flow")]
-    if not with_flow:
+    # Each algorithm is represented by its last main method. The user's own variants follow.
+    main = [method for method in study.list_main() if method.has("flow")]
+    own = [method for method in study.list_own() if method.has("flow")]
+    if not main + own:
         sys.exit(f"{DATASET}/figure.png: no method has a flow (table.md shows their errors)")
-    last = {method.algorithm: method for method in with_flow if method.algorithm != INITIAL}
-    return [study.get_initial_estimate(with_flow[-1]), *list(last.values())[-3:]]
+    last = {method.algorithm: method for method in main if method.algorithm != INITIAL}
+    return [study.get_initial_estimate((main + own)[-1]), *[*last.values(), *own][-3:]]
 
 
 def list_finetuned():
     """List the rows of the paper's method that finetune a network, and are not controls."""
-    return [row for row in study.list_main() if row.algorithm == "paper" and row.has("finetuning")]
+    rows = study.list_own() + study.list_main()
+    return [row for row in rows if row.algorithm == "paper" and row.has("finetuning")]
 
 
 def finetuned_example():
@@ -562,7 +564,8 @@ def example_results(methods):
 def losses_and_true_flow(w):
     """The further files of the first sequence that figure.png shows."""
     sequence, methods = next(iter(dataset.sequences)), example_methods()
-    losses = [path for item in methods for path in study.locate(item, "losses", sequence)]
+    # The panel has room for the finetunings of one method.
+    losses = next(filter(None, (study.locate(item, "losses", sequence) for item in methods)), [])
     return {"losses": losses, **true_flow_for(methods[0], sequence)}
 
 

@@ -314,7 +314,8 @@ class MethodEntry(Model):
     compared_with: Text | None = None
     """The name of the row with which this method's errors are compared. By default, a method is
     compared with its initial estimate. If several rows have the given name, the row with the same
-    estimator as this method is used.
+    estimator as this method is used. The run prints the difference, unless the row is [a
+    control](#controls-and-ablations).
     """
 
 

@@ -14,6 +14,7 @@ from typing import Any
 
 from flowpose._utils.validation import Model
 from flowpose.errors import check
+from flowpose.evaluation.tables.controls import is_control
 from flowpose.io.storage.user_files import check_function, list_user_files
 from flowpose.settings import PaperSettings
 from flowpose.settings.merging import flatten, merge
@@ -159,13 +160,22 @@ class Study:
         return self._by_id[method_id]
 
     def list_main(self) -> list[Method]:
-        """List the configured pose and flow methods, leaving out the ablations.
+        """List the configured pose and flow methods, leaving out the variants of other methods.
 
-        An ablation is a method that names its own baseline with the config key `compared_with`. If
-        the config has nothing but ablations and unrefined baselines, all methods are returned.
+        A variant is a method that names its own baseline with the config key `compared_with`. If
+        the config has nothing but variants and unrefined baselines, all methods are returned.
         """
         main = [method for method in self.methods if not method.compared_with]
         return main if any(method.algorithm != INITIAL for method in main) else self.methods
+
+    def list_own(self) -> list[Method]:
+        """List a researcher's own variants: the methods that are neither main ones nor controls."""
+        main, own = self.list_main(), []
+        for method in self.methods:
+            max_steps = self.list_settings(method).get("finetuning", {}).get("max_steps")
+            if method not in main and not is_control(method.name, method.algorithm, max_steps):
+                own.append(method)
+        return own
 
     def list_names(self, *parts: str) -> list[str]:
         """List the distinct values that the config's `methods` choose for the given options.

@@ -72,6 +72,23 @@ def test_the_main_table_has_controls_only_in_an_ablation(write_study, tmp_path, 
     assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"], [last, "40.0"]]
 
 
+def test_the_main_table_has_an_own_variant_and_its_difference(write_study):
+    variants = [
+        (
+            replace(make_row("guided", "guided"), id=name, name=name, label=name),
+            {"mpjpe_mm": ERRORS},
+        )
+        for name in ("controlled steps", "control: no flow")
+    ]
+    others = [(make_row("filter"), {"mpjpe_mm": ERRORS})]
+    study, files = write_study([*compare(-6, ["mpjpe_mm"]), *others, *variants])
+    means = read_means(study, files)
+    errors, differences = parse_tables(format_main_table(study, means, build_summary(study, means)))
+    assert [row[0] for row in errors[1:]] == [INITIAL, "guided", "filter", "controlled steps"]
+    (row,) = differences[1:]
+    assert row[:2] == ["controlled steps", "guided"] and row[2].startswith("+6.0")
+
+
 def test_table_csv_begins_with_the_names_and_the_means_that_the_terminal_prints(
     write_study, tabulate
 ):

@@ -171,14 +171,12 @@ def _classify(study: StudyDescription, name: str) -> str:
     """Return the category of the method `name`, which selects the style of its bar in a chart.
 
     The categories are "ground truth", "initial estimate" (the unrefined input of the methods),
-    "method", and "control or ablation". A method counts as a control or ablation if the experiment
-    `study` compares it with another method, instead of with an initial estimate.
+    "method", and "control or ablation".
     """
     row = study.methods[name]
     if row.algorithm in (INITIAL, TRUTH):
         return "initial estimate" if row.algorithm == INITIAL else "ground truth"
-    is_control = row.compared_with and study.methods[row.compared_with].algorithm != INITIAL
-    return "control or ablation" if is_control else "method"
+    return "control or ablation" if row in study.controls else "method"
 
 
 def _draw_example(area: SubFigure, example: Example) -> None:

@@ -18,6 +18,7 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
+from flowpose.evaluation.tables.controls import is_control
 from flowpose.io.storage import hdf5
 from flowpose.settings.parts import NONE
 
@@ -133,6 +134,24 @@ class StudyDescription:
     def compared(self) -> list[MethodRow]:
         """The methods whose errors are compared with those of another method, their baseline."""
         return [row for row in self.methods.values() if row.compared_with]
+
+    @property
+    def variants(self) -> list[MethodRow]:
+        """The methods whose baseline is another method, and not an initial estimate."""
+        return [
+            row
+            for row in self.compared
+            if self.methods[str(row.compared_with)].algorithm != INITIAL
+        ]
+
+    @property
+    def controls(self) -> list[MethodRow]:
+        """The `variants` that are controls or ablations, and not a researcher's own methods."""
+        return [
+            row
+            for row in self.variants
+            if is_control(row.name, row.algorithm, row.settings.get("finetuning.max_steps"))
+        ]
 
     def name_baseline(self, row: MethodRow) -> str:
         """Return the text for a method's entry in the table column "compared with".

@@ -129,34 +129,32 @@ def write_text_tables(
     metrics = select_main_metrics(list(means), study.metrics)
     tables = _tabulate_means(study, means, summary, metrics)
     if study.compared:
-        tables.append(_tabulate_differences(study, summary, metrics))
+        tables.append(_tabulate_differences(study, study.compared, summary, metrics))
     write_tables(study, tables, markdown, latex)
 
 
 def format_main_table(study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame) -> str:
     """Format a short Markdown table of the methods' mean errors, to print during or after a run.
 
-    To keep the table short, ablations are left out. A method counts as an ablation if the
-    experiment compares it with another method, and not with the initial estimate. If at least half
-    of the methods are ablations, nothing is left out.
-
-    A method with `finetuning.max_steps: 0` is always shown, because the effect of finetuning the
-    flow network is measured against it.
+    To keep the table short, controls are left out, unless they are at least half of the methods. A
+    control with `finetuning.max_steps: 0` is always shown, because the effect of finetuning the
+    flow network is measured against it. A researcher's own variants of a method get a second table,
+    with their paired differences from that method.
 
     Args:
         study: The description of the experiment, with its methods and videos.
         means: The mean of each metric for each method and video, from `read_means`.
         summary: Each method's statistics over the videos, from `build_summary`.
     """
-    methods = {row.name for row in study.compared}
-    controls = [
-        row.name
-        for row in study.compared
-        if row.compared_with in methods and row.settings.get("finetuning.max_steps") != 0
-    ]
-    is_ablation = 2 * len(controls) >= len(methods)
-    main = summary if is_ablation else summary[~summary["method"].isin(controls)]
-    tables = _tabulate_means(study, means, main, select_main_metrics(list(means), study.metrics))
+    own = [row for row in study.variants if row not in study.controls]
+    hidden = {row.name for row in study.controls if row.settings.get("finetuning.max_steps") != 0}
+    hidden -= {row.compared_with for row in own}
+    is_ablation = 2 * len(hidden) >= len(study.compared) - len(own)
+    main = summary if is_ablation else summary[~summary["method"].isin(hidden)]
+    metrics = select_main_metrics(list(means), study.metrics)
+    tables = _tabulate_means(study, means, main, metrics)
+    if own:
+        tables.append(_tabulate_differences(study, own, summary, metrics))
     return _join_markdown(study, [table.to_markdown() for table in tables])
 
 
@@ -260,7 +258,10 @@ def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFra
 
 
 def _tabulate_differences(
-    study: StudyDescription, summary: pd.DataFrame, metrics: Sequence[Metric]
+    study: StudyDescription,
+    methods: Sequence[MethodRow],
+    summary: pd.DataFrame,
+    metrics: Sequence[Metric],
 ) -> TextTable:
     """Build the table of paired differences between methods, with 95 % confidence intervals.
 
@@ -268,7 +269,7 @@ def _tabulate_differences(
     refined pose minus the unrefined pose.
     """
     texts = pd.DataFrame(
-        {"method": row.name, "compared with": study.name_baseline(row)} for row in study.compared
+        {"method": row.name, "compared with": study.name_baseline(row)} for row in methods
     )
     rows = summary.set_index("method").loc[texts["method"]]
     numbers = [_format_differences(rows, metric) for metric in metrics]

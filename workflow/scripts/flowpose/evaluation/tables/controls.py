@@ -1,0 +1,20 @@
+"""Tell a study's controls from the methods under test, for the printed table and the figures.
+
+Snakemake imports this module while it plans its jobs, so it must not import NumPy.
+"""
+
+import re
+
+
+def is_control(name: str, algorithm: str, max_steps: int | None) -> bool:
+    """Tell whether a row of a study that is compared with another method is only a control.
+
+    Any other such row is a researcher's own variant of that method, and is shown like a method.
+
+    Args:
+        name: The row's name. That of a control begins with the word "control" or "ablation".
+        algorithm: The row's algorithm. `drawn` is always a control.
+        max_steps: The step limit of the row's finetuning, if any. 0 is always a control.
+    """
+    is_named = re.match(r"(?i)(control|ablation)\b", name) is not None
+    return is_named or algorithm == "drawn" or max_steps == 0
