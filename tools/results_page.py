@@ -85,14 +85,14 @@ _DATASET_FILES = {
     "main_table.md": "the shorter table that the run prints at its end",
     "sequences.csv": "all metrics of each method in each video, with the method's settings",
     "figure.png": "the figure above",
-    "cycles.png": "the flow before and after the paper's finetuning, and its error in each cycle",
+    "cycles.png": "the flow before and after the paper's finetuning, and its error against the cycles",
 }
 _SEQUENCE_FILES = {
     "frames.h5 truth.h5": "the cropped and scaled frames, and their ground-truth joints",
     "estimators/<estimator>/pose_0.h5": "the initial 3D pose",
     "estimators/<estimator>/keypoints.h5": "the detected 2D keypoints",
     "flows/<flow>/flow_0.h5": "the initial flow",
-    "paper/<presets>/": "the network's weights, the flow and the pose in the paper's cycles",
+    "paper/<presets>/": "the network's weights, training loss, flow and pose in the paper's cycles",
     "guided/<presets>/": "the pose and the flow of the guided method",
     "filter/<presets>/": "the pose after a temporal filter",
     "scores/<method>.h5": "one method's errors in each frame and at each joint",

@@ -69,7 +69,7 @@ rule draw_methods:
 
 
 rule draw_cycles:
-    """Draw a flow before and after the paper's finetuning, and plot its error in each cycle."""
+    """Draw a flow before and after the paper's finetuning, and plot its error against the cycles."""
     input:
         unpack(lambda w: example_results(finetuned_example())),
         code=code("draw_cycles"),

@@ -2,7 +2,7 @@
 
 That method alternates between finetuning the flow network and refining the pose; one such round is
 a *cycle*. The figure shows one flow field before the first cycle and after the last. It also plots
-the mean flow error after each cycle.
+the mean flow error against the number of cycles.
 """
 
 import re
@@ -10,7 +10,6 @@ from collections import defaultdict
 
 import pandas as pd
 from matplotlib.axes import Axes
-from matplotlib.ticker import MaxNLocator
 
 from flowpose.arrays import File
 from flowpose.errors import format_count
@@ -31,7 +30,7 @@ def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, 
 
     One cycle consists of finetuning the flow network and then refining the pose. The five panels
     show a video frame, its initial flow, its final flow, the magnitude of the change, and the mean
-    flow error after each cycle.
+    flow error against the number of cycles.
 
     Args:
         example: The video frame to show, with exactly two estimates of its flow and pose: first the
@@ -79,7 +78,8 @@ def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> No
         axes.plot(cycles, errors["mean"][names], "o--" if is_control else "o-", label=label)
     sequences = format_count(int(errors["n_sequences"].max()), "sequence")
     axes.set(title=f"{metric.title}, {sequences}", xlabel="cycle", ylabel=metric.unit)
-    axes.xaxis.set_major_locator(MaxNLocator(integer=True))
+    # Only the cycles that are rows of the table have been scored.
+    axes.set_xticks(sorted({0, *(row.parts["cycles"] for rows in curves.values() for row in rows)}))
 
 
 def _find_initial_estimate(study: StudyDescription, method: MethodRow) -> MethodRow:
