@@ -13,8 +13,10 @@ SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 .PHONY: table status video h36m-demo h36m pose detectors ptlflow gpu-check site help
 .DELETE_ON_ERROR:
 
+# The rule table computes nothing. Forcing it prints the table even if all results are up to date.
 table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml.
-	@$(CALM) all table $(CONFIGFILE) $(SET_KEYS)
+	$(if $(filter command,$(origin show)),$(error show is a key of the config: write KEYS='show=$(show)'))
+	@$(CALM) all table --forcerun table $(CONFIGFILE) $(SET_KEYS)
 
 # This must not update the packages under a run that is going on.
 status: $(if $(wildcard .venv/pose),,.venv/pose) ## Show the progress of a run, and its table so far.
@@ -35,7 +37,7 @@ h36m-demo: .venv/workflow ## Run the paper's five stages on a miniature of Human
 	@$(BIN)/python -m tools.h36m_demo h36m-demo
 	@$(CALM) table --directory h36m-demo $(if $(PROFILE),--profile $(or $(realpath $(PROFILE)),$(PROFILE))) \
 	  --configfile config/h36m.yaml config/h36m_demo.yaml --config results=$(H36M_DEMO_RESULTS) $(ALL_KEYS)
-	@echo "The inputs and the results are in the folder h36m-demo."
+	@echo "The inputs are in the folder h36m-demo, and the table is h36m-demo/$(H36M_DEMO_RESULTS)/table.md."
 
 h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
 	$(SNAKEMAKE) check --configfile config/h36m_fast.yaml $(SET_KEYS)

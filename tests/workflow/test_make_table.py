@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 from forked_snakemake import run_snakemake
-from toy import ROOT
+from toy import PAPER, ROOT
 
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 
@@ -48,7 +48,9 @@ def test_a_run_has_one_bar_its_table_and_two_paths(project):
     assert lines[-2].endswith(" results/toy/figure.png") and lines[-1].endswith("/page.html")
     assert any(line.startswith("| initial estimate") for line in lines)
     assert "algorithm guided" in (project.folder / "results/toy/right/page.html").read_text()
-    assert make_table(project)[1][-1].startswith("Nothing to be done")
+    _, again = make_table(project)
+    assert again[-1].startswith("Nothing to be done")
+    assert {line for line in lines if line.startswith("| ") and "steps" not in line} < set(again)
 
     # It needs neither targets nor --cores.
     arguments = ["--configfile", project.configfile, "--report", "report.html"]
@@ -56,6 +58,27 @@ def test_a_run_has_one_bar_its_table_and_two_paths(project):
     assert code == 0, text
     report = (project.folder / "report.html").read_text()
     assert "results/toy/figure.png" in report and "results/toy/right/page.html" in report
+
+
+def test_an_own_row_is_printed_with_its_difference_and_its_warning(project):
+    project.keep_only("right")
+    project.set("finetunings.bold", {"epochs": 1, "learning_rate": 0.05})
+    own = PAPER | {"name": "mine", "finetuning": "bold", "cycles": 1, "compared_with": "paper"}
+    project.set("methods", [*project.config["methods"], own])
+    code, lines = make_table(project)
+    assert code == 0, lines
+    during, _, after = "\n".join(lines).partition("# Main errors")
+    assert re.search(r"\| mine +\| paper +\|", after)
+    for text in during, after:
+        assert len(re.findall(r"Warning.* 0\.05 .*learning_rate", text)) == 1, lines
+
+
+def test_a_repeated_key_stops_the_run(project):
+    for name, config in ("toy", project.configfile), ("config", ""):
+        with (project.folder / f"config/{name}.yaml").open("a") as file:
+            file.write("dataset: other\n")
+        code, lines = finish(start_make(project, "table", f"CONFIG={config}"))
+        assert code and re.search(rf"{name}.yaml: dataset: .*line \d+ .*line \d+", lines[-2]), lines
 
 
 def test_a_failed_run_ends_with_the_reason_and_the_log(project):

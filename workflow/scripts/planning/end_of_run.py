@@ -1,14 +1,16 @@
 """The summary printed after a Snakemake run: where the results are, or why jobs have failed."""
 
+import os
 import shlex
 from pathlib import Path
 
+from flowpose.errors import advise_key
 from flowpose.settings import DOWNLOADS
 from monitoring.records import read_error
 from planning.dataset import Dataset
 
 
-def describe_results(dataset: Dataset, since: float) -> str:
+def describe_results(dataset: Dataset, since: float, needs_table: bool = False) -> str:
     """Compose the message that is printed after a successful run of the Snakemake workflow.
 
     The message shows the main table of results, and the paths of the new tables, figures and web
@@ -18,6 +20,7 @@ def describe_results(dataset: Dataset, since: float) -> str:
         dataset: The videos and the compared methods, as the workflow's config defines them.
         since: The time at which the run started, as from `time.time()`. Older files are not
             mentioned.
+        needs_table: Whether the run was asked for the table, which is then shown even if it is old.
 
     Returns:
         The text to print.
@@ -26,25 +29,39 @@ def describe_results(dataset: Dataset, since: float) -> str:
     def is_new(path: Path) -> bool:
         return path.exists() and path.stat().st_mtime >= since
 
-    folder = Path(dataset.folder, next(iter(dataset.sequences), ""))
-    lines = [*dataset.describe_labels(), f"Results: {dataset.folder} (see docs/results.md)"]
-    exports = list(map(Path, dataset.list_exports()))
-    if len(dataset.study.list_main()) > 2 and any(map(is_new, exports)):
-        name = dataset.study.shown.name
-        lines.append(f"Pages and exports show the method {name!r}. For another, set show=NAME.")
-    if is_new(table := Path(dataset.folder, "main_table.md")):
-        whole = f"The full table, with controls and paired differences: {dataset.folder}/table.md"
+    folder, results = Path(dataset.folder, next(iter(dataset.sequences), "")), Path(dataset.folder)
+    lines = [*dataset.describe_labels(), f"Results: {_show(results)} (see docs/results.md)"]
+    exports, study = list(map(Path, dataset.list_exports())), dataset.study
+    if len(study.list_main() + study.list_own()) > 2 and any(map(is_new, exports)):
+        advice = advise_key("show", "NAME")
+        lines.append(
+            f"Pages and exports show the method {study.shown.name!r}. For another, {advice}."
+        )
+    if (table := results / "main_table.md").exists() and (needs_table or is_new(table)):
+        whole = (
+            f"The full table, with controls and paired differences: {_show(results / 'table.md')}"
+        )
         lines = [table.read_text("utf-8"), whole, *lines]
-    if is_new(actions := Path(dataset.folder, "by_action.md")):
-        lines.append(f"The errors of each action: {actions}")
-    if is_new(cycles := Path(dataset.folder, "cycles.png")):
-        lines.append(f"Figure of the flow in each cycle of the paper's method: {cycles}")
-    if is_new(figure := Path(dataset.folder, "figure.png")):
-        lines.append(f"Figure: {figure}")
+    if is_new(actions := results / "by_action.md"):
+        lines.append(f"The errors of each action: {_show(actions)}")
+    if is_new(cycles := results / "cycles.png"):
+        lines.append(f"Figure of the flow before and after the finetuning: {_show(cycles)}")
+    if is_new(figure := results / "figure.png"):
+        lines.append(f"Figure: {_show(figure)}")
     pages = [path for path in exports if path.name == "page.html" and path.exists()]
     if page := next(filter(is_new, pages or [folder / "page.html"]), None):
         lines.append(f"Open in a browser: {page.resolve().as_uri()}")
+    if needs_table and not any(map(is_new, [table, cycles, figure, *exports])):
+        lines.append("Nothing to be done: these results were up to date.")
     return "\n".join(lines)
+
+
+def _show(path: Path) -> Path:
+    """Make a path of the workflow valid in the folder in which the user has called make."""
+    # Snakemake's option --directory changes the working directory, but not the variable PWD.
+    if path.is_absolute() or os.environ.get("FLOWPOSE_COMMAND") != "make":
+        return path
+    return Path(os.path.relpath(path, Path(os.environ.get("PWD", ".")).resolve()))
 
 
 def tidy_openpose_folders(dataset: Dataset) -> None:
@@ -81,7 +98,7 @@ def report_failures(dataset: Dataset, since: float) -> str:
     errors = {log: error for log in new if (error := read_error(log))}
     folders = {folder for log in errors for folder in log.parents}
     failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
-    lines = [f"{log}: {error}" for log, error in errors.items()]
+    lines = [f"{_show(log)}: {error}" for log, error in errors.items()]
     if 0 < len(failed) < len(dataset.sequences):
         option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")
         lines.append(f"For tables without these sequences, add {option} to --config.")
