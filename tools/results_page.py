@@ -85,7 +85,7 @@ _DATASET_FILES = {
     "main_table.md": "the shorter table that the run prints at its end",
     "sequences.csv": "all metrics of each method in each video, with the method's settings",
     "figure.png": "the figure above",
-    "cycles.png": "the flow before and after the paper's finetuning, and its error against the cycles",
+    "cycles.png": "the flow before and after the paper's finetuning, and its error by cycle",
 }
 _SEQUENCE_FILES = {
     "frames.h5 truth.h5": "the cropped and scaled frames, and their ground-truth joints",
