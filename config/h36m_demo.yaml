@@ -5,7 +5,9 @@
 dataset: h36m-demo
 note: >-
   This is a miniature of Human3.6M, made from the demo's footage. Its estimates are stand-ins from MediaPipe,
-  and not METRO's or DCPose's. The errors only show that all stages run.
+  and not METRO's or DCPose's. The errors only show that all stages run. The flow ends worse than RAFT's because the
+  exact mode adapts the statistics of RAFT's BatchNorm layers to these few, tiny frames. The control does only that,
+  and its flow is the worst. The training itself lowers the error.
 
 # Stage 2 converts the labels from the original format of Human3.6M to VideoPose3D's npz files. `raw` names the folder
 # of each subject's original labels.

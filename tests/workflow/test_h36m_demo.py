@@ -1,5 +1,6 @@
 """`make h36m-demo` runs all five stages of config/h36m.yaml, with the real RAFT."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -75,6 +76,15 @@ def test_the_tables_begin_at_the_error_of_the_stand_ins_and_say_what_these_are(f
         assert "stand-ins" in text and CONTROL in text
     # The footage, the labels and the estimates have all been moved into the same camera.
     assert "Warning" not in printed
+
+
+def test_the_printout_explains_the_worse_flow_and_its_paths_exist(finished_demo):
+    folder, printed = finished_demo
+    table = pd.read_csv(folder / "h36m-demo/results/table.csv", index_col="method")
+    rises = table["epe_px"] - table.loc["initial estimate", "epe_px"]
+    assert "BatchNorm" in printed and rises[CONTROL] > rises[f"{EXACT}, 1 cycle"] / 2 > 0
+    paths = re.findall(r"\S*results/h36m-demo[\w/.]*\w", printed)
+    assert len(paths) >= 3 and all((folder / path).exists() for path in paths), paths
 
 
 def test_both_cycles_train_all_of_raft_and_the_control_only_adapts_batch_norm(finished_demo):
