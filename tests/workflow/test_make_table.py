@@ -71,6 +71,8 @@ def test_an_own_row_is_printed_with_its_difference_and_its_warning(project):
     assert re.search(r"\| mine +\| paper +\|", after)
     for text in during, after:
         assert len(re.findall(r"Warning.* 0\.05 .*learning_rate", text)) == 1, lines
+    figure = project.snakemake("--dry-run", "--force", target="results/toy/figure.png")
+    assert "toy.small.bold/flow_1.h5" in figure.text
 
 
 def test_a_repeated_key_stops_the_run(project):

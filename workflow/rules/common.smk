@@ -532,7 +532,7 @@ def example_methods():
     if not main + own:
         sys.exit(f"{DATASET}/figure.png: no method has a flow (table.md shows their errors)")
     last = {method.algorithm: method for method in main if method.algorithm != INITIAL}
-    return [study.get_initial_estimate((main + own)[-1]), *[*last.values(), *own][-3:]]
+    return [study.get_initial_estimate((own + main)[-1]), *[*last.values(), *own][-3:]]
 
 
 def list_finetuned():

@@ -137,11 +137,11 @@ class StudyDescription:
 
     @property
     def variants(self) -> list[MethodRow]:
-        """The methods whose baseline is another method, and not an initial estimate."""
+        """The methods that are compared with another method, and likewise initial estimates."""
         return [
             row
             for row in self.compared
-            if self.methods[str(row.compared_with)].algorithm != INITIAL
+            if row.algorithm == INITIAL or self.methods[str(row.compared_with)].algorithm != INITIAL
         ]
 
     @property
