@@ -28,6 +28,8 @@ finetunings:
   exact: {limb_width: 30 px}
 # The authors' code saves the extracted frames as JPEG, so the frames get the same compression here.
 frames: {jpeg: true}
+# The authors take METRO's poses as they are, also the impossible ones. So does the filter, then.
+interpolate_bad_poses: false
 # The flows are nearly all of the disk space. This rounding makes them 50 times smaller than float32, and hardly changes
 # an error (docs/results.md). `0` keeps float32, as the authors do.
 flow_step_px: 1/16

@@ -8,6 +8,8 @@
 #     keypoints: {format: dcpose, file: "dcpose_sintel/result_{sequence}.json"}
 dataset: sintel-paper
 follow: joints-2d
+# The authors take the detections as they are.
+interpolate_bad_poses: false
 
 estimators:
   joints-2d: {pose: {format: none}}

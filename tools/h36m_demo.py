@@ -30,13 +30,12 @@ from jaxtyping import Float
 
 from flowpose.arrays import Joints2D, Joints3D
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
-from flowpose.geometry.weak_perspective import CROP_SIZE
+from flowpose.geometry.weak_perspective import CROP_SIZE, fit_weak_perspective
 from flowpose.io.datasets.h36m_cameras import H36mCamera
 from flowpose.io.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.io.datasets.h36m_labels import H36M_32
 from flowpose.io.datasets.joint_labels import read_multiview
 from flowpose.io.video.encoding import create_video
-from flowpose.paper.optimisation import fit_weak_perspective
 from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.settings.downloads import DEMO_VIDEO
 from planning.human36m import PAPER_ESTIMATES

@@ -22,10 +22,12 @@ from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.geometry.camera import rotate_from_crop_camera
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.hdf5 import open_file, read_text_attribute
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.settings import PaperWeights
+from flowpose.types.bad_frames import choose_starting_pose
 from tools import ROOT
 from tools.pages import make_table, write_results
 from tools.results_page import write_results_page
@@ -227,6 +229,15 @@ def describe_long_scenes() -> Iterator[Part]:
     yield "docs/paper.md", "errors", "\n\n".join(tables)
 
 
+def score_repaired_pose() -> pd.Series:
+    """Score the pose from which the filter and the paper's method start in the real recording."""
+    folder = ROOT / "results/h36m-sample-fast/S9 Posing 1"
+    pose, header = read_pose(folder / "estimators/c2f/pose_0.h5"), read_header(folder / "frames.h5")
+    joints = choose_starting_pose(pose, header.time).joints_3d
+    errors = mpjpe(joints, read_truth(folder / "truth.h5").joints_3d)
+    return pd.Series({"mpjpe_mm": np.nanmean(errors), "epe_px": np.nan})
+
+
 def describe_h36m() -> Iterator[Part]:
     """The paper's fast mode and its controls in the real recording of Human3.6M."""
     means, names = read_means("h36m-sample-fast"), ("mpjpe_mm", "epe_px")
@@ -240,7 +251,9 @@ def describe_h36m() -> Iterator[Part]:
         drawn: drawn,
         _GUIDED: _GUIDED,
     }
-    yield "README.md", "errors", tabulate_metrics(read_means("h36m-sample-fast", titles), names)
+    first, *others = read_means("h36m-sample-fast", titles).items()
+    repair = "control: only interpolating three impossible poses", score_repaired_pose()
+    yield "README.md", "errors", tabulate_metrics(dict([first, repair, *others]), names)
 
     cycles = "1 cycle", "2 cycles", "3 cycles", "4 cycles"
     rows = []

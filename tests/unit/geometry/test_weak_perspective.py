@@ -4,8 +4,12 @@ from far_poses import whole_image
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
-from flowpose.paper.optimisation import fit_weak_perspective
+from flowpose.geometry.weak_perspective import (
+    CROP_SIZE,
+    SquareCrop,
+    WeakCamera,
+    fit_weak_perspective,
+)
 
 positive = st.floats(0.1, 10)
 anywhere = st.floats(-5, 5)

@@ -1,6 +1,7 @@
-"""Both methods start from the same files, but only the paper's uses the keypoints of bad frames."""
+"""What the filter and both methods do with impossible poses and keypoints."""
 
 from dataclasses import replace
+from functools import partial
 
 import h5py
 import numpy as np
@@ -8,12 +9,14 @@ import pytest
 from given_people import from_arrays, video
 from walker import FOCAL_PX, SIZE, JointFlow, walker
 
+from flowpose.evaluation.baselines.filter_pose import filter_pose
+from flowpose.geometry.weak_perspective import fit_weak_perspective
 from flowpose.guided.refine_pose import refine_pose
 from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.storage.pose_file import read_initial_estimate, write_initial_estimate
 from flowpose.paper.refine_pose_paper import refine_pose_paper
 from flowpose.people.join import assemble_estimates
-from flowpose.settings import PaperSettings, PoseSettings, VideoSettings
+from flowpose.settings import FilterSettings, PaperSettings, PoseSettings, VideoSettings
 
 SCENE, T, BAD = walker(), 20, 1
 FLOWS = JointFlow(SCENE.pixels)
@@ -62,6 +65,47 @@ def test_only_the_paper_uses_the_keypoints_of_bad_frames(initial, refine, uses_t
     ignored = refine(with_confidence(initial, initial.keypoints.confidence)).joints_camera
     assert np.abs(used - ignored).max() > 1e-3
     np.testing.assert_array_equal(joints, used if uses_them else ignored)
+
+
+def read_with_bad_pose(tmp_path, provenance, kind, is_bad=True, **settings):
+    """The files of an estimator that finds somebody smaller, and elsewhere, in the frame 9."""
+    joints, points, header = SCENE.estimate().joints_3d.copy(), SCENE.pixels.copy(), video(T, SIZE)
+    if is_bad:
+        joints[9, :, 2] += np.linspace(-0.3, 0.3, 14)
+        points[9] = 0.5 * points[9] + [5 - 0.5 * points[9, :, 0].min(), 0]
+    keypoints = from_arrays("keypoints.npz", header, joints_2d=points)
+    poses = from_arrays("pose.npz", header, joints_3d=joints, joints_2d=points)
+    if kind == "weak camera":
+        poses = replace(poses, weak_camera=fit_weak_perspective(joints, points))
+    settings = VideoSettings(focal_length=f"{FOCAL_PX} px", **settings)
+    estimate = assemble_estimates(
+        keypoints, None if kind == "2D" else poses, settings, header=header
+    )
+    assert estimate.pose.traits.bad_frames == (9,) * is_bad
+    paths = tmp_path / "pose_0.h5", tmp_path / "keypoints.h5"
+    write_initial_estimate(*paths, estimate, provenance)
+    return read_initial_estimate(*paths)
+
+
+@pytest.mark.parametrize("kind", ["3D", "weak camera", "2D"])
+@pytest.mark.parametrize(
+    "refine",
+    [
+        lambda initial: refine_pose_paper(initial, FLOWS, PaperSettings(steps=200)),
+        lambda initial: filter_pose(initial, FilterSettings()),
+    ],
+    ids=["paper", "filter"],
+)
+def test_one_setting_repairs_the_pose_for_the_filter_and_the_paper(
+    tmp_path, provenance, kind, refine
+):
+    read = partial(read_with_bad_pose, tmp_path, provenance, kind)
+    clean, repaired, kept = (
+        refine(initial).joints_2d[9]
+        for initial in (read(is_bad=False), read(), read(interpolate_bad_poses=False))
+    )
+    errors_px = [np.linalg.norm(points - clean, axis=-1).mean() for points in (repaired, kept)]
+    assert errors_px[0] < 5 and errors_px[1] > 10, errors_px
 
 
 @pytest.mark.parametrize("is_foreign", [False, True])

@@ -17,6 +17,7 @@ from flowpose.paper.finetune import configure_for_training, finetune
 from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
 from flowpose.paper.training.fingerprint import compute_fingerprint
 from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.types.bad_frames import choose_starting_pose
 from jobs import (
     digest_training_code,
     get_cache,
@@ -41,7 +42,8 @@ with (
 ):
     settings = FinetuningSettings(**read_settings(inputs.finetuning))
     flow = configure_for_training(FlowSettings(**read_settings(inputs.network)), settings)
-    pose, header = read_pose(inputs.pose), read_header(inputs.frames)
+    header = read_header(inputs.frames)
+    pose = choose_starting_pose(read_pose(inputs.pose), header.time)
     cache = get_cache(snakemake, frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
         # The code is hashed only now that all of it is imported, so the hash is of what will run.

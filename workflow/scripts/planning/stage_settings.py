@@ -31,7 +31,7 @@ from planning.sequence import SourceFiles, VideoSequence
 
 # The settings on which the extracted frames depend, and those on which the initial pose depends.
 FRAME_KEYS = ("fps", "rotate", "frames", "crop", "person", "cuts")
-ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
+ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics", "interpolate_bad_poses")
 _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
 
@@ -170,7 +170,7 @@ def _describe_refinement(refinement: Model) -> Content:
     """
     values, user_code = refinement.model_dump(mode="json"), defaultdict(list)
     for term in refinement.terms.values() if isinstance(refinement, PaperSettings) else ():
-        user_code[term.function] += term.files
+        user_code[str(term.function)] += term.files
     weights = values.get("network")
     paths = {"lifter": weights} if isinstance(weights, str) else {}
     return Content(values, paths, user_code=user_code)

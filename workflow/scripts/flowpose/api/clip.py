@@ -109,6 +109,7 @@ class Clip(InitialEstimate):
         detector: str | Detector = "mediapipe",
         landmarks: File | None = None,
         estimator: EstimatorLike = "mediapipe",
+        interpolate_bad_poses: bool = True,
         device: Device = "auto",
     ) -> "Clip":
         """Find one person in a video, crop the frames around them, and estimate their initial pose.
@@ -158,6 +159,8 @@ class Clip(InitialEstimate):
                 MediaPipe Pose. A dictionary or `EstimateSettings` names the files of another tool
                 (docs/own-estimates.md) or your own pose model (docs/own-model.md). The model can be
                 given by its name or as a callable.
+            interpolate_bad_poses: Whether the filter and the paper's method first replace
+                impossible poses by interpolation. The paper's authors do not.
             device: The device for a pose model or a detector that flowpose loads by its name:
                 "cpu", "cuda", or "auto" for a GPU if there is one. MediaPipe always runs on the
                 CPU.
@@ -199,6 +202,7 @@ class Clip(InitialEstimate):
         focal_length: str | None = None,
         intrinsics: ArrayLike | None = None,
         estimator: EstimatorLike = "mediapipe",
+        interpolate_bad_poses: bool = True,
     ) -> "Clip":
         """Create a clip from frames, 3D joints and 2D keypoints that are NumPy arrays or tensors.
 
@@ -249,6 +253,8 @@ class Clip(InitialEstimate):
             estimator: The source of the 3D joints or the keypoints that you leave out. "mediapipe"
                 runs MediaPipe Pose. A dictionary or `EstimateSettings` names another tool's files
                 or your own pose model.
+            interpolate_bad_poses: Whether the filter and the paper's method first replace
+                impossible poses by interpolation. The paper's authors do not.
 
         Returns:
             The clip. Its pose is converted to flowpose's skeleton, the 14 joints of METRO.

@@ -20,6 +20,7 @@ from flowpose.flow.networks.opening import Device, Module
 from flowpose.paper.cycles import count_refinements
 from flowpose.settings import FinetuningSettings, FlowSettings, PaperSettings
 from flowpose.settings.parts import PAPER_METHOD
+from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.pose import Pose
 
 
@@ -103,6 +104,9 @@ def bootstrap(
     check(cycles >= 1, "cycles", f"expected an integer of at least 1, found {cycles}")
     finetuning = parse_part("finetuning", finetuning, FinetuningSettings)
     refinement = parse_part("refinement", refinement, PaperSettings)
+    from flowpose.paper.user_terms import load_terms
+
+    load_terms(refinement.terms)
     flows = [run_flow(clip, _parse_network(flow, network), network, device, clip.frames)]
     poses = [clip.pose]
     for cycle in range(1, cycles + 1):
@@ -174,6 +178,7 @@ def finetune(
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
     clip.check_owns(pose)
+    pose = choose_starting_pose(pose, clip.header.time)
     from flowpose.paper.finetune import configure_for_training
     from flowpose.paper.finetune import finetune as finetune_stage
     from flowpose.paper.training.checkpoints import TrainingOptions

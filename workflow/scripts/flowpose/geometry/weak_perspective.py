@@ -83,3 +83,27 @@ class WeakCamera:
         """
         crop = SquareCrop(function(self.crop.scale), function(self.crop.start), self.crop.size)
         return WeakCamera(function(self.parameters), crop)
+
+
+def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera:
+    """Fit a weak-perspective camera to the 3D and 2D joints of each frame by least squares.
+
+    Such a camera ignores depth: it shifts the x and y of the joints by (tx, ty), and multiplies
+    them by a scale s. The pose refinement of Arko et al. (2022) needs initial values of these three
+    parameters, but most pose estimators do not provide them.
+
+    Args:
+        joints_3d: The joints relative to the root in metres, shape (T, J, 3).
+        joints_2d: The positions of these joints in pixels of the original video, shape (T, J, 2).
+
+    Returns:
+        The cameras of the T frames, which project the 3D joints to pixels of the original video.
+    """
+    xy = joints_3d[..., :2].astype(float)
+    normalized = joints_2d.astype(float) / (CROP_SIZE / 2)
+    xy_centered = xy - xy.mean(1, keepdims=True)
+    normalized_centered = normalized - normalized.mean(1, keepdims=True)
+    scale = (xy_centered * normalized_centered).sum((1, 2)) / (xy_centered**2).sum((1, 2))
+    shift = normalized.mean(1) / scale[:, None] - xy.mean(1)
+    crop = SquareCrop(np.ones(len(scale)), np.zeros((len(scale), 2)))
+    return WeakCamera(np.column_stack([scale, shift]).astype(np.float32), crop)

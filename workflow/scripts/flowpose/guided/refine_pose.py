@@ -23,11 +23,11 @@ from flowpose.guided.refinement.other_tools import (
     weigh_pose_and_keypoints,
 )
 from flowpose.guided.refinement.preparation import compute_prior_weights, repair_estimate
-from flowpose.guided.refinement.smoothing import bridge_bad_frames
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.ground import add_world_frame
 from flowpose.settings import PoseSettings
+from flowpose.types.bad_frames import bridge_bad_frames
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Pose

@@ -95,6 +95,8 @@ def check_estimates(
         _check_projection(fit, header, poses.source)
     if given:
         effect = "These frames count as interpolated, but are still scored"
+        if not settings.interpolate_bad_poses:
+            effect = "The paper's method keeps these poses, as interpolate_bad_poses is off"
         plausibility.report_jumps(given.jumps, header, effect, strict=checks_pose)
         agreement.check_same_person(fit.keypoints, given.joints_2d, person.source)
     if checks_pose and given:

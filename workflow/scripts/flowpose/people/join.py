@@ -100,6 +100,8 @@ def assemble_estimates(
     n_people = _count_people_in_shot(keypoints, person)
     check_estimates(assembly, person, header, settings, n_people, measure_flow)
     pose = add_feet(assembly.pose, selected, PinholeCamera.from_header(header), header.time)
+    if pose.traits.bad_frames and not settings.interpolate_bad_poses:
+        pose = replace(pose, traits=replace(pose.traits, keeps_bad_frames=True))
     track = _describe_track(keypoints, person, poses, header)
     _warn_of_unsure_poses(pose, track, header)
     joint_flow, background = measure_flow() or (None, None)

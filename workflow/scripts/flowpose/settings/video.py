@@ -166,4 +166,10 @@ class VideoSettings(Model):
     video as one continuous shot.
     """
 
+    interpolate_bad_poses: bool = True
+    """Whether the filter and the paper's method first replace [impossible
+    poses](../docs/paper.md#impossible-poses) by interpolation. The paper's authors do not, and the
+    guided method always does.
+    """
+
     frames: FrameSettings = Field(default_factory=FrameSettings)

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import FrameMask
 from flowpose.geometry.frames import FramesHeader
 
 Rotations = Float[np.ndarray, "T 3 3"]
@@ -20,10 +21,13 @@ class CameraEstimate:
             camera motion was detected.
         focal_length_px: The focal length in pixels of the original video. None if the user has
             given the focal length, or if the camera does not pan enough to reveal it.
+        travels: The frames in which the camera translates or zooms, shape (T,). In these frames,
+            the pose is relative to the camera and not to the ground. None if there are none.
     """
 
     rotation: Rotations | None = None
     focal_length_px: float | None = None
+    travels: FrameMask | None = None
 
     def apply_focal_length(self, header: FramesHeader) -> FramesHeader:
         """Return a copy of a video's frame metadata that contains the estimated focal length.

@@ -38,11 +38,13 @@ class EstimateTraits:
         bad_frames: The indices of the frames in which a pose from an external estimator is
             physically impossible. These frames are also listed in `Pose.missing`. Their wrong joint
             positions stay in the pose until `bridge_bad_frames` replaces them by interpolation.
+        keeps_bad_frames: Whether the filter and the paper's method take these poses as they are.
     """
 
     in_crop_camera: bool = False
     needs_lifting: bool = False
     bad_frames: tuple[int, ...] = ()
+    keeps_bad_frames: bool = False
 
 
 @dataclass(frozen=True)
@@ -140,6 +142,9 @@ class Pose:
             metres, shape (T, 4, 3). None if the pose has no feet.
         confidence: The detector's confidence in each joint, from 0 to 1, shape (T, 14), or (T, 18)
             with the feet. It is NaN for joints that the detector does not provide.
+        contact: Which heels and toes rest from each frame to the next, shape (T, 18). In a pose
+            without feet, the ankles take their place, and the shape is (T, 14). All other joints
+            are False. The value is None unless the guided method has refined the pose.
         camera_to_world: The rigid transform from camera to world coordinates, shape (4, 4). In the
             world, y points up, the ground is at y = 0, and the person mostly faces +x. The
             refinement finds this transform, so it is None in an initial estimate.
@@ -147,8 +152,8 @@ class Pose:
             rotation is set only by the refinement, and only if the camera pans or tilts. If it is
             set, the 3D joints of all frames are in the camera axes of the first frame.
         residual: The distance in the image between each refined joint and its keypoint, converted
-            to metres at the person's depth, shape (T, 14). It is NaN where there is no keypoint,
-            and None in an initial estimate.
+            to metres at the person's depth, shape (T, 14). It is measured before the feet are
+            planted. It is NaN where there is no keypoint, and None in an initial estimate.
         repairs: The left/right swaps and bad keypoints that the refinement has corrected. None if
             the refinement has not looked for such errors.
         traits: The shortcomings of an initial estimate that the refinement has yet to correct.
@@ -177,6 +182,7 @@ class Pose:
     fused_2d: Joints2D | None = None
     feet: Float[np.ndarray, "T 4 3"] | None = None
     confidence: Float[np.ndarray, "T J"] | None = None
+    contact: Bool[np.ndarray, "T _"] | None = None
     camera_to_world: Transform | None = None
     camera_estimate: CameraEstimate = field(default_factory=CameraEstimate)
     residual: Weights | None = None

@@ -3,8 +3,9 @@
 import numpy as np
 
 from flowpose.errors import check
-from flowpose.guided.refinement.smoothing import bridge_bad_frames, smooth_pose
+from flowpose.guided.refinement.smoothing import smooth_pose
 from flowpose.settings import FilterSettings
+from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 
@@ -13,8 +14,7 @@ def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
     """Smooth the joints and the root trajectory of an estimated 3D pose with a temporal filter.
 
     This simple method is the baseline with which the pose refinements are compared. It uses neither
-    the keypoints nor the optical flow. Before the smoothing, poses that are flagged as implausible
-    are replaced by interpolation.
+    the keypoints nor the optical flow. It starts from the same pose as the paper's method.
 
     Args:
         initial: One person's initial estimate. Only the pose, the timestamps and the camera are
@@ -31,6 +31,4 @@ def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
     pose, time = initial.pose.round(), initial.header.time
     problem = "the timestamps of the frames are missing or do not increase"
     check((np.diff(time) > 0).all(), "frames", problem, "give the frame rate as `fps`")
-    # The guided method interpolates these frames, too. For a fair comparison, so does the baseline.
-    pose = bridge_bad_frames(pose, time)
-    return smooth_pose(pose, time, initial.camera, settings.filter)
+    return smooth_pose(choose_starting_pose(pose, time), time, initial.camera, settings.filter)

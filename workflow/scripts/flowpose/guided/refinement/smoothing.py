@@ -1,11 +1,8 @@
-"""Smooth a 3D pose over time with simple filters, and interpolate over its outlier frames.
+"""Smooth a 3D pose over time with simple filters.
 
 Benchmarks compare the flow-based pose refinement with these filters. The filter widths are given in
 seconds, so that they smooth equally at any frame rate.
 """
-
-from dataclasses import replace
-from typing import Any
 
 import numpy as np
 from scipy.ndimage import gaussian_filter1d
@@ -66,30 +63,6 @@ def filter_savitzky_golay(values: Series, fps: float) -> Series:
 
 # The filters, by the name that the setting `filter` gives them.
 FILTERS = {"gaussian": filter_gaussian, "savitzky_golay": filter_savitzky_golay}
-
-
-def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
-    """Replace the outlier frames of an estimated pose by linear interpolation over time.
-
-    The outliers are listed in `estimate.traits.bad_frames`. They are frames in which the person's
-    position or size changes impossibly fast. This function interpolates the 3D joints, the 2D
-    joints and the root translation from the frames that have a usable estimate.
-
-    Args:
-        estimate: The estimated pose in T frames.
-        time: The time of each frame in seconds, shape (T,).
-
-    Returns:
-        The interpolated pose with empty `bad_frames`, or `estimate` itself if it has no bad frames.
-    """
-    if not estimate.traits.bad_frames:
-        return estimate
-    good = estimate.estimated
-    bridged: dict[str, Any] = {
-        name: resample_linear(getattr(estimate, name)[good], time[good], time)
-        for name in ("joints_3d", "root_translation", "joints_2d")
-    }
-    return replace(estimate, **bridged, traits=replace(estimate.traits, bad_frames=()))
 
 
 def smooth_pose(pose: Pose, time: Times, camera: PinholeCamera, filter_name: str) -> Pose:

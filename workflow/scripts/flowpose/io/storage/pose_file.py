@@ -52,7 +52,7 @@ def _add_track(h5: h5py.Group, track: TrackInfo) -> None:
 
 def _add_pose(h5: h5py.Group, pose: Pose) -> None:
     """Store the fields of a 3D pose in an open HDF5 file, except optional ones that are None."""
-    for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
+    for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence", "contact"):
         if (array := getattr(pose, name)) is not None:
             joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
             hdf5.add_joints(h5, name, array, joints)
@@ -63,6 +63,7 @@ def _add_pose(h5: h5py.Group, pose: Pose) -> None:
     hdf5.add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
     hdf5.add(h5, "camera_to_world", pose.camera_to_world, axes="row column", unit="1, m")
     hdf5.add(h5, "camera_rotation", pose.camera_estimate.rotation, axes="frame row column")
+    hdf5.add(h5, "camera_travels", pose.camera_estimate.travels, axes="frame")
     if (focal_length := pose.camera_estimate.focal_length_px) is not None:
         h5.attrs["focal_length_px"] = focal_length
     hdf5.add(h5, "loss", pose.loss, axes="step")
@@ -89,11 +90,12 @@ def read_pose(path: File) -> Pose:
     """
     with hdf5.open_file(path) as h5:
         rotation = hdf5.read_optional(h5, "camera_rotation")
+        travels = hdf5.read_optional(h5, "camera_travels")
         return hdf5.read_fields(
             h5,
             Pose,
             missing=_list_frames(~hdf5.read(h5, "estimated")),
-            camera_estimate=CameraEstimate(rotation, h5.attrs.get("focal_length_px")),
+            camera_estimate=CameraEstimate(rotation, h5.attrs.get("focal_length_px"), travels),
             repairs=hdf5.read_fields(h5, Repairs) if "repaired" in h5 else None,
             traits=_read_traits(h5),
             paper=_read_paper_variables(h5),
@@ -256,26 +258,21 @@ def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
       person, and must be rotated into those of the real camera.
     * `needs_lifting`: the depth of the joints must still be predicted from the 2D keypoints.
     * `bad`: an optional mask of the frames whose pose is implausible.
+    * `keeps_bad_frames`: the filter and the paper's method do not interpolate these frames.
     """
     h5.attrs.update(in_crop_camera=traits.in_crop_camera, needs_lifting=traits.needs_lifting)
     if traits.bad_frames:
         hdf5.add(h5, "bad", np.isin(range(n_frames), traits.bad_frames), axes="frame")
+        h5.attrs["keeps_bad_frames"] = traits.keeps_bad_frames
 
 
 def _read_traits(h5: h5py.Group) -> EstimateTraits:
-    """Read the flags for the known shortcomings of a pose estimate from an open HDF5 file.
-
-    They tell the pose refinement which corrections to apply. The file has:
-
-    * `in_crop_camera`: the 3D joints are in the axes of a virtual camera that looks straight at the
-      person, and must be rotated into those of the real camera.
-    * `needs_lifting`: the depth of the joints must still be predicted from the 2D keypoints.
-    * `bad`: an optional mask of the frames whose pose is implausible.
-    """
+    """Read the flags that `_add_traits` has written."""
     return EstimateTraits(
         in_crop_camera=bool(h5.attrs["in_crop_camera"]),
         needs_lifting=bool(h5.attrs["needs_lifting"]),
         bad_frames=_list_frames(hdf5.read(h5, "bad")) if "bad" in h5 else (),
+        keeps_bad_frames=bool(h5.attrs.get("keeps_bad_frames")),
     )
 
 

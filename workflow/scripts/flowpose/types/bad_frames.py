@@ -1,0 +1,71 @@
+"""Replace the impossible poses of an estimate by interpolation.
+
+`flowpose.people.plausibility` finds these frames. The guided method always replaces them. The
+filter and the paper's method both follow the setting `interpolate_bad_poses`.
+"""
+
+from dataclasses import replace
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import FrameMask, Times
+from flowpose.geometry.interpolation import Series, fill_gaps, resample_linear
+from flowpose.geometry.vectors import mask_points
+from flowpose.types.pose import PaperVariables, Pose
+
+
+def choose_starting_pose(estimate: Pose, time: Times) -> Pose:
+    """Return the pose from which both the filter and the paper's method start.
+
+    Args:
+        estimate: The estimated pose in T frames.
+        time: The time of each frame in seconds, shape (T,).
+
+    Returns:
+        The result of `bridge_bad_frames`, or `estimate` itself if `interpolate_bad_poses` is off.
+    """
+    return estimate if estimate.traits.keeps_bad_frames else bridge_bad_frames(estimate, time)
+
+
+def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
+    """Replace the frames in `estimate.traits.bad_frames` by linear interpolation over time.
+
+    In these frames, the person's position or size changes impossibly fast. The joints, the root,
+    and the variables of the paper's method are interpolated from the usable frames.
+
+    Args:
+        estimate: The estimated pose in T frames.
+        time: The time of each frame in seconds, shape (T,).
+
+    Returns:
+        The interpolated pose with empty `bad_frames`, or `estimate` itself if it has no bad frames.
+    """
+    if not estimate.traits.bad_frames:
+        return estimate
+    good = estimate.estimated
+
+    def bridge(values: Series) -> Series:
+        return resample_linear(values[good], time[good], time)
+
+    camera, keypoints = estimate.paper.weak_camera, estimate.paper.keypoints
+    if keypoints is not None:
+        is_bad = np.isin(np.arange(len(time)), estimate.traits.bad_frames)
+        keypoints = _bridge_keypoints(keypoints, is_bad, time)
+    return replace(
+        estimate,
+        joints_3d=bridge(estimate.joints_3d),
+        root_translation=bridge(estimate.root_translation),
+        joints_2d=bridge(estimate.joints_2d),
+        paper=PaperVariables(camera and camera.apply(bridge), keypoints),
+        traits=replace(estimate.traits, bad_frames=()),
+    )
+
+
+def _bridge_keypoints(
+    keypoints: Float[np.ndarray, "T J 3"], is_bad: FrameMask, time: Times
+) -> Float[np.ndarray, "T J 3"]:
+    """Interpolate x, y and the confidence in the bad frames, from each keypoint's detections."""
+    is_usable = (keypoints[..., 2] > 0) & ~is_bad[:, None]
+    filled = np.nan_to_num(fill_gaps(mask_points(keypoints, is_usable), time))
+    return np.where(is_bad[:, None, None], filled, keypoints)
