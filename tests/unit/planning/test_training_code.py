@@ -51,7 +51,7 @@ def trains_again(tmp_path, monkeypatch):
         ("io/storage/flow_file", "np.float32(self._units_px[n])", "self._units_px[n]"),
         ("paper/finetune", 'problem = "', 'problem = f"{pose}: '),
         ("paper/finetune", ', problem, "', ', problem, "please '),
-        ("flow/networks/raft/recomputation", '_log.info("', '_log.info("note: '),
+        ("flow/networks/raft/recomputation", "which is slower", "which takes longer"),
         ("flow/networks/raft/weights", "{problem} ({remedy})", "{problem}: {remedy}"),
     ],
 )
@@ -68,7 +68,7 @@ def test_messages_and_other_modules_cost_no_training(trains_again, edit):
         ("../paper/finetune", "options, flows, header)", "options, None, header)"),
         ("geometry/camera", "import numpy as np", "import numpy as np, os"),
         ("flow/networks/padding", '"edge"', '"reflect"'),
-        ("flow/networks/raft/training", "_MARGIN_CELLS = ", "_MARGIN_CELLS = 1 + "),
+        ("flow/networks/raft/estimator", "CONTEXT_CELLS = ", "CONTEXT_CELLS = 1 + "),
         ("flow/networks/int8/quantization", "_MAX_WEIGHT = ", "_MAX_WEIGHT = 1 + "),
         ("flow/networks/ptlflow_models", '["flows"]', '["flows_b"]'),
     ],

@@ -73,7 +73,7 @@ def saved(tmp_path):
 
 
 def test_princeton_names_become_torchvision_names():
-    assert {key: _convert_key(key) for key in KEYS} == KEYS
+    assert {key: _convert_key(key.removeprefix("module.")) for key in KEYS} == KEYS
 
 
 def test_saved_checkpoints_load(tmp_path):

@@ -193,9 +193,9 @@ def test_each_mode_has_its_own_epochs_and_learning_rates(keys, rates):
 
 def test_the_steps_do_not_grow_with_the_video_and_come_from_all_of_it():
     _, order, rates = plan_steps(10_000, FinetuningSettings(learning_rate=1), 0.1)
-    assert len(set(order)) == len(rates) == 160
-    assert np.histogram(order, 5, (0, 10_000))[0].min() > 20
-    assert np.argmax(rates) == 15 and max(rates) == 1 and 0 < rates[-1] < rates[0] < 0.1
+    assert len(set(order)) == len(rates) == 120
+    assert np.histogram(order, 5, (0, 10_000))[0].min() > 15
+    assert np.argmax(rates) == 11 and max(rates) == 1 and 0 < rates[-1] < rates[0] < 0.1
     assert len(plan_steps(10_000, FinetuningSettings(mode="exact"), 0.1).order) == 80_000
 
 

@@ -74,9 +74,12 @@ def test_a_continued_flow_takes_three_iterations_and_keeps_what_they_hardly_chan
     np.testing.assert_array_equal(flow[8:], earlier[8:])
 
 
-def test_a_flow_is_continued_only_near_the_person():
-    """The stand-in would fail if it got more than the window of 3 x 2 cells."""
-    estimator, image = make_estimator([np.ones((1, 2, 3, 2))] * 3)
+def test_a_flow_is_continued_only_near_the_person_but_raft_sees_more():
+    """The mask touches 3 x 2 cells. RAFT gets five more on each side, as far as the image reaches.
+
+    The stand-in would fail for a window of any other size.
+    """
+    estimator, image = make_estimator([np.ones((1, 2, 2 + 3 + 5, 5 + 2 + 5))] * 3)
     earlier, near = np.full((*SHAPE, 2), 5, np.float32), np.zeros(SHAPE, bool)
     assert estimator.continue_flow(image, image, earlier, near) is earlier
     near[20:33, 70:75] = True
@@ -112,8 +115,8 @@ def test_a_step_trains_on_a_window_around_the_skeleton(model):
     target[102:126, 61:77] = 9
     forward = FastPass(RaftNetwork(model, 20), scene.frames, [flow])
     inputs, part = forward.load_step(0, target)
-    assert inputs.window == (slice(11, 18), slice(6, 12))
-    np.testing.assert_array_equal(part, target[86:142, 45:93])
+    assert inputs.window == (slice(8, 21), slice(3, 15))
+    np.testing.assert_array_equal(part, target[62:166, 21:117])
     # Without a skeleton, it has the whole frame.
     inputs, whole = forward.load_step(0, flow)
     assert forward.predict(inputs).shape[2:] == whole.shape[:2] == (252, 250)
@@ -128,21 +131,20 @@ def test_a_step_computes_the_flow_that_the_estimator_continues():
     estimator = raft.make_estimator()
     expected = estimator.run(*map(estimator.encode, scene.frames), 3, flows[0])
     forward, target = FastPass(raft, scene.frames, flows), flows[0].copy()
-    target[56:, 80:] = 0
+    target[80:, 104:] = 0
     inputs, _ = forward.load_step(0, target)
     assert inputs.window == (slice(5, 40), slice(8, 40))
     found = forward.predict(inputs)[0].permute(1, 2, 0).detach()
     np.testing.assert_allclose(found[-80:, -80:], expected[-80:, -80:], atol=1e-3)
     # The same window gives the same flow everywhere.
     near = np.zeros((320, 320), bool)
-    near[40:, 64:] = True
+    near[80:, 104:] = True
     continued = estimator.continue_flow(*map(estimator.encode, scene.frames), flows[0], near)
-    change = (continued - flows[0])[40:, 64:]
+    change = (continued - flows[0])[80:, 104:]
     is_taken = change.any(-1)
     assert is_taken.mean() > 0.5
-    np.testing.assert_allclose(
-        1.5 * change[is_taken], (found.numpy() - [3, -2])[is_taken], atol=1e-3
-    )
+    expected = found.numpy()[40:, 40:] - [3, -2]
+    np.testing.assert_allclose(1.5 * change[is_taken], expected[is_taken], atol=1e-3)
 
 
 def run_cycle(model, folder, threads=1, **keys):

@@ -90,7 +90,9 @@ def finetune(
     if settings.batch_norm == "train":
         network.train_batch_norm()
         flows = None
-    forward, pairs = network.make_exact_pass(frames, options.memory_mb), range(len(frames) - 1)
+    # The fast mode runs this pass only without gradients, so that its memory needs no limit.
+    memory_mb = options.memory_mb if settings.mode == "exact" else None
+    forward, pairs = network.make_exact_pass(frames, memory_mb), range(len(frames) - 1)
     with TemporaryFile(dir=options.scratch, buffering=0) as file:
         own_flows: Flows = [] if flows is None else flows
         if flows is None and not options.is_finished:

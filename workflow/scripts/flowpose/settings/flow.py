@@ -212,7 +212,7 @@ class FinetuningSettings(Model):
     In exact mode, the default is 8.
     """
 
-    max_steps: Index | None = 160
+    max_steps: Index | None = 120
     """Maximum number of optimiser steps, however long the video is. `null` means no limit, and is
     the default in exact mode. 0 is a control experiment without training.
     """

@@ -48,7 +48,7 @@ def locate_image(shape: tuple[int, int], stride: int = CELL_PX) -> tuple[slice, 
     return slice(top, top + shape[0]), slice(left, left + shape[1])
 
 
-def find_window(mask: Bool[np.ndarray, "h w"], margin_cells: int = 0) -> Window:
+def find_window(mask: Bool[np.ndarray, "h w"], margin_cells: int) -> Window:
     """Find the bounding box of a mask on RAFT's coarse grid, whose cells are 8 x 8 pixels.
 
     Args:

@@ -26,6 +26,9 @@ CONTINUED_ITERATIONS = 3
 # The continued flow and the earlier one have partly independent errors, so their weighted mean is
 # better than both. Smaller changes than this distance are mostly noise, and are not taken at all.
 _CONTINUED_WEIGHT, _MIN_CHANGE_PX = 2 / 3, 0.1
+# RAFT takes the border of a window for the border of the image, and draws false motion near it. So
+# the window reaches this many cells beyond the person, both here and in the fast finetuning.
+CONTEXT_CELLS = 5
 
 # A sub-network of RAFT. It takes NumPy arrays or the outputs of sub-networks, and those outputs
 # stay on their device.
@@ -150,8 +153,8 @@ class RaftEstimator(Estimator):
         """
         if not near_person.any():
             return earlier_flow
-        window, flow = find_window(pad(near_person[..., None])[..., 0]), pad(earlier_flow)
-        iterations = min(self.iterations, CONTINUED_ITERATIONS)
+        window = find_window(pad(near_person[..., None])[..., 0], CONTEXT_CELLS)
+        flow, iterations = pad(earlier_flow), min(self.iterations, CONTINUED_ITERATIONS)
         flow[in_px(window)] = self._iterate(image, next_image, iterations, earlier_flow, window)
         change = flow[locate_image(image.shape)] - earlier_flow
         is_taken = near_person & (np.linalg.norm(change, axis=-1) >= _MIN_CHANGE_PX)

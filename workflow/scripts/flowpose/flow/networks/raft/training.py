@@ -27,12 +27,9 @@ from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, locate_image, pad
 from flowpose.flow.networks.raft.correlation import build_correlation_pyramid, look_up
 from flowpose.flow.networks.raft.encoders import Encoders, FeatureMap, PaddedFrame
-from flowpose.flow.networks.raft.estimator import CONTINUED_ITERATIONS
+from flowpose.flow.networks.raft.estimator import CONTEXT_CELLS, CONTINUED_ITERATIONS
 from flowpose.flow.networks.raft.recomputation import call, should_recompute
 from flowpose.flow.networks.tensors import as_images, pad_image, upload
-
-# In a fast finetuning, the training window reaches this many cells beyond the drawn skeleton.
-_MARGIN_CELLS = 2
 
 Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
 
@@ -154,7 +151,7 @@ class FastPass(ForwardPass):
         is_drawn = np.any(pad(target != flow), axis=-1)
         if not is_drawn.any():
             return self._load(t, flow), target
-        window = find_window(is_drawn, _MARGIN_CELLS)
+        window = find_window(is_drawn, CONTEXT_CELLS)
         return self._load(t, flow, window), pad(target)[in_px(window)]
 
     def predict(self, inputs: FastInputs) -> Float[Tensor, "1 2 H W"]:
