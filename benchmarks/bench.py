@@ -32,6 +32,7 @@ from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
 from flowpose.paper.optimisation import refine_joints_3d
 from flowpose.settings import PaperSettings
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 from jobs import keep_freed_memory
 
@@ -110,11 +111,15 @@ def time_pose_step(n_frames: int) -> dict[str, object]:
     inputs = make_moving_person(n_frames)
     video = VideoInfo((SIDE_PX, SIDE_PX), 10.0, n_frames)
     header = FramesHeader.for_all_frames(video, np.arange(n_frames) / 10)
-    settings = PaperSettings(steps=FLOWPOSE_STEPS)
+    pose, keypoints, flows = inputs
+    initial, settings = (
+        InitialEstimate(header, pose, keypoints),
+        PaperSettings(steps=FLOWPOSE_STEPS),
+    )
     # The loss must still fall, or the minimisation would stop early.
-    assert len(refine_joints_3d(*inputs, header, settings).loss) == FLOWPOSE_STEPS
+    assert len(refine_joints_3d(initial, flows, settings).loss) == FLOWPOSE_STEPS
     flowpose_s, authors_s = time_alternately(
-        lambda: refine_joints_3d(*inputs, header, settings),
+        lambda: refine_joints_3d(initial, flows, settings),
         lambda: refine_frame_by_frame(*inputs, AUTHORS_STEPS),
     )
     value, baseline = 1000 * flowpose_s / FLOWPOSE_STEPS, 1000 * authors_s / AUTHORS_STEPS

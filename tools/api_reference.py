@@ -40,7 +40,7 @@ The classes in `flowpose.settings` have the keys of [a config](config/README.md)
 (`finetunings`), and `PoseSettings`, `PaperSettings` and `FilterSettings` (`refinements`)."""
 _STEPS = """estimate_flow adapt_flow filter_pose finetune estimate_finetuned_flow refine_pose_paper
 load_raft mpjpe pa_mpjpe extract_video extract_videos list_videos read_first_frames
-fetch_demo_video"""
+fetch_demo_video fetch_landmark_network"""
 SECTIONS = {
     "A video": ["video_poses", "VideoPoses", "Person", "video_flow", "OpticalFlow", "InputError"],
     "The methods, on one person": [
@@ -52,6 +52,7 @@ SECTIONS = {
         "evaluate",
     ],
     "Single steps": [f"steps.{name}" for name in _STEPS.split()],
+    "Training a network": ["losses.PaperEnergy"],
 }
 # Of these classes, the page shows only the listed members. The others are for internal use.
 _MEMBERS = {
@@ -61,6 +62,7 @@ _MEMBERS = {
     ],
     "Clip": ["from_video", "from_arrays", "to_skeleton"],
     "Pose": ["joints_camera", "joints_world", "estimated"],
+    "losses.PaperEnergy": ["__call__"],
 }
 _TITLES = {"parameters": "Arguments", "returns": "Returns", "yields": "Yields"}
 

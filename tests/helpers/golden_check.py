@@ -43,7 +43,7 @@ from golden_compare import (
 )
 from golden_e2e import check_e2e
 from golden_labels import check_labels
-from refining import unscaled_pixels
+from refining import make_unscaled_clip
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
@@ -54,7 +54,6 @@ from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths
 from flowpose.paper.sampling import FlowSampler
 from flowpose.paper.targets import _sample_bones
 from flowpose.people.sources.metro_dcpose import DCPOSE_17
-from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 from jobs import keep_freed_memory
 
@@ -126,10 +125,7 @@ def check_pose(case: Case) -> Iterator[Row]:
     """Compare the steps of the pose refinement."""
     pose, keypoints, flow = case.pose, case.keypoints, case["flow"]
     yield absolute("joints_orig", pose.joints_2d, case["joints_orig"][:, 0], PROJECTION_PX)
-    pixels = unscaled_pixels(len(pose.joints_3d))
-    energy = PaperEnergy(
-        pose.joints_3d, pose.paper.weak_camera.crop, keypoints, flow, pixels, PaperWeights()
-    )
+    energy = PaperEnergy(make_unscaled_clip(pose, keypoints, flow), flow)
     trace = dict(
         zip(case["trace_steps"], zip(case["trace_X"], case["trace_cam"], strict=True), strict=True)
     )
@@ -139,7 +135,7 @@ def check_pose(case: Case) -> Iterator[Row]:
     for i, step in enumerate(case["grad_steps"]):
         if step in trace:
             variables = as_variables(*trace[step])
-            gradients = torch.autograd.grad(sum(energy.terms(*variables).values()), variables)
+            gradients = torch.autograd.grad(sum(energy(*variables).values()), variables)
             for name, gradient in zip(("grad_X", "grad_cam"), gradients, strict=True):
                 actual = gradient.numpy()
                 expected = case[name][i].reshape(actual.shape)

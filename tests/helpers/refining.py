@@ -58,15 +58,19 @@ def detect_repairs(joints, keypoints, tracks, camera, time):
     return Repairs(*swaps, *np.zeros((2, *keypoints.shape[:2]), bool))
 
 
+def make_unscaled_clip(pose, keypoints, flow, time=None, intrinsics=None):
+    """An estimate in frames that have the pixels of their video, and the size of the flow."""
+    time = np.arange(len(pose.joints_3d)) / 10 if time is None else np.asarray(time, float)
+    video = VideoInfo(flow[0].shape[1::-1], 10.0, len(time), intrinsics=intrinsics)
+    return InitialEstimate(FramesHeader.for_all_frames(video, time), pose, keypoints)
+
+
 def refine_as_authors(pose, keypoints, flow, camera, time, **settings):
     """The paper's refinement."""
     from flowpose.paper.refine_pose_paper import refine_pose_paper
 
     intrinsics = tuple(np.concatenate([values[0] for values in vars(camera).values()]).tolist())
-    video = VideoInfo((1000, 1000), 10.0, len(time), intrinsics=intrinsics)
-    initial = InitialEstimate(
-        FramesHeader.for_all_frames(video, np.asarray(time, float)), pose, keypoints
-    )
+    initial = make_unscaled_clip(pose, keypoints, flow, time, intrinsics)
     return refine_pose_paper(initial, flow, PaperSettings.parse(settings))
 
 

@@ -131,11 +131,6 @@ def test_only_the_field_that_a_point_leaves_is_read_again():
     assert len(flows.reads) == len(INITIAL_READS) + 1
 
 
-def test_fields_and_points_must_be_as_many():
-    with pytest.raises(InputError, match=r"flow: \D*3\D+2\b"):
-        FlowSampler(FLOWS, 14)(np.zeros((2, 14, 2)))
-
-
 @given(st.integers(0, 10**6), st.integers(0, 20), st.sampled_from([5, 100]))
 def test_patches_of_any_size_give_what_the_whole_fields_do(seed, margin, spread):
     rng = np.random.default_rng(seed)

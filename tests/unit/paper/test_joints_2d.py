@@ -39,7 +39,7 @@ def compute_energy(joints, keypoints, flow, *, has_person=True):
     """Compute the energy of 2D joints, and its gradient."""
     variables = torch.tensor(joints, requires_grad=True)
     energy = PaperEnergy2D(keypoints, np.array([True, has_person]), flow, unscaled_pixels(2), PAPER)
-    loss = sum(energy.terms(variables).values())
+    loss = sum(energy(variables).values())
     loss.backward()
     return loss.item(), variables.grad.numpy()
 

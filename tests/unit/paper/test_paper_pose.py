@@ -7,7 +7,7 @@ import pytest
 import torch
 from far_poses import whole_image
 from golden_check import as_variables, energy_terms
-from refining import refine_as_authors, unscaled_pixels
+from refining import make_unscaled_clip, refine_as_authors
 from torch.nn.functional import smooth_l1_loss
 
 from flowpose.errors import InputError
@@ -105,13 +105,12 @@ def problem(walk, rng):
 
 
 def make_energy(joints, camera, points, detected, flow, weights):
-    return PaperEnergy(
-        joints, camera.crop, Keypoints(points, detected), flow, unscaled_pixels(T), weights
-    )
+    pose = Pose(joints, np.zeros((T, 3)), camera.project(joints), paper=PaperVariables(camera))
+    return PaperEnergy(make_unscaled_clip(pose, Keypoints(points, detected), flow), flow, weights)
 
 
 def add_terms(energy, variables):
-    return sum(energy.terms(*variables).values())
+    return sum(energy(*variables).values())
 
 
 @pytest.fixture

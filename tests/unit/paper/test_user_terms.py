@@ -4,6 +4,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import torch
 from guided_scene import make_scene
 from plans import read_dataset
 from refining import refine_as_authors, refine_pose
@@ -54,9 +55,10 @@ def test_a_users_copy_of_a_term_does_what_that_term_does(name, residual):
     [
         "joints_3d.diff(n=2, dim=0)",
         "(0 * joints_3d).sqrt()",
-        "joints_2d.mul_(3)[1:] + flow.add_(1)",
+        "joints_3d / 0",
+        "1 / 0",
     ],
-    ids=["acceleration", "infinite gradient", "in place"],
+    ids=["acceleration", "infinite gradient", "infinite", "exception"],
 )
 def test_the_weight_0_changes_no_bit(residual):
     before, after = refine(), refine(residual, 0)
@@ -71,8 +73,61 @@ def test_the_value_of_a_term_is_its_weighted_loss_per_frame():
     assert pose.terms["mine"] == pytest.approx([4 * 2.625 * (T - 1) / T] * 2)
 
 
-def test_a_term_that_is_met_from_the_start_is_no_error():
-    assert refine("(joints_3d.abs() - 10).relu()").terms["mine"] == (0, 0)
+def refine_with(function, weight=1.0):
+    return refine(terms={"mine": {"function": function, "weight": weight}})
+
+
+def test_a_term_may_change_its_arguments_in_place():
+    def term(joints_2d, flow, keypoints, initial_joints_3d):
+        keypoints.zero_(), initial_joints_3d.zero_()
+        return 0 * (joints_2d.mul_(3)[1:] + flow.add_(1))
+
+    assert refine_with(term).joints_3d.tobytes() == refine().joints_3d.tobytes()
+
+
+@pytest.mark.parametrize("minimum", [0, 0.5])
+def test_a_term_that_is_met_throughout_is_no_error(minimum):
+    first, last = refine(f"(joints_3d.abs() - 10).relu() + {minimum}").terms["mine"]
+    assert first == last == pytest.approx(42 * minimum**2 / 2)
+
+
+def test_a_term_that_starts_at_its_minimum_holds_the_pose_there():
+    """The distance has no gradient in the first step."""
+
+    def distance(joints_3d, initial_joints_3d):
+        return ((joints_3d - initial_joints_3d).pow(2).sum(-1) + 1e-8).sqrt()
+
+    held, free = refine_with(distance, 1e5), refine()
+    assert held.terms["prior"][1] < 0.1 * free.terms["prior"][1]
+
+
+def test_a_term_gets_the_arguments_that_it_names():
+    def keypoint_term(confidence, keypoints, joints_2d, scale=1):
+        return scale * confidence[..., None] * (joints_2d - keypoints)
+
+    class Prior(torch.nn.Module):
+        def forward(self, **arguments):
+            return arguments["joints_3d"] - arguments["initial_joints_3d"]
+
+    built_in = refine()
+    for name, function in ("keypoints", keypoint_term), ("prior", Prior()):
+        term = {"function": function, "weight": getattr(PaperWeights(), name)}
+        own = refine(weights={name: 0}, terms={"mine": term})
+        assert own.terms["mine"] == pytest.approx(built_in.terms[name], rel=1e-3)
+
+
+def test_a_wrong_argument_is_named():
+    with pytest.raises(InputError, match=r"terms.mine: .*named keypoint \(.*keypoints"):
+        refine_with(lambda joints_2d, keypoint: joints_2d - keypoint)
+
+
+@pytest.mark.parametrize(
+    "line", ["torch.set_grad_enabled(False)", "torch.set_default_dtype(torch.float16)"]
+)
+def test_a_file_may_change_pytorchs_settings_on_import(line):
+    expected = refine("joints_3d.diff(n=2, dim=0)", 100)
+    Path("my_terms.py").write_text(f"{Path('my_terms.py').read_text()}{line}\n")
+    assert refine_with("my_terms.py:term", 100).terms == expected.terms
 
 
 def test_the_terms_of_both_methods_add_up_to_the_first_and_the_last_loss():
@@ -116,13 +171,17 @@ def test_a_bad_residual_is_an_error_that_names_the_file(residual, named):
     [
         ("mine", {"function": "my_term.py:term"}, r"mine.function: my_term.py.*my_terms.py"),
         ("mine", {"function": "my_terms.py"}, "mine.function: .*FILE.py:FUNCTION"),
+        ("mine", {"function": "my_terms.py:trem"}, "mine.function: .*no function trem.*term"),
+        ("mine", {"function": "my_terms.py:np"}, "mine.function: .*no function np"),
+        ("mine", {"function": "my_terms.py:other"}, "mine.function: .*named joints .*joints_3d"),
         ("mine", {"files": ["table.csv"]}, "mine.files: table.csv"),
         ("mine", {"weight": -1}, "mine.weight: .*-1"),
         ("flow", {}, "flow: .*name"),
     ],
 )
 def test_a_bad_term_is_refused_before_the_first_job(name, term, named):
-    Path("my_terms.py").touch()
+    code = "def term(flow, n=1): import numpy as np\ndef other(flow, *, joints): ..."
+    Path("my_terms.py").write_text(code)
     terms = {name: {"function": "my_terms.py:term", "weight": 1} | term}
     config = {"videos": "a.mp4", "methods": [{"algorithm": "paper"}]}
     with pytest.raises(InputError, match=f"refinements.paper.terms.{named}"):

@@ -144,6 +144,7 @@ def files(tmp_path, monkeypatch):
             mini_3dpw.write_pickle(Path(folder, f"{name}.pkl"), labels)
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/train/walk.pkl"), labels)
     touch("a.mp4", "walk.npz", "my.py", "my.yaml", "raw/Walking.cdf")
+    Path("my.py").write_text("def term(joints_3d): ...")
     touch("data/h36m/data_3d_h36m.npz", "data/h36m/data_2d_h36m_gt.npz")
     touch("data/3dpw/imageFiles/walk/0.jpg", "data/3dpw/imageFiles/run/0.jpg")
     # Each path stands for another content.

@@ -13,8 +13,9 @@ frames and flows stay in memory, which takes about 2 GB per minute of video.
   2022), which finetunes a flow network on the clip.
 * `evaluate` compares the results with ground truth.
 
-`flowpose.steps` offers the single processing steps of both methods, and `flowpose.settings` the
-classes of the settings. API.md is the reference.
+`flowpose.steps` offers the single processing steps of both methods, `flowpose.losses` the paper's
+energy as a PyTorch loss, and `flowpose.settings` the classes of the settings. API.md is the
+reference.
 """
 
 from importlib import import_module
@@ -59,7 +60,7 @@ __all__ = list(_MODULES)
 
 def __getattr__(name: str) -> Any:
     """Import a public name or a public submodule when it is first used."""
-    if name in ("settings", "steps"):
+    if name in ("losses", "settings", "steps"):
         return import_module(f"flowpose.{name}")
     if name not in _MODULES:
         raise AttributeError(f"module 'flowpose' has no attribute {name!r}")

@@ -7,6 +7,7 @@ frames were cropped or scaled.
 """
 
 from collections.abc import Mapping
+from typing import Any
 
 import numpy as np
 import torch
@@ -14,23 +15,28 @@ from jaxtyping import Bool, Float
 from torch import Tensor
 from torch.nn.functional import pairwise_distance, smooth_l1_loss
 
-from flowpose.arrays import Flows, Joints3D, Points2D
+from flowpose.arrays import Flows, Points2D, Weights
+from flowpose.errors import check, format_count
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
-from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop
+from flowpose.geometry.weak_perspective import CROP_SIZE, fit_weak_perspective
 from flowpose.paper.sampling import FlowSampler, VideoPixels
-from flowpose.paper.user_terms import UserTerm
-from flowpose.settings import PaperWeights
-from flowpose.types.pose import Keypoints
+from flowpose.paper.user_terms import load_terms
+from flowpose.settings import PaperSettings, PaperWeights, TermSettings
+from flowpose.types.bad_frames import choose_starting_pose
+from flowpose.types.initial_estimate import InitialEstimate
 
-JointsTensor = Float[Tensor, "T 14 3"]  # m
-CameraTensor = Float[Tensor, "T 3"]  # scale s and shift (tx, ty) of a weak-perspective camera
+JointsTensor = Float[Tensor, "n 14 3"]  # m
+CameraTensor = Float[Tensor, "n 3"]  # scale s and shift (tx, ty) of a weak-perspective camera
 Scalar = Float[Tensor, ""]
 
 
 class PaperEnergy:
-    """The energy that Arko et al. (2022) minimise over 3D poses and weak-perspective cameras.
+    """The energy of the paper's pose refinement, as a PyTorch loss on 3D joints and cameras.
 
-    The energy is a weighted sum of six smooth L1 losses, divided by the number of frames:
+    `steps.refine_pose_paper` minimises this energy over the joints themselves. To train a pose
+    network, pass the network's output instead (docs/train-pose.md). Each term is a weighted smooth
+    L1 loss, divided by the number of frames (Arko et al. 2022; docs/paper.md, step 4):
 
     * `keypoints`: the projected joints should lie on the detected 2D keypoints.
     * `prior`: the 3D joints should stay near the initial estimate.
@@ -39,92 +45,133 @@ class PaperEnergy:
     * `bones`: the bone lengths should change little from frame to frame.
     * `flow`: the projected joints should move as the optical flow does.
 
-    As in the authors' code, the keypoint term is computed in float64 and the others in float32.
-
     Args:
-        initial_joints: The initial estimate of the joints relative to the root in metres, shape (T,
-            14, 3).
-        crop: The square crop around the person in each frame, to which the camera parameters refer.
-        keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames.
-        flows: The T-1 flow fields, each (H, W, 2), in pixels of the cropped and scaled frames.
-        pixels: Converts between pixels of the cropped and scaled frames and pixels of the original
-            video.
-        weights: The weights of the six terms.
-        user_terms: Additional terms by name. Their residuals get the same smooth L1 loss.
+        clip: The T frames of one person, with the initial pose and the keypoints.
+        flows: The T-1 flow fields in pixels of the clip's frames, each of shape (H, W, 2), such as
+            the result of `steps.estimate_flow`.
+        weights: The weights that differ from the authors', such as `{"flow": 0.1}`.
+        terms: Further terms by name, such as `{"mine": {"function": f, "weight": 1}}`
+            (docs/extend.md).
+
+    Attributes:
+        initial_joints: The clip's initial pose in m, shape (T, 14, 3).
+        initial_camera: The weak-perspective camera (s, tx, ty) of each frame, shape (T, 3). It is
+            METRO's own if the pose is METRO's, and is otherwise fitted to the initial pose.
+        crop: The square of the video to which the camera of each frame refers.
+        confidence: The confidence of each keypoint, shape (T, 14). The term `keypoints` counts all
+            keypoints with a confidence above 0 alike.
+
+    Raises:
+        InputError: The flows do not fit the clip, or a weight or a term is not valid.
+
+    Examples:
+        >>> from flowpose.losses import PaperEnergy
+        >>> energy = PaperEnergy(clip, flows, weights={"flow": 0.1})
+        >>> joints = energy.initial_joints[1:4].clone().requires_grad_()
+        >>> terms = energy(joints, energy.initial_camera[1:4], start=1)
+        >>> sum(terms.values()).backward()
+        >>> list(terms), joints.grad.shape
+        (['keypoints', 'prior', 'temporal', 'camera', 'bones', 'flow'], torch.Size([3, 14, 3]))
     """
 
     def __init__(
         self,
-        initial_joints: Joints3D,
-        crop: SquareCrop,
-        keypoints: Keypoints,
+        clip: InitialEstimate,
         flows: Flows,
-        pixels: VideoPixels,
-        weights: PaperWeights,
-        user_terms: Mapping[str, UserTerm] | None = None,
+        weights: PaperWeights | Mapping[str, float] | None = None,
+        terms: Mapping[str, TermSettings | Mapping[str, Any]] | None = None,
     ) -> None:
-        self._initial_joints = torch.tensor(initial_joints, dtype=torch.float32)
-        detections = np.nan_to_num(pixels.to_video(keypoints.joints_2d))
-        self._keypoints = torch.tensor(detections, dtype=torch.float64)
-        self._is_detected = torch.tensor(keypoints.weights(), dtype=torch.float64)[..., None]
-        self._crop_center = torch.tensor(crop.start, dtype=torch.float32)[:, None]
-        self._crop_half_size = crop.size // 2
-        self._crop_inverse_scale = torch.tensor(crop.inverse_scale)
-        self._flow_sampler = FlowSampler(flows, len(METRO_14))
-        self._pixels, self._user_terms = pixels, user_terms or {}
-        user_weights = {name: term.weight for name, term in self._user_terms.items()}
-        self._weights = weights.model_dump() | user_weights
-
-    def terms(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Scalar]:
-        """Compute each weighted term of the pose energy, averaged over the frames.
-
-        Args:
-            joints: The 3D joints relative to the root in metres, shape (T, 14, 3).
-            camera: The scale s and the shift (tx, ty) of each frame's weak-perspective camera,
-                shape (T, 3).
-
-        Returns:
-            A differentiable float64 scalar for each term, by name. The energy is their sum.
-        """
-        return {
-            name: self._weights[name] * _smooth_l1(residual) / len(joints)
-            for name, residual in self.residuals(joints, camera).items()
+        settings = PaperSettings.parse({"weights": weights or {}, "terms": terms or {}})
+        self.user_terms = load_terms(settings.terms)
+        self._weights = dict(settings.weights) | {
+            name: term.weight for name, term in settings.terms.items()
         }
 
-    def residuals(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Tensor]:
-        """Compute the residuals of the pose energy: the differences that each term penalises.
+        _check_flows(flows, clip.header)
+        self._flow_sampler = FlowSampler(flows, len(METRO_14))
+        self._pixels = pixels = VideoPixels.from_header(clip.header)
+
+        pose = choose_starting_pose(clip.pose, clip.header.time)
+        camera = pose.paper.weak_camera
+        if camera is None:
+            camera = fit_weak_perspective(pose.joints_3d, pixels.to_video(pose.joints_2d))
+        self.initial_joints = _to_tensor(pose.joints_3d)
+        self.initial_camera, self.crop = _to_tensor(camera.parameters), camera.crop
+        self._crop_center = _to_tensor(camera.crop.start)[:, None]
+        self._crop_inverse_scale = _to_tensor(camera.crop.inverse_scale)
+
+        points = pixels.to_video(clip.keypoints.joints_2d)
+        is_known = np.isfinite(points).all(-1)
+        self.confidence = _to_tensor(np.where(is_known, _choose_confidence(clip), 0))
+        # As in the authors' code, the keypoint term is computed in float64.
+        self._keypoints = _to_tensor(np.nan_to_num(points), torch.float64)
+
+    def __call__(self, joints: Tensor, camera: Tensor, start: int = 0) -> dict[str, Scalar]:
+        """Compute the weighted terms of the energy in a window of n consecutive frames.
 
         Args:
-            joints: The 3D joints relative to the root in metres, shape (T, 14, 3).
-            camera: The scale s and the shift (tx, ty) of each frame's weak-perspective camera,
-                shape (T, 3).
+            joints: The 3D joints relative to the root in m, shape (n, 14, 3), on any device. They
+                have the order and the axes of the clip's initial pose.
+            camera: The weak-perspective camera (s, tx, ty) of each frame, shape (n, 3).
+            start: The index of the window's first frame in the clip.
 
         Returns:
-            A dictionary from the name of each energy term to its unweighted residual, including any
-            terms that the user has defined. The first axis is time, with T frames or T-1 changes
-            between frames. The terms `keypoints` and `flow` are in pixels of the original video.
-            The terms `prior`, `temporal` and `bones` are in metres.
+            A differentiable scalar for each term by name, on the device of `joints`. The energy is
+            their sum. As in the authors' code, no gradient passes through the lookup of the flow.
 
         Raises:
-            InputError: A joint is too far outside the image to look up the flow, or a user's term
-                returns an invalid residual.
+            InputError: A shape is wrong, the window leaves the clip, a joint is too far outside the
+                image to look up the flow, or a user's term returns an invalid residual.
             ModelError: The code of a user's term has raised an exception.
         """
-        joints_2d = self._project(joints, camera)
-        joint_flow = _sample_flow(self._flow_sampler, self._pixels, joints_2d[:-1])
+        terms = {
+            name: self._weights[name] * _smooth_l1(residual) / len(joints)
+            for name, residual in self.residuals(joints, camera, start).items()
+        }
+        # A user's term with the weight 0 has no residual, as its function is not called.
+        terms |= {name: torch.zeros(()) for name in self._weights if name not in terms}
+        # Not every device has float64.
+        dtype = torch.float64 if joints.is_cpu else torch.float32
+        return {name: term.to(joints.device, dtype) for name, term in terms.items()}
+
+    def residuals(self, joints: Tensor, camera: Tensor, start: int = 0) -> dict[str, Tensor]:
+        """Compute the differences that the terms penalise, for the arguments of `__call__`.
+
+        Returns:
+            The unweighted residual of each term by name, on the CPU. The first axis is time, with n
+            frames or n-1 changes between frames. `keypoints` and `flow` are in pixels of the
+            original video, and `prior`, `temporal` and `bones` are in metres.
+        """
+        self._check_window(joints, camera, start)
+        window = slice(start, start + len(joints))
+        # The tensors are tiny, and the flow is on the CPU. Autograd follows the copies back.
+        dtype = torch.promote_types(joints.dtype, torch.float32)
+        joints, camera = joints.cpu().to(dtype), camera.cpu().to(dtype)
+        joints_2d = self._project(joints, camera, window)
+        flow = _sample_flow(self._flow_sampler, self._pixels, joints_2d[:-1], start)
+        keypoints, confidence = self._keypoints[window], self.confidence[window]
         residuals = {
-            "keypoints": self._is_detected * (joints_2d - self._keypoints),
-            "prior": joints - self._initial_joints,
+            "keypoints": (confidence[..., None] > 0) * (joints_2d - keypoints),
+            "prior": joints - self.initial_joints[window],
             "temporal": joints.diff(dim=0),
             "camera": camera.diff(dim=0),
             "bones": _compute_bone_lengths(joints).diff(dim=0),
-            "flow": joints_2d.diff(dim=0) - joint_flow,
+            "flow": joints_2d.diff(dim=0) - flow,
         }
-        for name, term in self._user_terms.items():
-            residuals[name] = term.compute_residual(joints, joints_2d, joint_flow)
+        for name, term in self.user_terms.items():
+            residuals[name] = term.compute_residual(
+                joints_3d=joints,
+                joints_2d=joints_2d,
+                flow=flow,
+                keypoints=keypoints.to(dtype),
+                confidence=confidence,
+                initial_joints_3d=self.initial_joints[window],
+            )
         return residuals
 
-    def _project(self, joints: JointsTensor, camera: CameraTensor) -> Float[Tensor, "T 14 2"]:
+    def _project(
+        self, joints: JointsTensor, camera: CameraTensor, window: slice
+    ) -> Float[Tensor, "n 14 2"]:
         """Project 3D joints to pixels of the original video with weak-perspective cameras.
 
         This is a differentiable version of `WeakCamera.project`.
@@ -132,7 +179,18 @@ class PaperEnergy:
         scale, shift = camera[:, None, :1], camera[:, None, 1:]
         normalized = scale * (joints[..., :2] + shift)
         in_crop = (normalized + 1) * 0.5 * CROP_SIZE
-        return (in_crop + self._crop_center - self._crop_half_size) * self._crop_inverse_scale
+        in_scaled_image = in_crop + self._crop_center[window] - self.crop.size // 2
+        return in_scaled_image * self._crop_inverse_scale[window]
+
+    def _check_window(self, joints: Tensor, camera: Tensor, start: int) -> None:
+        """Raise an InputError unless the joints and the cameras are those of frames of the clip."""
+        n, n_frames = len(joints), len(self.initial_joints)
+        problem = f"expected the shape (n, 14, 3) for n frames, found {tuple(joints.shape)}"
+        check(n and joints.shape[1:] == (len(METRO_14), 3), "joints", problem)
+        problem = f"expected the shape ({n}, 3), found {tuple(camera.shape)}"
+        check(camera.shape == (n, 3), "camera", problem)
+        problem = f"the frames {start} to {start + n - 1} are not all among the clip's {n_frames}"
+        check(0 <= start <= n_frames - n, "start", problem)
 
 
 class PaperEnergy2D:
@@ -168,7 +226,7 @@ class PaperEnergy2D:
         self._image_size = torch.tensor(self._flow_sampler.size)
         self._pixels, self._weights = pixels, weights
 
-    def terms(self, joints_2d: Float[Tensor, "T J 2"]) -> dict[str, Scalar]:
+    def __call__(self, joints_2d: Float[Tensor, "T J 2"]) -> dict[str, Scalar]:
         """Compute the weighted prior and flow terms of the 2D energy, averaged over the frames.
 
         Args:
@@ -193,7 +251,37 @@ class PaperEnergy2D:
         return {"prior": prior_term / len(joints_2d), "flow": flow_term / len(joints_2d)}
 
 
-def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
+def _choose_confidence(clip: InitialEstimate) -> Weights:
+    """Return the detector's confidences, with the keypoints that flowpose has discarded.
+
+    The authors' code discards no keypoint. Only an interpolated pose is spared such keypoints,
+    which would pull the pose back to the place of the impossible one.
+    """
+    keypoints, traits = clip.keypoints, clip.pose.traits
+    if keypoints.raw_confidence is None:
+        return keypoints.confidence
+    interpolated = [] if traits.keeps_bad_frames else list(traits.bad_frames)
+    confidence = keypoints.raw_confidence.copy()
+    confidence[interpolated] = keypoints.confidence[interpolated]
+    return confidence
+
+
+def _check_flows(flows: Flows, header: FramesHeader) -> None:
+    """Raise an InputError unless there is a flow field of the frames' size for each frame pair."""
+    n_pairs, (width, height) = len(header.time) - 1, header.crop.size
+    problem = f"found {format_count(len(flows), 'field')} for {format_count(n_pairs, 'pair')}"
+    check(len(flows) == n_pairs, "flows", problem, "give one flow field per pair of frames")
+    problem = f"expected fields of shape {(height, width, 2)}, found {tuple(flows[0].shape)}"
+    remedy = "estimate the flow on the clip's frames"
+    check(flows[0].shape == (height, width, 2), "flows", problem, remedy)
+
+
+def _to_tensor(array: np.ndarray, dtype: torch.dtype = torch.float32) -> Tensor:
+    """Copy an array to a tensor on the CPU, whatever PyTorch's default device is."""
+    return torch.tensor(array, dtype=dtype, device="cpu")
+
+
+def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "n 15"]:
     """Compute the lengths of the skeleton's 15 bones in each frame, in metres.
 
     The lengths are not quite exact, because PyTorch's `pairwise_distance` adds 1e-6 to each
@@ -201,18 +289,18 @@ def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
     """
     # The indices are no module constant: a tensor that was created during an import in inference
     # mode could not take part in a backward pass.
-    starts, ends = torch.tensor(LENGTH_BONES).T
+    starts, ends = torch.tensor(LENGTH_BONES, device=joints.device).T
     return pairwise_distance(joints.index_select(1, starts), joints.index_select(1, ends))
 
 
 def _sample_flow(
-    sampler: FlowSampler, pixels: VideoPixels, points: Float[Tensor, "n J 2"]
+    sampler: FlowSampler, pixels: VideoPixels, points: Float[Tensor, "n J 2"], start: int = 0
 ) -> Float[Tensor, "n J 2"]:
     """Look up the optical flow at 2D points. Points and flow are in pixels of the original video.
 
     No gradient passes through the lookup, as in the code of Arko et al. (2022).
     """
-    return torch.from_numpy(pixels.sample_motion(sampler, points.detach().numpy()))
+    return torch.from_numpy(pixels.sample_motion(sampler, points.detach().numpy(), start))
 
 
 def _smooth_l1(residual: Tensor) -> Scalar:

@@ -15,17 +15,18 @@ from jaxtyping import Float
 from torch import Tensor
 from torch.optim.adam import adam
 
-from flowpose.arrays import Flows, Points2D, Points3D, Progress
+from flowpose.arrays import Flows, Progress
 from flowpose.errors import check
-from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.camera import solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
+from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
 from flowpose.paper.sampling import VideoPixels
-from flowpose.paper.user_terms import UserTerm
 from flowpose.settings import PaperSettings
-from flowpose.types.pose import Keypoints, PaperVariables, Pose, TermValues
+from flowpose.types.bad_frames import choose_starting_pose
+from flowpose.types.initial_estimate import InitialEstimate
+from flowpose.types.pose import PaperVariables, Pose, TermValues
 
 # Adam stops once the loss, rounded to _STOP_DECIMALS, has not changed for _STOP_PATIENCE steps.
 _STOP_DECIMALS = 4
@@ -33,12 +34,7 @@ _STOP_PATIENCE = 10
 
 
 def refine_joints_3d(
-    estimate: Pose,
-    keypoints: Keypoints,
-    flows: Flows,
-    header: FramesHeader,
-    settings: PaperSettings,
-    progress: Progress = iter,
+    initial: InitialEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> Pose:
     """Refine a 3D pose sequence and its weak-perspective camera to agree with the optical flow.
 
@@ -48,11 +44,8 @@ def refine_joints_3d(
     estimate has no weak-perspective camera, one is first fitted to its 2D and 3D joints.
 
     Args:
-        estimate: The initial pose in T frames. The optimisation starts from it, and deviations from
-            it are penalised.
-        keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames.
-        flows: The T-1 flow fields between consecutive frames, each (H, W, 2), in the same pixels.
-        header: How the frames were cropped and scaled from the video, and their camera intrinsics.
+        initial: The initial pose and the detected 2D keypoints in T frames.
+        flows: The T-1 flow fields, each (H, W, 2), in pixels of the cropped and scaled frames.
         settings: The weights of the energy's terms, any terms added by the user, the learning rate
             and the maximum number of optimiser steps.
         progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
@@ -66,54 +59,26 @@ def refine_joints_3d(
             flow, or a user's term cannot be found or returns an invalid residual.
         ModelError: The code of a user's term has raised an exception.
     """
-    weak_camera, pixels = estimate.paper.weak_camera, VideoPixels.from_header(header)
-    if weak_camera is None:
-        weak_camera = fit_weak_perspective(estimate.joints_3d, pixels.to_video(estimate.joints_2d))
-    initial_joints = estimate.joints_3d.astype(np.float32)
-    user_terms = {name: UserTerm(name, term) for name, term in settings.terms.items()}
-    energy = PaperEnergy(
-        initial_joints, weak_camera.crop, keypoints, flows, pixels, settings.weights, user_terms
-    )
-    initial = [initial_joints, weak_camera.parameters.astype(np.float32)]
-    (joints_3d, parameters), losses, terms = _minimize(energy.terms, initial, settings, progress)
+    energy = PaperEnergy(initial, flows, settings.weights, settings.terms)
+    start = [energy.initial_joints.numpy(), energy.initial_camera.numpy()]
+    (joints_3d, parameters), losses, terms = _minimize(energy, start, settings, progress)
+    for term in energy.user_terms.values():
+        term.check_had_gradient()
 
-    weak_camera = replace(weak_camera, parameters=parameters)
-    joints_2d = pixels.to_frame(weak_camera.project(joints_3d))
-    equal_weights, camera = np.ones(joints_3d.shape[:2]), PinholeCamera.from_header(header)
+    weak_camera = WeakCamera(parameters, energy.crop)
+    joints_2d = VideoPixels.from_header(initial.header).to_frame(weak_camera.project(joints_3d))
+    equal_weights = np.ones(joints_3d.shape[:2])
     pose = replace(
-        estimate,
+        choose_starting_pose(initial.pose, initial.header.time),
         joints_3d=joints_3d,
-        root_translation=solve_translation(joints_3d, joints_2d, equal_weights, camera),
+        root_translation=solve_translation(joints_3d, joints_2d, equal_weights, initial.camera),
         joints_2d=joints_2d,
         paper=PaperVariables(weak_camera),
         loss=losses,
         terms=terms,
     )
-    return pose.with_detections(keypoints.joints_2d, keypoints.weights())
-
-
-def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera:
-    """Fit a weak-perspective camera to the 3D and 2D joints of each frame by least squares.
-
-    Such a camera ignores depth: it shifts the x and y of the joints by (tx, ty), and multiplies
-    them by a scale s. The pose refinement of Arko et al. (2022) needs initial values of these three
-    parameters, but most pose estimators do not provide them.
-
-    Args:
-        joints_3d: The joints relative to the root in metres, shape (T, J, 3).
-        joints_2d: The positions of these joints in pixels of the original video, shape (T, J, 2).
-
-    Returns:
-        The cameras of the T frames, which project the 3D joints to pixels of the original video.
-    """
-    xy = joints_3d[..., :2].astype(float)
-    normalized = joints_2d.astype(float) / (CROP_SIZE / 2)
-    xy_centered = xy - xy.mean(1, keepdims=True)
-    normalized_centered = normalized - normalized.mean(1, keepdims=True)
-    scale = (xy_centered * normalized_centered).sum((1, 2)) / (xy_centered**2).sum((1, 2))
-    shift = normalized.mean(1) / scale[:, None] - xy.mean(1)
-    crop = SquareCrop(np.ones(len(scale)), np.zeros((len(scale), 2)))
-    return WeakCamera(np.column_stack([scale, shift]).astype(np.float32), crop)
+    is_detected = (energy.confidence > 0).double().numpy()
+    return pose.with_detections(initial.keypoints.joints_2d, is_detected)
 
 
 def refine_joints_2d(
@@ -148,7 +113,8 @@ def refine_joints_2d(
             joints.
     """
     problem = "your own energy terms need 3D joints, but the estimator gives only 2D keypoints"
-    check(not settings.terms, "terms", problem, "remove the terms, or use a 3D estimator")
+    has_terms = any(term.weight for term in settings.terms.values())
+    check(not has_terms, "terms", problem, "remove the terms, or use a 3D estimator")
     assert estimate.paper.keypoints is not None
     detections = estimate.paper.keypoints.astype(np.float64)
     keypoints, confidence = detections[..., :2], detections[..., 2:]
@@ -156,7 +122,7 @@ def refine_joints_2d(
     initial = np.where(is_detected, pixels.to_video(keypoints), keypoints)
     has_person = np.any(is_detected, axis=(1, 2))
     energy = PaperEnergy2D(initial, has_person, flows, pixels, settings.weights)
-    (in_video,), losses, terms = _minimize(energy.terms, [initial], settings, progress)
+    (in_video,), losses, terms = _minimize(energy, [initial], settings, progress)
 
     refined = np.where(is_detected, pixels.to_frame(in_video), in_video)
     correction = np.where(is_detected, refined - keypoints, 0)

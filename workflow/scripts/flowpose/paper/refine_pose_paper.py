@@ -5,12 +5,11 @@ with the flow. This module is the entry point of the pose refinement. It refines
 2D keypoints, with the code in `optimisation` (docs/paper.md, sections 5 and 12).
 """
 
-from dataclasses import replace
-
 from flowpose._utils.devices import default_torch_settings
 from flowpose.arrays import Flows, Progress
 from flowpose.paper.optimisation import refine_joints_2d, refine_joints_3d
 from flowpose.settings import PaperSettings
+from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 
@@ -45,10 +44,6 @@ def refine_pose_paper(
     if not initial.pose.estimated.any():
         return initial.pose
     if initial.pose.paper.keypoints is not None:
-        return refine_joints_2d(initial.pose, flows, initial.header, settings, progress)
-    keypoints = initial.keypoints
-    # flowpose discards keypoints in implausible frames and at the edge of the video. The authors'
-    # code does not, so the detector's original confidence is restored.
-    if keypoints.raw_confidence is not None:
-        keypoints = replace(keypoints, confidence=keypoints.raw_confidence)
-    return refine_joints_3d(initial.pose, keypoints, flows, initial.header, settings, progress)
+        pose = choose_starting_pose(initial.pose, initial.header.time)
+        return refine_joints_2d(pose, flows, initial.header, settings, progress)
+    return refine_joints_3d(initial, flows, settings, progress)

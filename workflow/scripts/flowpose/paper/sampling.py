@@ -12,7 +12,7 @@ import numpy as np
 from jaxtyping import Float, Int
 
 from flowpose.arrays import Flows, Points2D
-from flowpose.errors import check, format_count
+from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 
 # The default margin of a patch is the longer side of the frames divided by this number. Most
@@ -46,6 +46,10 @@ class VideoPixels(NamedTuple):
         scale = header.scales[:, None] / stretch
         return cls(scale, header.crop.to_frame(np.zeros_like(scale)))
 
+    def select(self, frames: slice) -> Self:
+        """Return the conversion for a window of the frames."""
+        return self._replace(scale=self.scale[frames], origin=self.origin[frames])
+
     def to_video(self, points: Points2D) -> Points2D:
         """Convert points from pixels of the cropped and scaled frames to pixels of the video.
 
@@ -70,7 +74,7 @@ class VideoPixels(NamedTuple):
         n = len(points)
         return (points * self.scale[:n] + self.origin[:n]).astype(points.dtype)
 
-    def sample_motion(self, sampler: "FlowSampler", points: Points2D) -> Points2D:
+    def sample_motion(self, sampler: "FlowSampler", points: Points2D, start: int = 0) -> Points2D:
         """Look up how far the optical flow moves points, in pixels of the original video.
 
         The flow was computed between cropped and scaled frames. If the crop moves from one frame to
@@ -78,19 +82,20 @@ class VideoPixels(NamedTuple):
 
         Args:
             sampler: The interpolator of the T-1 flow fields, which works in pixels of the frames.
-            points: Positions in the first frame of each frame pair, in pixels of the video, shape
-                (T-1, J, 2).
+            points: Positions in the first frame of n consecutive frame pairs, in pixels of the
+                video, shape (n, J, 2).
+            start: The index of the first of these pairs.
 
         Returns:
             The displacement of each point to the next frame, with the shape and dtype of `points`.
 
         Raises:
-            InputError: There is not one flow field for each frame pair, or a point is too far
-                outside the image.
+            InputError: A point is too far outside the image.
         """
-        starts, scale, origin = self.to_frame(points), self.scale, self.origin
+        window = self.select(slice(start, start + len(points) + 1))
+        starts, scale, origin = window.to_frame(points), window.scale, window.origin
         crop_motion = (starts - origin[1:]) / scale[1:] - (starts - origin[:-1]) / scale[:-1]
-        return (sampler(starts) / scale[1:] + crop_motion).astype(points.dtype)
+        return (sampler(starts, start) / scale[1:] + crop_motion).astype(points.dtype)
 
 
 class FlowSampler:
@@ -121,7 +126,7 @@ class FlowSampler:
         # Far outside the image, so that the first call loads all patches.
         self._top_left = np.full((len(flows), n_points, 2), -2 * self._side)
 
-    def __call__(self, points: Points2D) -> Points2D:
+    def __call__(self, points: Points2D, start: int = 0) -> Points2D:
         """Interpolate each flow field bilinearly at the given points.
 
         Two quirks of the code of Arko et al. (2022) are reproduced on purpose:
@@ -132,18 +137,17 @@ class FlowSampler:
           around. Beyond the right or bottom edge, its flow is 0.
 
         Args:
-            points: x and y in the first frame of each frame pair, in pixels, shape (T-1, J, 2).
+            points: x and y in the first frame of n consecutive frame pairs, in pixels, shape (n, J,
+                2).
+            start: The index of the first of these pairs.
 
         Returns:
             The flow at the points in pixels, with the shape and dtype of `points`.
 
         Raises:
-            InputError: The number of flow fields is not T-1. Or a negative integer coordinate is
-                too large to wrap around, which also makes the authors' code fail.
+            InputError: A negative integer coordinate is too large to wrap around, which also makes
+                the authors' code fail.
         """
-        n_flows = len(self._flows)
-        problem = f"found {format_count(n_flows, 'field')} for {format_count(len(points), 'pair')}"
-        check(n_flows == len(points), "flow", problem, "give one flow field per pair of frames")
         xy = points.astype(np.float64)
         floor = np.floor(xy)
         is_integer = ((floor == xy) & (xy < self.size)).all(-1, keepdims=True)
@@ -153,7 +157,7 @@ class FlowSampler:
 
         last = self.size - 1
         pixels = np.where(is_integer, floor % self.size, floor.clip(-1, last)).astype(int)
-        top_left, top_right, bottom_left, bottom_right = self._read_corners(pixels)
+        top_left, top_right, bottom_left, bottom_right = self._read_corners(pixels, start)
         left_weight, top_weight = np.split(np.clip(floor + 1, 0, last) - xy, 2, -1)
         right_weight, bottom_weight = np.split(xy - np.clip(floor, 0, last), 2, -1)
         interpolated = (
@@ -164,22 +168,22 @@ class FlowSampler:
         )
         return np.where(is_integer, top_left, interpolated).astype(points.dtype)
 
-    def _read_corners(self, pixels: Int[np.ndarray, "T J 2"]) -> list[Points2D]:
+    def _read_corners(self, pixels: Int[np.ndarray, "n J 2"], start: int) -> list[Points2D]:
         """Read the flow at the four pixels around each point, for a bilinear interpolation.
 
         `pixels` has the x and y of each point's top left neighbour. The result lists the flow at
         the top left, top right, bottom left and bottom right neighbours. If a point has left its
         cached patch, the patches of that flow field are loaded again first.
         """
-        side = self._side
-        in_patch = pixels - self._top_left
+        side, (n_pairs, n_points) = self._side, pixels.shape[:2]
+        in_patch = pixels - self._top_left[start : start + n_pairs]
         has_left_patch = ((in_patch < 0) | (in_patch > side - 2)).any((1, 2))
         for t in np.flatnonzero(has_left_patch).tolist():
-            self._load_patches(t, pixels[t])
+            self._load_patches(start + t, pixels[t])
             in_patch[t] = self._margin
         # One flat index is faster than one for each axis.
-        n_flows, n_points = pixels.shape[:2]
-        patch_starts = np.arange(n_flows * n_points).reshape(n_flows, n_points) * side**2
+        pairs = np.arange(start, start + n_pairs)[:, None]
+        patch_starts = (pairs * n_points + np.arange(n_points)) * side**2
         indices = patch_starts + in_patch @ [1, side]
         values = self._patches.reshape(-1, 2)
         return [values.take(indices + offset, axis=0) for offset in (0, 1, side, side + 1)]

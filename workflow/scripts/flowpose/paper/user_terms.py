@@ -1,20 +1,22 @@
-"""User-defined loss terms for the pose refinement of Arko et al. (2022).
+"""User-defined terms for the paper's energy (docs/extend.md).
 
-A user writes a Python function that computes a residual from the joints and the optical flow, and
-lists it in the refinement's setting `terms` (docs/extend.md). This module imports the function,
-calls it during the optimisation, and checks its result.
+This module imports a term's function, passes the arguments that the function asks for, and checks
+the residual that the function returns.
 """
 
-from collections.abc import Sequence
+import inspect
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import torch
 from jaxtyping import Float
 from torch import Tensor
 
+from flowpose._utils.devices import default_torch_settings
 from flowpose._utils.user_code import allow_imports, explain_errors, load_function
 from flowpose.errors import check
 from flowpose.settings import TermSettings
+from flowpose.settings.pose import TERM_ARGUMENTS, check_term_arguments
 
 # Each finite difference over time shortens a residual by one frame. The highest order that is
 # allowed is the third, the jerk, which has T - 3 values.
@@ -26,76 +28,68 @@ _NO_GRADIENT = (
 
 
 class UserTerm:
-    """A user-defined loss term for the pose refinement, computed by a function in a Python file.
-
-    The constructor imports that file. The function takes the 3D joints, their 2D projections and
-    the optical flow at the projections. It returns a residual that the optimisation drives toward
-    0.
+    """A user-defined term of the energy: a function whose residual should become 0.
 
     Args:
         name: The name that the user gave the term in the settings, for error messages.
-        settings: The function, such as `my_terms.py:acceleration`, and the weight of the term.
-
-    Attributes:
-        weight: The factor by which the term's loss is multiplied in the total loss.
+        function: The function, or its file and name, such as `my_terms.py:acceleration`.
 
     Raises:
-        InputError: The file or the function does not exist.
+        InputError: The file or the function does not exist, or asks for an unknown argument.
         ModelError: Importing the file has raised an exception.
     """
 
-    def __init__(self, name: str, settings: TermSettings) -> None:
-        self.weight, self._where = settings.weight, f"terms.{name}: {settings.function}"
-        # Another term may use files of the same names, so each term is imported in isolation.
-        with allow_imports(settings.function.rpartition(":")[0]), explain_errors(self._where):
-            self._function = load_function(settings.function, self._where)
-        self._is_first_call = True
+    def __init__(self, name: str, function: str | Callable[..., Any]) -> None:
+        self._where = f"terms.{name}"
+        if isinstance(function, str):
+            self._where += f": {function}"
+            function = _import_function(function, self._where)
+        self._function, self._arguments = function, _choose_arguments(function, self._where)
+        self._first_residual: Tensor | None = None
+        self._has_changed = self._had_gradient = False
 
-    def compute_residual(
-        self,
-        joints_3d: Float[Tensor, "T 14 3"],
-        joints_2d: Float[Tensor, "T 14 2"],
-        flow: Float[Tensor, "T-1 14 2"],
-    ) -> Float[Tensor, "..."]:
-        """Compute the residual of a user-defined energy term, and check that it can be optimised.
+    def compute_residual(self, **arguments: Tensor) -> Float[Tensor, "..."]:
+        """Call the user's function, and check that its residual can be optimised.
 
         Args:
-            joints_3d: The joints relative to the root, in metres.
-            joints_2d: The projections of these joints, in pixels of the original video.
-            flow: The optical flow at the projected joints from each frame to the next, in pixels of
-                the original video.
+            **arguments: A tensor for each of `TERM_ARGUMENTS`, in a window of n frames.
 
         Returns:
-            The result of the user's function. Its first axis is time, with T-3 to T entries (finite
-            differences shorten it). If the term's weight is 0, the residual is detached from the
-            autograd graph.
+            The residual on the CPU. Its first axis is time, with n-3 to n entries.
 
         Raises:
             ModelError: The user's function has raised an exception.
-            InputError: The result is not a tensor, has a wrong shape, has no gradient, or is not
-                finite. A gradient that is not finite raises this error during the backward pass.
+            InputError: The result is not a tensor, has a wrong shape, does not depend on the
+                joints, or is not finite. A gradient that is not finite raises this error during the
+                backward pass.
         """
-        # Only this term's gradient passes through these copies, so the hooks check just this term.
-        joints = joints_3d.clone(), joints_2d.clone()
-        for argument in joints:
-            argument.register_hook(self._check_gradient)
-        # The function may change its arguments in place, so it gets copies of its own.
-        with explain_errors(self._where):
-            residual = self._function(*(tensor.clone() for tensor in (*joints, flow)))
-        self._check_residual(residual, n_frames=len(joints_3d))
-        if not self.weight:
-            return residual.detach()
-        if self._is_first_call:
-            self._check_backward_pass(residual, joints)
-            self._is_first_call = False
-        return residual
+        # Only this term's gradient passes through these copies, so the hooks see just this term.
+        own = {name: arguments[name].clone() for name in self._arguments}
+        variables = [tensor for tensor in own.values() if tensor.requires_grad]
+        for variable in variables:
+            variable.register_hook(self._note_gradient)
+        # The function may change its arguments in place, and may switch the gradients off.
+        with explain_errors(self._where), torch.set_grad_enabled(torch.is_grad_enabled()):
+            residual = self._function(**{name: tensor.clone() for name, tensor in own.items()})
+        self._check_residual(residual, n_frames=len(arguments["joints_3d"]))
+
+        if self._first_residual is not None:
+            self._has_changed |= not torch.equal(residual, self._first_residual)
+        elif torch.is_grad_enabled() and arguments["joints_3d"].requires_grad:
+            self._check_backward_pass(residual, variables)
+            self._first_residual = residual.detach()
+        return residual.cpu()
+
+    def check_had_gradient(self) -> None:
+        """Raise an InputError if the residual has changed with the pose, but never had a gradient.
+
+        Call this after the optimisation. A single step cannot tell a rounded residual from a term
+        at its minimum, such as a limit that no joint exceeds yet.
+        """
+        check(self._had_gradient or not self._has_changed, self._where, *_NO_GRADIENT)
 
     def _check_residual(self, residual: Any, n_frames: int) -> None:
-        """Raise an InputError unless the result of a user-defined loss term can be optimised.
-
-        `residual` must be a finite tensor with a gradient. Its first axis is time, and must have
-        between `n_frames - 3` and `n_frames` entries.
-        """
+        """Raise an InputError unless the residual is a finite tensor whose first axis is time."""
         where = self._where
         problem = f"expected the function to return a tensor, found {type(residual).__name__}"
         check(isinstance(residual, Tensor), where, problem, "compute the residual with PyTorch")
@@ -108,27 +102,48 @@ class UserTerm:
         remedy = "do not average over the frames; to leave out frames, fill their rows with zeros"
         check(residual.ndim and min_rows <= len(residual) <= n_frames, where, problem, remedy)
 
-        check(residual.requires_grad, where, *_NO_GRADIENT)
-
         remedy = "avoid a division by 0, or lower the term's weight if the pose has diverged"
         check(residual.isfinite().all(), where, "the residual is not finite", remedy)
 
-    def _check_backward_pass(self, residual: Tensor, joints: Sequence[Tensor]) -> None:
-        """Raise an InputError if no gradient reaches the joints from a user-defined loss term.
-
-        The function backpropagates through this term's `residual` alone, so that the error message
-        can name the faulty term. A residual that is zero everywhere passes the check.
-        """
+    def _check_backward_pass(self, residual: Tensor, variables: Sequence[Tensor]) -> None:
+        """Backpropagate through this term alone, so that an error can name the term."""
+        check(variables and residual.requires_grad, self._where, *_NO_GRADIENT)
         with explain_errors(self._where):
             gradients = torch.autograd.grad(
-                residual, joints, residual.detach(), retain_graph=True, materialize_grads=True
+                residual, variables, residual.detach(), retain_graph=True, allow_unused=True
             )
-        # A residual of zeros, such as that of a limit that no joint exceeds, may lack a gradient.
-        has_gradient = any(gradient.any() for gradient in gradients) or not residual.any()
-        check(has_gradient, self._where, *_NO_GRADIENT)
+        check(any(gradient is not None for gradient in gradients), self._where, *_NO_GRADIENT)
 
-    def _check_gradient(self, gradient: Tensor) -> None:
-        """Raise an InputError if the gradient of a user-defined loss term is NaN or infinite."""
+    def _note_gradient(self, gradient: Tensor) -> None:
+        """Note whether the term's gradient is above 0. Raise an InputError if it is not finite."""
         problem = "the gradient of the residual is not finite"
         remedy = "a square root has no gradient at 0; add a small number to its argument"
         check(gradient.isfinite().all(), self._where, problem, remedy)
+        self._had_gradient |= bool(gradient.any())
+
+
+def load_terms(terms: Mapping[str, TermSettings]) -> dict[str, UserTerm]:
+    """Load the user's terms by their names, apart from those that the weight 0 switches off.
+
+    Raises:
+        InputError: A file or a function does not exist, or asks for an unknown argument.
+        ModelError: Importing a file has raised an exception.
+    """
+    return {name: UserTerm(name, term.function) for name, term in terms.items() if term.weight}
+
+
+def _import_function(name: str, where: str) -> Callable[..., Any]:
+    """Import a function such as `my_terms.py:acceleration`, without lasting effects on PyTorch."""
+    # Another term may use files of the same names, so each term is imported in isolation.
+    with allow_imports(name.rpartition(":")[0]), explain_errors(where), default_torch_settings():
+        return load_function(name, where)
+
+
+def _choose_arguments(function: Callable[..., Any], where: str) -> list[str]:
+    """List those of `TERM_ARGUMENTS` that a function or a PyTorch module asks for."""
+    parameters = inspect.signature(getattr(function, "forward", function)).parameters.values()
+    named = [item for item in parameters if item.kind is not item.VAR_KEYWORD]
+    check_term_arguments((item.name for item in named if item.default is item.empty), where)
+    if len(named) < len(parameters):
+        return list(TERM_ARGUMENTS)
+    return [item.name for item in named if item.name in TERM_ARGUMENTS]

@@ -8,12 +8,18 @@
 A config file holds named sets of these settings under the key `refinements`.
 """
 
-from typing import Annotated, Literal, Self
+from collections.abc import Callable, Iterable
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from flowpose._utils.validation import Model, expects, make_error
+from flowpose.errors import check
 from flowpose.settings.fields import Count, FilePath, NonNegative, Positive
+
+# What the function of a user's energy term can ask for, by the names of its parameters.
+TERM_ARGUMENTS = ("joints_3d", "joints_2d", "flow", "keypoints", "confidence", "initial_joints_3d")
 
 
 class EnergySettings(Model):
@@ -102,7 +108,12 @@ class PoseSettings(EnergySettings):
 
     follow_flow: bool = True
     """Whether the joints' motion is fitted to the flow. With `false`, the flow serves only to
-    repair keypoints and to detect when a foot is on the ground.
+    repair keypoints and to find the camera's rotation.
+    """
+
+    plant_feet: bool = True
+    """Whether resting heels and toes are [held in place](../docs/method.md#planting-the-feet), with
+    legs of constant length. With `false`, the contacts are still found, but the feet slide.
     """
 
 
@@ -151,14 +162,34 @@ class TermSettings(Model):
     the refinement from the paper "Bootstrapping Human Optical Flow and Pose" takes such terms.
     """
 
-    function: Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$"), expects("FILE.py:FUNCTION")]
-    """The function that computes the residual, such as `my_terms.py:acceleration`."""
+    function: Annotated[
+        Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$")] | SkipJsonSchema[Callable[..., Any]],
+        expects("FILE.py:FUNCTION"),
+    ]
+    """The function that computes the residual, such as `my_terms.py:acceleration`. In Python, you
+    can pass the function itself.
+    """
 
     weight: NonNegative
     """Weight of the term in the energy; 0 switches it off."""
 
     files: list[FilePath] = []
     """Files or folders that the function reads; if one changes, the pose is refined again."""
+
+
+def check_term_arguments(names: Iterable[str], where: str) -> None:
+    """Check the names of the required parameters of a user's energy term.
+
+    Args:
+        names: The names of the parameters that have no default.
+        where: The config key and the function, with which the message begins.
+
+    Raises:
+        InputError: A name is not in `TERM_ARGUMENTS`.
+    """
+    remedy = f"name each parameter as one of {', '.join(TERM_ARGUMENTS)}, or give it a default"
+    for name in names:
+        check(name in TERM_ARGUMENTS, where, f"a term has no argument named {name}", remedy)
 
 
 TermName = Annotated[
