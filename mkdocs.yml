@@ -16,6 +16,7 @@ nav:
   - Tutorial: docs/tutorial.md
   - Reproduce the paper: docs/reproduce.md
   - Extend the paper: docs/extend.md
+  - Train a pose network: docs/train-pose.md
   - How-to:
       - Your own video: docs/own-video.md
       - A whole data set: docs/data-set.md

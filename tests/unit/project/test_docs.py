@@ -15,6 +15,7 @@ from snakemake.cli import parse_config
 from snakemake.utils import update_config
 
 import flowpose
+import flowpose.losses
 from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.settings import EnergySettings, ExtractionSettings
@@ -94,7 +95,7 @@ def test_a_table_of_numbers_is_written_by_a_command_that_a_comment_names(name):
 def test_the_reference_has_every_public_name_with_its_arguments(caplog):
     page = api_reference.describe_api()
     assert not caplog.text, "a docstring does not fit its function"
-    public = set(flowpose.__all__)
+    public = {*flowpose.__all__, *(f"losses.{name}" for name in flowpose.losses.__all__)}
     public |= {f"steps.{name}" for name in flowpose.steps.__all__}
     assert public == {name for names in api_reference.SECTIONS.values() for name in names}
     for name in inspect.signature(flowpose.evaluate).parameters:
@@ -129,7 +130,8 @@ def list_configs(page):
 def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     touch("data/h36m/S9/Videos/Walking 1.60457274.mp4")
-    touch("clips/jump.mp4", "labels/jump.npz", "my_model.py")
+    touch("clips/jump.mp4", "labels/jump.npz", "my_model.py", "my.mp4")
+    touch("docs/train_pose/pose_network.py", "results/joint/pose_network.pt")
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/test/flat_guitar_01.pkl"), {})
     # The examples of this page build on each other. tests/workflow/test_extend.py runs them.
     page = "" if name == "docs/extend.md" else (ROOT / name).read_text()

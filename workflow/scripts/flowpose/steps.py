@@ -11,11 +11,12 @@
 * The steps of the command-line tool `flowpose`: `list_videos` finds videos, `read_first_frames`
   reads a video's scene cuts from a CSV file, and `extract_video` and `extract_videos` compute the
   results and write them into folders.
-* `fetch_demo_video` downloads a video on which to try all this.
+* `fetch_demo_video` downloads a video on which to try all this, and `fetch_landmark_network` a
+  pose network to train.
 """
 
 from flowpose.api.guided import adapt_flow, estimate_flow, filter_pose
-from flowpose.api.networks import fetch_demo_video
+from flowpose.api.networks import fetch_demo_video, fetch_landmark_network
 from flowpose.api.paper import estimate_finetuned_flow, finetune, load_raft, refine_pose_paper
 from flowpose.evaluation.metrics.pose import mpjpe, pa_mpjpe
 from flowpose.io.storage.shots_file import read_first_frames
@@ -30,6 +31,7 @@ __all__ = [
     "extract_video",
     "extract_videos",
     "fetch_demo_video",
+    "fetch_landmark_network",
     "filter_pose",
     "finetune",
     "list_videos",

@@ -26,7 +26,7 @@ from flowpose.flow.networks.opening import Device, Module, open_estimator
 from flowpose.io.storage.manifest import extract_member, write_manifest
 from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS, FlowSettings
-from flowpose.settings.downloads import DEMO_VIDEO
+from flowpose.settings.downloads import DEMO_VIDEO, LANDMARKS
 
 # The default limit of threads. The rules of the Snakemake workflow have the same limit.
 _MAX_THREADS = 4
@@ -144,6 +144,24 @@ def fetch_demo_video() -> str:
         '...cam01.mp4'
     """
     return str(locate_file(DEMO_VIDEO))
+
+
+def fetch_landmark_network() -> str:
+    """Download MediaPipe's landmark network, which estimates the joints, and return its path.
+
+    The first call downloads the file into the user's cache folder.
+
+    Returns:
+        The path of pose_landmark_full.tflite.
+
+    Raises:
+        FlowposeError: The download has failed.
+
+    Examples:
+        >>> flowpose.steps.fetch_landmark_network()
+        '...pose_landmark_full.tflite'
+    """
+    return str(locate_file(LANDMARKS))
 
 
 def count_threads() -> int:
