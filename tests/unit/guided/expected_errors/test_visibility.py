@@ -137,6 +137,16 @@ def test_an_upper_arm_that_points_at_the_camera_has_an_uncertain_elevation():
     assert side < 4 and front > 20
 
 
+@pytest.mark.parametrize(("length_m", "is_uncertain"), [(0.29, False), (0.23, True)])
+def test_an_upper_arm_that_is_too_short_may_be_raised_toward_the_camera(length_m, is_uncertain):
+    """The trunk has 0.5 m. An arm of 0.29 m looks as short as 0.23 m if it is raised by 38°."""
+    joints, time = stand()
+    shoulder, elbow, wrist = LIMBS[1, :, 0]
+    joints[:, [elbow, wrist]] = joints[:, [shoulder]] + [[0, length_m, 0], [0, 0.5, 0]]
+    error = estimate_errors(joints, time, is_lifted=True)["elevation"][0, shoulder]
+    assert (error > 10) == is_uncertain
+
+
 @pytest.mark.parametrize(("pitch", "expected"), [(0, 2 + 4), (60, 2 + 8)])
 def test_the_error_of_the_lean_includes_that_of_the_vertical(pitch, expected):
     joints, time = stand()

@@ -1,4 +1,4 @@
-"""Finding the knees and elbows whose flexion cannot be determined from a single camera.
+"""Finding the angles of the limbs that cannot be determined from a single camera.
 
 A bone of length L that is tilted out of the image plane by the angle a has the length L cos a in
 the image (Taylor, CVIU 2000). So a limb that looks straight, and has its full length in the image,
@@ -7,7 +7,7 @@ really is straight.
 But the cosine is flat near 0. A bend of 30 degrees along the line of sight shortens a limb by only
 3 %, and the keypoints are less accurate than that. So one camera cannot tell such a limb from a
 straight one. This module marks these joints, so that a larger uncertainty can be reported for their
-flexion angles.
+flexion angles. It also finds upper arms that are raised along the line of sight.
 
 The thresholds were chosen with benchmarks/check_limbs.py, on validation data.
 """
@@ -18,7 +18,7 @@ from scipy.ndimage import maximum_filter1d
 
 from flowpose.arrays import JointMask, Points3D, Times
 from flowpose.geometry.frames import frame_interval
-from flowpose.geometry.skeletons import LIMBS
+from flowpose.geometry.skeletons import HIPS, LIMBS, NECK
 from flowpose.geometry.vectors import norm, normalize
 
 # A bone's full length is this quantile of its lengths in the image. Higher ones follow the noise.
@@ -49,6 +49,8 @@ _FOLDED_DEG = 120
 _MAX_AMBIGUITY_DEG = 30
 # A limb's `elevation` rises from 0 to 1 between these angles, to the side or above the horizontal.
 _ELEVATION_DEG = 20, 35
+# In motion capture, an upper arm has 0.56 of the trunk's length, and seldom less than this.
+_MIN_UPPER_ARM_PER_TRUNK = 0.52
 # Avoids a division by 0 for a bone that points at the camera.
 _MIN_LENGTH_M = 1e-6
 
@@ -91,6 +93,27 @@ def find_ambiguous_flexions(joints: Points3D, time: Times, seen: JointMask) -> J
     mask = np.zeros(seen.shape, bool)
     mask[:, LIMBS[:, 1]] = limbs.seen & ambiguous
     return mask
+
+
+def measure_missing_depth(joints: Points3D) -> Float[np.ndarray, "T 2"]:
+    """Measure how much more depth each upper arm would need to have a plausible length.
+
+    An estimator may explain an arm that is raised toward the camera as a short arm that hangs down.
+    An upper arm that is too short for the trunk reveals this error.
+
+    Args:
+        joints: The 3D joints in camera coordinates, in metres, shape (T, J, 3).
+
+    Returns:
+        The shift of the right and the left elbow along the line of sight in metres, shape (T, 2).
+        It is 0 for an arm that is long enough, and negative toward the camera.
+    """
+    shoulders, elbows = joints[:, LIMBS[1, 0]], joints[:, LIMBS[1, 1]]
+    trunks = norm(joints[:, NECK] - joints[:, HIPS].mean(1))
+    trunk = np.nanmedian(trunks) if np.isfinite(trunks).any() else 0
+    missing = np.fmax((_MIN_UPPER_ARM_PER_TRUNK * trunk) ** 2 - norm(elbows - shoulders) ** 2, 0)
+    depth = np.vecdot(elbows - shoulders, normalize(elbows))
+    return np.nan_to_num(np.copysign(np.sqrt(depth**2 + missing), depth) - depth)
 
 
 class _Limbs:

@@ -26,7 +26,10 @@ from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.joint_angles import ANGLES, angle_differences, joint_angles
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, KNEES, LIMBS, NECK, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, root_relative
-from flowpose.guided.expected_errors.foreshortening import find_ambiguous_flexions
+from flowpose.guided.expected_errors.foreshortening import (
+    find_ambiguous_flexions,
+    measure_missing_depth,
+)
 from flowpose.guided.refinement.flips import find_flipped_frames
 
 # An angle is uncertain if its expected error is larger. A hip's adduction spans only about 15
@@ -218,26 +221,29 @@ def _propagate_errors(
 
     The function perturbs the inputs, and computes the angles again. It tilts the upward direction
     `up` about two horizontal axes. If the depth is a monocular estimate (`is_lifted`), it also
-    shifts groups of joints along the line of sight. The resulting changes are combined as the root
-    of the sum of their squares.
+    shifts groups of joints along the line of sight, and the elbows of upper arms that are too
+    short. The resulting changes are combined as the root of the sum of their squares.
 
     Returns:
         For each kind of angle in `ANGLES`, the change in degrees at each joint, shape (T, J).
     """
     horizontal_axes = np.linalg.svd(up[None]).Vh[1:]
     tilts = horizontal_axes * _VERTICAL_ERROR_RAD / max(np.hypot(*up[:2]), _MIN_PITCH_COSINE)
-    errors = [(np.zeros((joints.shape[1], 1)), tilt) for tilt in tilts]
+    errors: list[tuple[np.ndarray, np.ndarray]] = [(np.zeros(1), tilt) for tilt in tilts]
     if is_lifted:
         thighs = norm(joints[:, KNEES] - joints[:, HIPS])
         size = np.nanmedian(thighs) / _THIGH_M if np.isfinite(thighs).any() else 1
         shifts = (size * _list_shifts(row)[: joints.shape[1], None] for row in _DEPTH_ERRORS_M)
-        errors += [(shift, 0 * up) for shift in shifts]
+        elbows = np.zeros((*joints.shape[:2], 1), np.float32)
+        elbows[:, LIMBS[1, 1], 0] = measure_missing_depth(joints)
+        errors += [(shift, 0 * up) for shift in (*shifts, elbows)]
     totals = {name: np.zeros(joints.shape[:2], np.float32) for name in ANGLES}
     for start in range(0, len(joints), BLOCK_FRAMES):
         block = slice(start, start + BLOCK_FRAMES)
         angles, rays = joint_angles(joints[block], up), normalize(joints[block])
         for shift, tilt in errors:
-            for name, changed in joint_angles(joints[block] + shift * rays, up + tilt).items():
+            shifted = joints[block] + np.broadcast_to(shift, joints.shape)[block] * rays
+            for name, changed in joint_angles(shifted, up + tilt).items():
                 change = np.fmin(angle_differences(changed, angles[name]), _MAX_CHANGE_DEG)
                 totals[name][block] = np.hypot(totals[name][block], change)
     return totals
