@@ -123,7 +123,9 @@ def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
         )
         flow = JointFlow(pixels, view.size[::-1])
         keypoints = Keypoints(pixels, confidence)
-        pose = refine_pose(estimate, keypoints, flow, camera, scene.time, network=False)
+        # The walker's feet slide a little, so that planting them would add an error.
+        settings = {"network": False, "plant_feet": False}
+        pose = refine_pose(estimate, keypoints, flow, camera, scene.time, **settings)
         errors = root_relative(pose.joints_3d) - relative, pose.root_translation - root
         return [1000 * np.linalg.norm(error, axis=-1).mean() for error in errors]
 

@@ -56,6 +56,17 @@ def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
     np.testing.assert_allclose(np.ptp(heights, axis=1) / np.ptp(JOINTS[0, :, 1]), sizes, rtol=0.1)
 
 
+def test_people_get_a_common_ground_although_a_travelling_camera_hides_their_contacts():
+    camera, travelling = [0, 0, -4], CameraEstimate(travels=np.ones(len(TIME), bool))
+    poses = {}
+    for number, joints in enumerate([JOINTS, (JOINTS - camera) * 1.3 + camera]):
+        person = filmed(joints, TIME)
+        pose = replace(person.pose, camera_estimate=travelling)
+        poses[number] = changed(person, pose=pose, contact=np.zeros_like(person.contact))
+    heights = [person.joints_world[0, 0, 1] for person in place_people(poses).values()]
+    np.testing.assert_allclose(heights, 0.07, atol=0.03)
+
+
 def test_an_unsure_track_neither_tilts_nor_scales_a_sure_one():
     tilted = JOINTS @ Rotation.from_euler("z", 20, degrees=True).as_matrix() + [1, -0.3, 0]
     sure, unsure = filmed(JOINTS, TIME), changed(filmed(tilted, TIME), track=TrackInfo(doubt="low"))

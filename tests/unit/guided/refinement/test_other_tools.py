@@ -61,8 +61,9 @@ def test_bad_frames_are_interpolated_and_marked(scene):
     estimate = scene.estimate()
     estimate.joints_3d[20:23] *= 0.3
     traits = EstimateTraits(bad_frames=(20, 21, 22))
-    refined = scene.refined(replace(estimate, missing=traits.bad_frames, traits=traits))
-    expected = scene.refined(scene.estimate())
+    estimate = replace(estimate, missing=traits.bad_frames, traits=traits)
+    # The body turns as on a turntable, which planted feet would resist except in the bad frames.
+    refined, expected = (scene.refined(p, plant_feet=False) for p in (estimate, scene.estimate()))
     assert np.abs(refined.joints_camera - expected.joints_camera).max() < 0.02
     assert refined.missing == (20, 21, 22) and not refined.traits.bad_frames
 

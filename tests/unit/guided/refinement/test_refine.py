@@ -21,6 +21,8 @@ from flowpose.types.pose import EstimateTraits, Keypoints
 T = 20
 # The stated error of a pose whose shape is exact. The lifting network leaves it alone.
 GOOD_MM = 30
+# The walker's feet slide a little, so that planting them would move him away from his true pose.
+UNPLANTED = {"plant_feet": False}
 WRIST, HEAD = METRO_14.index["r_wrist"], METRO_14.index["head"]
 FEET, KNEES = ([METRO_14.index[f"{side}_{joint}"] for side in "rl"] for joint in ("ankle", "knee"))
 
@@ -118,7 +120,7 @@ def test_an_estimate_of_the_wrong_size_gets_the_persons(walk, size):
     """Without a height, the person stays too small, and is seen nearer to the camera."""
     estimate = walk.estimate(lambda joints: size * joints)
     height = 1 / compute_height_scale(walk.joints, 1.0)
-    joints, hips = walk.errors(walk.refined(estimate, height=height, error_mm=GOOD_MM))
+    joints, hips = walk.errors(walk.refined(estimate, height=height, error_mm=GOOD_MM, **UNPLANTED))
     assert joints < 0.003
     assert hips < 0.01
     small = walk.refined(estimate, error_mm=GOOD_MM).root_translation[:, 2].mean()
@@ -171,7 +173,7 @@ def test_other_frames_give_the_same_pose(walk, noise, factor, shift, size):
 @pytest.mark.usefixtures("unrounded")
 def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, grows):
     """It differs only because the flow's error grows with the motion in the frames."""
-    energy = {} if grows else {"sigma_flow_per_speed": 1e-12}
+    energy = UNPLANTED if grows else {"sigma_flow_per_speed": 1e-12}
     one, other = (
         scene.refined(
             scene.estimate(lambda joints: joints + noise),
@@ -199,8 +201,10 @@ def drifting(scene, noise):
 def test_other_frame_rates_give_nearly_the_same_pose(walk, noise, frames, tolerance_m):
     """Compared in the frames that both have. At 50 Hz, faster motion is kept than at 10 Hz."""
     scene = walker(frames)
-    result = scene.refined(scene.estimate(lambda joints: joints + drifting(scene, noise)))
-    expected = walk.refined(walk.estimate(lambda joints: joints + noise))
+    result = scene.refined(
+        scene.estimate(lambda joints: joints + drifting(scene, noise)), **UNPLANTED
+    )
+    expected = walk.refined(walk.estimate(lambda joints: joints + noise), **UNPLANTED)
     _, ours, theirs = np.intersect1d(np.array(frames), np.arange(0, 100, 5), return_indices=True)
     assert len(ours) > 8
     offsets = np.linalg.norm(result.joints_camera[ours] - expected.joints_camera[theirs], axis=-1)
@@ -257,7 +261,7 @@ def test_flow_is_ignored_at_joints_that_were_not_detected(walk, noise):
 def test_flow_outside_the_image_is_not_known(walk):
     """The man's legs are below the frames. If they stood still there, he would, too."""
     scene = replace(walk, size=(160, 70))
-    joints, hips = scene.errors(scene.refined(scene.estimate(), error_mm=GOOD_MM))
+    joints, hips = scene.errors(scene.refined(scene.estimate(), error_mm=GOOD_MM, **UNPLANTED))
     assert joints < 0.003
     assert hips < 0.01
 
@@ -360,11 +364,11 @@ def test_swapped_poses_are_swapped_back_and_count_less(walk, noise, noisy_keypoi
     """As little as the pose in frames without an estimate, which is interpolated."""
     estimate = walk.estimate(lambda joints: joints + noise)
     wrong = np.take_along_axis(estimate.joints_3d, swap_order(groups)[..., None], axis=1)
-    result = walk.refined(replace(estimate, joints_3d=wrong), noisy_keypoints)
+    result = walk.refined(replace(estimate, joints_3d=wrong), noisy_keypoints, **UNPLANTED)
     missing = replace(estimate, missing=(5, 6, 15))
-    expected = walk.refined(missing, noisy_keypoints)
+    expected = walk.refined(missing, noisy_keypoints, **UNPLANTED)
     np.testing.assert_allclose(result.joints_camera, expected.joints_camera, atol=1e-9)
-    assert distance(walk.refined(estimate, noisy_keypoints), expected) > 1e-4
+    assert distance(walk.refined(estimate, noisy_keypoints, **UNPLANTED), expected) > 1e-4
 
 
 def test_errors_of_unreliable_frames_are_reduced_more(walk):

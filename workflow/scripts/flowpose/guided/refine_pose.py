@@ -14,9 +14,10 @@ from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints2D, Joints3D, Progress, Vectors
 from flowpose.errors import check, format_count
 from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import norm
 from flowpose.guided.lifting.feet import add_feet
-from flowpose.guided.refinement.flow_weights import add_foot_contact, sample_joint_flow
+from flowpose.guided.refinement.flow_weights import sample_joint_flow
 from flowpose.guided.refinement.initialisation import initialise_pose
 from flowpose.guided.refinement.other_tools import (
     remove_keypoint_offsets,
@@ -25,7 +26,9 @@ from flowpose.guided.refinement.other_tools import (
 from flowpose.guided.refinement.preparation import compute_prior_weights, repair_estimate
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera
-from flowpose.guided.world.ground import add_world_frame
+from flowpose.guided.world.contacts import find_contacts
+from flowpose.guided.world.ground import add_world_frame, warn_of_slope
+from flowpose.guided.world.planting import plant_feet
 from flowpose.settings import PoseSettings
 from flowpose.types.bad_frames import bridge_bad_frames
 from flowpose.types.flow import JointFlow
@@ -55,8 +58,8 @@ def refine_pose(
 
     Gross errors such as left/right swaps are repaired first. Then a least-squares fit finds a
     smooth pose sequence that stays near the estimate, projects onto the keypoints and moves with
-    the flow. Finally, foot joints are added, and the direction of gravity and the ground are
-    estimated.
+    the flow. Finally, foot joints are added, the direction of gravity and the ground are estimated,
+    and the resting feet are held in place.
 
     Args:
         initial: One person's estimated 3D pose and 2D keypoints in T frames, with the timestamps,
@@ -64,7 +67,7 @@ def refine_pose(
             background.
         settings: The standard deviations that weight the terms of the fit, and the 2D-to-3D lifting
             network that corrects the initial depths. They can also switch off the repair of gross
-            errors, and the flow term.
+            errors, the flow term, and the planting of the feet.
         height: The person's body height in metres, which scales the joints and the root trajectory.
             If None, the estimate keeps its size.
         error_mm: The typical mean joint position error (MPJPE) of the pose estimator, in mm. The
@@ -79,8 +82,9 @@ def refine_pose(
 
     Returns:
         The refined pose in metres, in the axes of the first frame's camera. The result also has the
-        camera-to-world transform, a record of what was repaired, and the fit's cost after each
-        iteration. If no frame has an estimate, the initial pose is returned unrefined.
+        camera-to-world transform, the foot contacts, a record of what was repaired, and the fit's
+        cost after each iteration. If no frame has an estimate, the initial pose is returned
+        unrefined.
 
     Raises:
         InputError: The timestamps do not increase, `flows` or `fb_errors` does not have T-1
@@ -123,20 +127,37 @@ def refine_pose(
         observations, weights = weigh_pose_and_keypoints(
             observations, weights, tilted, root, camera
         )
-    observations = add_foot_contact(observations, joints, root, camera, motion.rotation)
+
+    def build_pose(joints: Joints3D, root: Vectors) -> Pose:
+        pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root, camera)
+        pose = replace(pose, feet=None, traits=EstimateTraits(), repairs=repairs)
+        return _project(pose, observations.keypoints, camera)
+
+    # Heels and toes do not exist yet, so the energy's contacts are those of the ankles.
+    start = build_pose(_move_onto_keypoints(joints, root, observations.keypoints, camera), root)
+    start = replace(start, confidence=observations.confidence).in_first_camera(motion)
+    contact = find_contacts(start, initial.header)[:-1, ANKLES]
+    observations = replace(observations, foot_contact=contact.astype(float))
+    del start  # For an hour of video, this pose takes 40 MB.
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
     joints, root, history = minimise_stabilised_energy(
         joints, root, weights, observations, camera, motion.rotation, settings, progress
     )
-    pose = _build_pose(estimate, joints, root, observations.keypoints, camera)
 
     # 5. Add the feet, remove the camera's rotation from the pose, and find the ground.
     keypoints = initial.keypoints.apply_repairs(repairs)
-    pose = add_feet(pose, keypoints, camera, time)
+    pose = add_feet(build_pose(joints, root), keypoints, camera, time).in_first_camera(motion)
+    pose = add_world_frame(replace(pose, contact=find_contacts(pose, initial.header)))
+    warn_of_slope(pose, time)
+
+    # 6. Hold the resting feet in place.
+    if settings.plant_feet:
+        planted = plant_feet(pose, time, settings.sigma_prior_m)
+        # The residual serves as a sign of wrong keypoints, which the planting's shifts are not.
+        pose = replace(_project(planted, observations.keypoints, camera), residual=pose.residual)
     pose = pose.with_detections(detections.keypoints, detections.confidence)
-    pose = add_world_frame(pose.in_first_camera(motion))
-    return replace(pose.round(), repairs=repairs, loss=history.total, terms=history.terms)
+    return replace(pose.round(), loss=history.total, terms=history.terms)
 
 
 def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: float) -> PoseSettings:
@@ -203,18 +224,25 @@ def _get_joint_flow(
     return replace(flow, votes=initial.joint_flow.votes) if initial.joint_flow else flow
 
 
-def _build_pose(
-    estimate: Pose, joints: Joints3D, root: Vectors, keypoints: Joints2D, camera: PinholeCamera
-) -> Pose:
-    """Build the refined `Pose` from the joints and the root translation that the solver has found.
+def _move_onto_keypoints(
+    joints: Joints3D, root: Vectors, keypoints: Joints2D, camera: PinholeCamera
+) -> Joints3D:
+    """Move root-relative joints at a constant depth, so that they project onto their keypoints.
 
-    The result is a copy of `estimate` with the new 3D joints (in metres) and their 2D projection.
-    Its field `residual` is the distance of each projected joint from its detected position in
-    `keypoints`. This distance is converted from pixels to metres using the person's distance from
-    the camera. The joints keep the dtype of `estimate`.
+    The keypoints show more exactly than an estimated 3D pose whether a foot moves in the image.
     """
-    pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root.copy(), camera)
-    joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)
+    moved = joints.copy()
+    on_rays = camera.unproject(keypoints) * (joints[..., 2:] + root[:, None, 2:])
+    moved[..., :2] = np.where(np.isfinite(on_rays), on_rays - root[:, None, :2], joints[..., :2])
+    return moved
+
+
+def _project(pose: Pose, keypoints: Joints2D, camera: PinholeCamera) -> Pose:
+    """Update a pose's `joints_2d` from its 3D joints, and its `residual` from the keypoints.
+
+    The residual is converted from pixels to metres with the person's distance from the camera.
+    """
+    seen = pose.in_moving_camera()
+    joints_2d = camera.project(seen.joints_camera).astype(pose.joints_3d.dtype)
     errors = camera.unproject(keypoints) - camera.unproject(joints_2d)
-    residual = norm(errors) * pose.root_translation[:, 2:]
-    return replace(pose, joints_2d=joints_2d, residual=residual, traits=EstimateTraits())
+    return replace(pose, joints_2d=joints_2d, residual=norm(errors) * seen.root_translation[:, 2:])

@@ -26,6 +26,7 @@ from flowpose.guided.expected_errors.visibility import (
     estimate_angle_errors,
     find_visible_joints,
 )
+from flowpose.guided.world.contacts import find_contacts
 from flowpose.guided.world.ground import add_world_frame
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.frames_file import read_header
@@ -66,6 +67,8 @@ class Person:
         camera_to_world: The rigid transform from `joints_camera` to `joints_world`, shape (4, 4).
         carried: True where the detector has misplaced a keypoint, so that it was tracked by optical
             flow instead, shape (T, J).
+        contact: True where a heel or a toe rests from this frame to the next, shape (T, J). Without
+            heels and toes, the ankles take their place.
         pose: The `Pose` that was passed in. Unlike `joints_camera`, it is not rescaled when the
             people of a video are placed on a common ground plane.
         header: The frame numbers and timestamps of the T frames, and how they were cropped.
@@ -104,8 +107,9 @@ class Person:
         self.carried = np.zeros(self.confidence.shape, bool)
         if pose.repairs:
             self.carried[:, : len(METRO_14)] = pose.repairs.carried
+        self.contact = find_contacts(refined, clip.header) if pose.contact is None else pose.contact
         if refined.camera_to_world is None:
-            refined = add_world_frame(refined)
+            refined = add_world_frame(replace(refined, contact=self.contact))
         assert refined.camera_to_world is not None
         self.camera_to_world = refined.camera_to_world
 

@@ -13,12 +13,10 @@ from jaxtyping import Float
 
 from flowpose.arrays import Transform
 from flowpose.geometry.skeletons import ANKLES
-from flowpose.geometry.vectors import norm, transform_points
-from flowpose.guided.world.ground import estimate_camera_to_world, measure_lowest_points
+from flowpose.geometry.vectors import transform_points
+from flowpose.guided.world.ground import estimate_camera_to_world, measure_ground_levels
 from flowpose.people.person import Person
 
-# A person stands on the ground if a visible ankle is slower than this speed for this total time.
-_MAX_RESTING_SPEED_M_S, _MIN_RESTING_S = 1.0, 0.2
 # If the camera is lower than this, the position of the feet in the image says little about depth.
 _MIN_CAMERA_HEIGHT_M = 0.3
 # A person who would need a larger scale factor is assumed to stand on another level.
@@ -65,12 +63,13 @@ def _place_in_shot(found: dict[int, Person], with_height: Collection[int]) -> di
     to_common = _align_cameras(found)
     # Not every pose has feet.
     n_joints = min(len(person.joints) for person in found.values())
-    joints, confidence = [], []
+    joints, confidence, contact = [], [], []
     for name, person in _prefer_confident(found).items():
         own = person.joints_camera[person.estimated, :n_joints]
         joints.append(transform_points(own, to_common[name]))
         confidence.append(person.confidence[person.estimated, :n_joints])
-    to_world = estimate_camera_to_world(np.concatenate(joints), np.concatenate(confidence))
+        contact.append(person.contact[person.estimated, :n_joints])
+    to_world = estimate_camera_to_world(*map(np.concatenate, (joints, confidence, contact)))
     placed = {name: person.place(to_world @ to_common[name]) for name, person in found.items()}
     # Between two groups, the camera may have moved.
     for group in _group_by_time(placed):
@@ -136,14 +135,16 @@ def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> d
 def _measure_camera_height(person: Person) -> float:
     """Measure how high the camera is above a person's feet while these rest on the ground, in m.
 
-    The result is 0 if the feet are not seen at rest for long enough.
+    The result is 0 if no foot ever rests.
     """
-    joints, time = person.joints_camera, person.time
-    speeds = norm(np.gradient(joints[:, ANKLES], time, axis=0))
-    rests = (person.seen[:, ANKLES] & (speeds < _MAX_RESTING_SPEED_M_S)).any(1)
-    if rests.sum() < _MIN_RESTING_S * person.header.fps:
+    rests = person.contact.any(1)
+    # A travelling camera hides when the feet rest, but the lower foot is mostly on the ground.
+    if (travels := person.pose.camera_estimate.travels) is not None:
+        rests |= travels & person.seen[:, ANKLES].any(1)
+    if not rests.any():
         return 0.0
-    return -float(np.median(measure_lowest_points(joints[rests], person.up)))
+    levels = measure_ground_levels(person.joints_camera[rests], person.up, person.contact[rests])
+    return -float(np.median(levels))
 
 
 def _align_cameras(people: Mapping[int, Person]) -> dict[int, Transform]:

@@ -94,13 +94,10 @@ def minimise_energy(
         The refined joints and the refined root translation, with the shapes and unit of the inputs,
         and the history of the energy in the first window.
     """
-    n_frames = len(joints)
-    weighted_sum = np.zeros((n_frames, N_VARIABLES))
-    weight_sum = np.zeros((n_frames, 1))
-    histories = []
-    starts = range(0, max(n_frames - _OVERLAP_FRAMES, 1), _WINDOW_FRAMES - _OVERLAP_FRAMES)
-    for start in progress(starts):
-        window = slice(start, min(start + _WINDOW_FRAMES, n_frames))
+    result, histories = np.zeros((len(joints), N_VARIABLES)), []
+    windows = list_windows(len(joints))
+    for n in progress(range(len(windows))):
+        window, weight = windows[n]
         energy = PoseEnergy(
             joints[window].astype(float),
             root[window],
@@ -110,15 +107,29 @@ def minimise_energy(
             config,
         )
         variables, history = _run_levenberg_marquardt(energy)
-        # The weight rises from almost 0 at both ends of the window to 1 after the overlap.
-        ramp = np.arange(1, len(variables) + 1)[:, None] / _OVERLAP_FRAMES
-        weight = np.minimum(ramp, ramp[::-1]).clip(max=1)
-        weighted_sum[window] += weight * variables
-        weight_sum[window] += weight
+        result[window] += weight[:, None] * variables
         histories.append(history)
-    weighted_sum /= weight_sum
-    joints, root = split_variables(weighted_sum)
+    joints, root = split_variables(result)
     return joints, root, histories[0]
+
+
+def list_windows(n_frames: int) -> list[tuple[slice, Values]]:
+    """Split a sequence into overlapping windows of at most 600 frames, to be solved one by one.
+
+    Args:
+        n_frames: The length of the sequence.
+
+    Returns:
+        The frames of each window, and the weight of the window's result in each of these frames. A
+        frame's weights add up to 1, and cross-fade the overlaps.
+    """
+    windows, total = [], np.zeros(n_frames)
+    for start in range(0, max(n_frames - _OVERLAP_FRAMES, 1), _WINDOW_FRAMES - _OVERLAP_FRAMES):
+        window = slice(start, min(start + _WINDOW_FRAMES, n_frames))
+        ramp = np.arange(1, window.stop - start + 1) / _OVERLAP_FRAMES
+        windows.append((window, weight := np.minimum(ramp, ramp[::-1]).clip(max=1)))
+        total[window] += weight
+    return [(window, weight / total[window]) for window, weight in windows]
 
 
 def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, EnergyHistory]:

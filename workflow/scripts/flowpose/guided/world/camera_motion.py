@@ -20,7 +20,7 @@ from jaxtyping import Bool, Float
 from scipy.spatial.transform import Rotation
 
 from flowpose._utils.batches import in_batches
-from flowpose.arrays import Values
+from flowpose.arrays import FrameMask, Values
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs, resample_linear
@@ -82,7 +82,8 @@ def estimate_camera(background: BackgroundFlow | None, header: FramesHeader) -> 
     Returns:
         The rotation from the axes of each frame's camera to those of the first frame's, and the
         focal length in pixels of the original video. The focal length is None unless it was
-        estimated, and both are None if the background does not move.
+        estimated, and both are None if the background does not move. The result also marks the
+        frames in which the camera translates or zooms.
     """
     motion = background and _CameraMotion(background, header)
     if not (motion and motion.moves):
@@ -90,13 +91,15 @@ def estimate_camera(background: BackgroundFlow | None, header: FramesHeader) -> 
     video, zoom, focal_px = header.video, 1.0, None
     if not (video.focal_length or video.intrinsics) and (found := motion.estimate_zoom()):
         zoom, focal_px = found, found * float(get_focal_length(video).max())
-    if motion.travels(zoom).any():
+    travels = motion.find_travelling_frames(zoom)
+    if travels.any():
         _log.warning(
             "the camera seems to move or to zoom, which flowpose cannot compensate for, so the "
             "person's trajectory is relative to the camera and not to the ground (to measure "
             "distances and speeds, film from a fixed position and do not zoom)"
         )
-    return CameraEstimate(motion.estimate_rotation(zoom), focal_px)
+    rotation = motion.estimate_rotation(zoom)
+    return CameraEstimate(rotation, focal_px, travels if travels.any() else None)
 
 
 class _CameraMotion:
@@ -252,6 +255,14 @@ class _CameraMotion:
         allowed = _MAX_MISFIT_PER_S * self._side * self._window_s
         allowed += _MISFIT_PER_FLOW * norm(self._window_flow).mean(1)
         return self._compute_misfit(zoom) > allowed
+
+    def find_travelling_frames(self, zoom: float) -> FrameMask:
+        """Mark the frames of the time windows that `travels` detects, shape (T,).
+
+        A frame without background flow belongs to the window of the next frame that has one.
+        """
+        next_known = np.searchsorted(self._time[self._known], self._time)
+        return self.travels(zoom)[self._window.take(next_known, mode="clip")]
 
 
 @in_batches

@@ -13,15 +13,18 @@ supported by an unknown object such as a seat. Frames with such postures therefo
 If the person never stands, the estimate usually falls back to a level camera.
 """
 
+import logging
 from collections.abc import Callable
 from dataclasses import replace
 
 import numpy as np
 from jaxtyping import Float
+from scipy.ndimage import grey_opening
 
-from flowpose.arrays import FrameMask, Points3D, Transform, Vectors
+from flowpose.arrays import FrameMask, JointMask, Points3D, Times, Transform, Values, Vectors
+from flowpose.geometry.frames import frame_interval
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK, SHOULDERS, WITH_FEET
-from flowpose.geometry.vectors import is_finite, left_to_right, normalize
+from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize
 from flowpose.types.pose import Pose
 
 # For each kind of joint: its height above a floor on which it rests (m), and its share of the
@@ -109,12 +112,8 @@ _TILT_SIGMA_RAD = np.radians(30)
 # `_LEVEL_PEAK` times as high as its broad part.
 _LEVEL_SIGMA_RAD = np.radians(5)
 _LEVEL_PEAK = 3
-# Hardly any camera looks down more steeply than this angle. The limit is soft, with the width
-# below.
+# Hardly any camera looks down more steeply than this angle.
 _MAX_PITCH_RAD = np.radians(68)
-_MAX_PITCH_SIGMA_RAD = np.radians(5)
-# The probability of a steeper camera. It is low, so the person's motion must show one clearly.
-_OVERHEAD_PROBABILITY = 0.02
 # Most people also keep the horizon level, to within this angle.
 _ROLL_SIGMA_RAD = np.radians(4)
 # The typical error of the camera's height above the ground.
@@ -135,6 +134,13 @@ _N_REFINEMENTS = 6
 _OUTLIER_FRACTION = 0.02
 # Lowest points within this range of heights are on the same level. The step of a stair is higher.
 _LEVEL_RANGE_M = 0.12
+# A slope gets a warning if it rises by more than this, but by less per metre of path than stairs.
+_MIN_SLOPE_RISE_M, _MAX_SLOPE = 0.25, 0.35
+# For that warning, the ground's range of heights is measured between these quantiles, and without
+# jumps up to this duration.
+_GROUND_QUANTILES, _MAX_JUMP_S = (0.02, 0.98), 1.0
+
+_log = logging.getLogger(__name__)
 
 
 Direction = Float[np.ndarray, "3"]
@@ -158,13 +164,47 @@ def add_world_frame(pose: Pose) -> Pose:
     """
     frames = pose.estimated if pose.estimated.any() else slice(None)
     confidence = None if pose.confidence is None else pose.confidence[frames]
-    transform = estimate_camera_to_world(pose.joints_and_feet[frames], confidence)
+    contact = None if pose.contact is None else pose.contact[frames]
+    transform = estimate_camera_to_world(pose.joints_and_feet[frames], confidence, contact)
     return replace(pose, camera_to_world=transform)
+
+
+def warn_of_slope(pose: Pose, time: Times) -> None:
+    """Log a warning if a person seems to walk up or down a slope that is less steep than stairs.
+
+    An error of a few degrees in the vertical looks just like such a slope, and is more common.
+
+    Args:
+        pose: A pose in T frames with its `camera_to_world`.
+        time: The time of each frame in seconds, shape (T,).
+    """
+    assert pose.camera_to_world is not None
+    # A travelling camera has a warning of its own.
+    frames = pose.estimated & _has_confident_foot(pose.confidence, len(time))
+    if not frames.any() or pose.camera_estimate.travels is not None:
+        return
+    joints = pose.joints_and_feet[frames]
+    lowest = np.nanmin(measure_heights(joints, pose.camera_to_world[1, :3]), axis=1)
+    ground = grey_opening(lowest, 1 + 2 * round(_MAX_JUMP_S / 2 / frame_interval(time)))
+    low, high = np.argsort(ground)[[round(q * (len(ground) - 1)) for q in _GROUND_QUANTILES]]
+    rise = ground[high] - ground[low]
+    distance = norm((joints[high, HIPS] - joints[low, HIPS]).mean(0))
+    if _MIN_SLOPE_RISE_M < rise < _MAX_SLOPE * distance:
+        _log.warning(
+            "the ground under the person seems to be %.1f m higher at %.1f s than at %.1f s of "
+            "their track. If the ground is level, the vertical is wrong by about %.0f degrees, and "
+            "so are heights and leans (give the focal length, and film the feet from above knee "
+            "height)",
+            rise,
+            *time[frames][[high, low]],
+            np.degrees(np.arcsin(rise / distance)),
+        )
 
 
 def estimate_camera_to_world(
     joints: Points3D,
     confidence: Float[np.ndarray, "T _"] | None = None,
+    contact: JointMask | None = None,
 ) -> Transform:
     """Estimate the rigid transform from a static camera to the world, from a person's postures.
 
@@ -181,6 +221,8 @@ def estimate_camera_to_world(
         confidence: The detector's confidence in these joints from 0 to 1, shape (T, J). The legs
             count less in frames where both ankles have a low confidence. If None, all joints count
             as visible.
+        contact: Which joints rest, as in `Pose.contact`, shape (T, J). Only the frames with a
+            confident contact show the ground, unless there are none.
 
     Returns:
         The matrix for homogeneous column vectors, shape (4, 4). If no frame has both hips, the
@@ -203,25 +245,57 @@ def estimate_camera_to_world(
     transform = np.eye(4)
     transform[:3, :3] = np.cross(up, right), up, right
     transform[:3, 3] = -transform[:3, :3] @ joints[frames[0], HIPS].mean(0)
-    transform[1, 3] = -_find_lowest_level(measure_lowest_points(joints[frames], up))
+
+    contact = np.zeros(joints.shape[:2], bool) if contact is None else contact
+    is_confident = _has_confident_foot(confidence, len(joints))
+    candidates = contact.any(1) & is_confident, is_confident, np.ones(len(joints), bool)
+    grounded = next(frames[mask[frames]] for mask in candidates if mask[frames].any())
+    levels = measure_ground_levels(joints[grounded], up, contact[grounded])
+    transform[1, 3] = -_find_lowest_level(levels)
     return transform
 
 
-def measure_lowest_points(joints: Points3D, up: Direction) -> Float[np.ndarray, "T"]:
-    """Measure the height of the lowest point of the body's surface in each frame.
+def measure_heights(joints: Points3D, up: Direction) -> Float[np.ndarray, "T J"]:
+    """Measure the height of each joint's underside, with which the joint would touch a floor.
 
-    Each joint is lowered by its typical distance from a floor on which it rests, such as 7 cm for
-    an ankle, and the minimum over the joints is taken.
+    For example, the underside of an ankle is 7 cm below the joint's centre.
 
     Args:
-        joints: The 3D joints (the 14 body joints, optionally followed by foot joints) in metres,
-            shape (T, J, 3); NaN if unknown.
+        joints: The 14 body joints, optionally followed by foot joints, in metres, shape (T, J, 3).
         up: The unit vector that points up, in the axes of the joints, shape (3,).
 
     Returns:
-        The height above the origin of the coordinates in metres, shape (T,).
+        The heights above the origin of the coordinates in metres, shape (T, J).
     """
-    return np.asarray(np.nanmin(joints @ up - _CLEARANCE_M[: joints.shape[1]], axis=1))
+    return np.asarray(joints @ up - _CLEARANCE_M[: joints.shape[1]])
+
+
+def measure_ground_levels(joints: Points3D, up: Direction, contact: JointMask) -> Values:
+    """Measure the height of the surface that supports a person, in each frame.
+
+    That is the mean height of the resting heels and toes. If no foot rests, or if another part of
+    the body is lower than the feet, it is the height of the body's lowest point.
+
+    Args:
+        joints: The joints in metres as for `measure_heights`, shape (T, J, 3); NaN if unknown.
+        up: The unit vector that points up, in the axes of the joints, shape (3,).
+        contact: Which joints rest, as in `Pose.contact`, shape (T, J).
+
+    Returns:
+        The heights above the origin of the coordinates in metres, shape (T,).
+    """
+    heights = measure_heights(joints, up)
+    lowest = np.nanmin(heights, axis=1)
+    supports = contact & (heights < lowest[:, None] + _LEVEL_RANGE_M)
+    mean = np.where(supports, heights, 0).sum(1) / supports.sum(1).clip(1)
+    return np.where(supports.any(1), mean, lowest)
+
+
+def _has_confident_foot(confidence: Float[np.ndarray, "T _"] | None, n_frames: int) -> FrameMask:
+    """Mark the frames in which the detector is sure of an ankle, or states no confidence."""
+    if confidence is None:
+        return np.ones(n_frames, bool)
+    return np.asarray(~(confidence[:, ANKLES] < _MIN_SEEN_LEG_WEIGHT).all(1))
 
 
 class _Body:
@@ -475,10 +549,7 @@ def _log_camera_prior(ups: Directions, camera_height: CandidateScores) -> Candid
     tilt = np.hypot(pitch - _MEAN_PITCH_RAD, roll) / _TILT_SIGMA_RAD
     is_level = _student((roll / _ROLL_SIGMA_RAD) ** 2, degrees_of_freedom=1)
     is_above_ground = (1 + np.tanh(camera_height / _CAMERA_HEIGHT_SIGMA_M)) / 2
-    # From straight above, every body that faces the camera seems to lie on a flat floor.
-    is_oblique = (1 - np.tanh((np.abs(pitch) - _MAX_PITCH_RAD) / _MAX_PITCH_SIGMA_RAD)) / 2
     plausibility = is_above_ground + _BELOW_GROUND_PROBABILITY
-    plausibility *= is_oblique + _OVERHEAD_PROBABILITY
     return np.log(is_level * plausibility) - tilt**2 / 2
 
 
