@@ -125,3 +125,13 @@ def test_the_page_lifts_a_pose_only_while_it_is_below_the_ground(tmp_path):
     true_cm = 100 * person.joints_world[..., 1].min(1)
     assert true_cm.min() < -3 < 3 < true_cm.max()
     np.testing.assert_allclose(drawn_cm, true_cm.clip(0), atol=0.06)
+
+
+def test_the_page_has_the_resting_heels_and_toes_of_each_frame(tmp_path):
+    joints, time = squats(1)
+    joints[30:, [5, 16, 17], 1] -= 0.03 * np.arange(31)[:, None]
+    person, page = filmed(joints, time), tmp_path / "page.html"
+    video = VideoSource(black_video(tmp_path, person))
+    draw_page(page, tmp_path / "page.mp4", {1: person}, person.header, video, title="")
+    contact = read_data(page)["people"][0]["contact"]
+    assert (contact[10], contact[45]) == ([14, 15, 16, 17], [14, 15])

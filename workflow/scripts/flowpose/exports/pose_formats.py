@@ -48,6 +48,7 @@ def _collect_joint_arrays(person: Person) -> dict[str, np.ndarray]:
     to the initial estimate and to the refined pose.
     """
     arrays = {"confidence": person.confidence, "seen": person.seen, "carried": person.carried}
+    arrays["contact"] = person.contact
     for stage, joints_3d, joints_2d in (
         ("before", person.initial_joints_camera, person.initial_joints_2d),
         ("after", person.joints_camera, person.joints_2d),

@@ -224,6 +224,7 @@ def _collect_person(
         "camera": (100 * person.camera_to_world[:3, 3]).round().tolist(),
         "hidden": [np.flatnonzero(~row).tolist() for row in person.seen],
         "carried": [np.flatnonzero(row).tolist() for row in person.carried],
+        "contact": [np.flatnonzero(row).tolist() for row in person.contact],
         "bones": list_bones(person),
         "angles": _group_angles(angles, person),
     }
