@@ -10,17 +10,17 @@ from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
+from scipy.linalg import solve_banded
 from scipy.spatial.transform import Rotation
 
-from flowpose.arrays import File, Points3D, Vectors
+from flowpose.arrays import File, Points3D, Values, Vectors
 from flowpose.exports.trajectories import ground_aligned_joints, measure_fps
+from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
 from flowpose.io.storage.atomic import write_text
 from flowpose.people.person import Person
 
-# Intrinsic Euler angles. The gimbal lock of this order is far from common poses.
-_EULER_ORDER = "ZXY"
 # BVH cannot mark a joint as missing. So a limb that is inside the image in less than this fraction
 # of the frames is held in the rest pose.
 _MIN_IN_IMAGE_FRACTION = 0.1
@@ -28,12 +28,29 @@ _MIN_IN_IMAGE_FRACTION = 0.1
 _MIN_QUATERNION_NORM = 1e-6
 # Below this sine of their angle, two vectors are collinear and define no plane.
 _MIN_SINE = 1e-6
+# The spine bends at this fraction of the distance from the hips to the neck. A bend at the hips
+# themselves would need a bone without length, which Blender replaces by an arbitrary one.
+_WAIST_FRACTION = 0.2
+
+# A straight knee or elbow is estimated with about this flexion, in any direction. So only a larger
+# flexion shows the limb's twist, and the weight of that twist rises with this power of the flexion.
+_STRAIGHT_RAD, _TWIST_WEIGHT_POWER = np.radians(15), 8
+# A limb that bends backward by up to this further angle is overextended, and not twisted.
+_OVEREXTENSION_RAD = np.radians(25)
+# The time constant with which a straight limb loses its twist.
+_UNTWIST_S = 0.5
+
+# Euler angles are in gimbal lock if the middle angle is 90 degrees, and harmless up to this angle.
+_MAX_MIDDLE_ANGLE_DEG = 70
+_EULER_ORDERS = ("XYZ", "XZY", "YXZ", "YZX", "ZXY", "ZYX")
 
 # Directions in the rest pose, a T-pose that faces +z with y up.
 _RIGHT = (-1, 0, 0)
 _LEFT = (1, 0, 0)
 _UP = (0, 1, 0)
 _DOWN = (0, -1, 0)
+_FORWARD = (0, 0, 1)
+_BACKWARD = (0, 0, -1)
 _ANKLE_TO_TOE = (0, -5 / 13, 12 / 13)
 _NO_OFFSET = (0, 0, 0)
 
@@ -48,39 +65,59 @@ class _Node:
         name: The joint's conventional name in animation software, such as "RightUpLeg".
         parent: The name of the parent node; empty for the root.
         joint: The name of the estimated joint that gives the node's position, such as "r_hip".
-        direction: The unit vector from the parent to this node in the rest pose (a T-pose), or zero
-            if the node lies on its parent.
+        direction: The unit vector from the parent to this node in the rest pose (a T-pose).
+        order: The usual order of the node's intrinsic Euler angles. Its middle axis is the one
+            about which the joint turns least.
     """
 
     name: str
     parent: str
     joint: str
     direction: tuple[float, float, float]
+    order: str
 
 
 # In depth-first order, which is also the order of the channels in the file.
 _NODES = (
-    _Node("Hips", "", "mid_hip", _NO_OFFSET),
-    _Node("RightUpLeg", "Hips", "r_hip", _RIGHT),
-    _Node("RightLeg", "RightUpLeg", "r_knee", _DOWN),
-    _Node("RightFoot", "RightLeg", "r_ankle", _DOWN),
-    _Node("RightToeBase", "RightFoot", "r_toe", _ANKLE_TO_TOE),
-    _Node("LeftUpLeg", "Hips", "l_hip", _LEFT),
-    _Node("LeftLeg", "LeftUpLeg", "l_knee", _DOWN),
-    _Node("LeftFoot", "LeftLeg", "l_ankle", _DOWN),
-    _Node("LeftToeBase", "LeftFoot", "l_toe", _ANKLE_TO_TOE),
-    _Node("Spine", "Hips", "mid_hip", _NO_OFFSET),
-    _Node("RightShoulder", "Spine", "neck", _UP),
-    _Node("RightArm", "RightShoulder", "r_shoulder", _RIGHT),
-    _Node("RightForeArm", "RightArm", "r_elbow", _RIGHT),
-    _Node("RightHand", "RightForeArm", "r_wrist", _RIGHT),
-    _Node("LeftShoulder", "Spine", "neck", _UP),
-    _Node("LeftArm", "LeftShoulder", "l_shoulder", _LEFT),
-    _Node("LeftForeArm", "LeftArm", "l_elbow", _LEFT),
-    _Node("LeftHand", "LeftForeArm", "l_wrist", _LEFT),
-    _Node("Neck", "Spine", "neck", _UP),
-    _Node("Head", "Neck", "head", _UP),
+    _Node("Hips", "", "mid_hip", _NO_OFFSET, "YZX"),
+    _Node("RightUpLeg", "Hips", "r_hip", _RIGHT, "XZY"),
+    _Node("RightLeg", "RightUpLeg", "r_knee", _DOWN, "XZY"),
+    _Node("RightFoot", "RightLeg", "r_ankle", _DOWN, "YZX"),
+    _Node("RightToeBase", "RightFoot", "r_toe", _ANKLE_TO_TOE, "YZX"),
+    _Node("LeftUpLeg", "Hips", "l_hip", _LEFT, "XZY"),
+    _Node("LeftLeg", "LeftUpLeg", "l_knee", _DOWN, "XZY"),
+    _Node("LeftFoot", "LeftLeg", "l_ankle", _DOWN, "YZX"),
+    _Node("LeftToeBase", "LeftFoot", "l_toe", _ANKLE_TO_TOE, "YZX"),
+    _Node("Spine", "Hips", "waist", _UP, "XZY"),
+    _Node("RightShoulder", "Spine", "neck", _UP, "YZX"),
+    _Node("RightArm", "RightShoulder", "r_shoulder", _RIGHT, "XYZ"),
+    _Node("RightForeArm", "RightArm", "r_elbow", _RIGHT, "YZX"),
+    _Node("RightHand", "RightForeArm", "r_wrist", _RIGHT, "ZYX"),
+    _Node("LeftShoulder", "Spine", "neck", _UP, "YZX"),
+    _Node("LeftArm", "LeftShoulder", "l_shoulder", _LEFT, "XYZ"),
+    _Node("LeftForeArm", "LeftArm", "l_elbow", _LEFT, "YZX"),
+    _Node("LeftHand", "LeftForeArm", "l_wrist", _LEFT, "ZYX"),
+    _Node("Neck", "Spine", "neck", _UP, "XZY"),
+    _Node("Head", "Neck", "head", _UP, "YZX"),
 )
+# For each knee and elbow: the direction in which it bends in the rest pose, and the middle of the
+# range through which the thigh or the upper arm can twist. An arm twists further up than down.
+_HINGES = {
+    "RightLeg": (_BACKWARD, 0.0),
+    "LeftLeg": (_BACKWARD, 0.0),
+    "RightForeArm": (_FORWARD, np.radians(40)),
+    "LeftForeArm": (_FORWARD, np.radians(-40)),
+}
+# The pose has no fingertips and no top of the head, so the last bone of each chain has an adult's
+# typical shape: its direction, and its length relative to the bone before it. The foot is the last
+# bone if the pose has no toes.
+_END_SITES = {
+    "Foot": (_ANKLE_TO_TOE, 0.45),
+    "ToeBase": (_FORWARD, 0.2),
+    "RightHand": (_RIGHT, 0.7),
+    "LeftHand": (_LEFT, 0.7),
+    "Head": (_UP, 0.6),
+}
 
 
 @dataclass(frozen=True)
@@ -124,11 +161,12 @@ class _Animation:
 def write_bvh(path: File, person: Person) -> None:
     """Write a person's 3D pose sequence as a BVH animation file.
 
-    The file uses metres and degrees, has y up, and runs at the video's frame rate. BVH needs
-    constant bone lengths, so each bone is given its mean length. This moves the joints slightly,
-    and the size of that change is logged. A limb that is inside the image in less than a tenth of
-    the frames is not animated, and stays as in the T-pose. BVH has no start time, so the animation
-    begins at the person's first frame.
+    The file uses metres and degrees, has y up, and runs at the video's frame rate. Each bone gets
+    its mean length over all frames and both sides of the body. This moves the joints slightly, and
+    the size of that change is logged. Planted legs already have such lengths, so that resting feet
+    stay in place. Knees and elbows are hinges. A limb that is inside the image in less than a tenth
+    of the frames is not animated, and stays as in the T-pose. BVH has no start time, so the
+    animation begins at the person's first frame.
 
     Args:
         path: The file to create or replace.
@@ -140,71 +178,149 @@ def write_bvh(path: File, person: Person) -> None:
     joints = ground_aligned_joints(person, path, range(len(METRO_14)))
     rarely_in_image = person.in_image.mean(0) < _MIN_IN_IMAGE_FRACTION
     frozen_joints = np.array(person.joints)[rarely_in_image].tolist()
-    animation = _fit_animation(joints, frozen_joints)
+    fps = measure_fps(person.header)
+    # Interpolation shortens a swinging bone, so the bones are measured before it.
+    animation = _fit_animation(joints, _measure_offsets(person.joints_world), fps, frozen_joints)
     errors_mm = 1000 * animation.compute_errors(joints)
     amount = f"{errors_mm.mean():.2f} mm on average, at most {errors_mm.max():.2f} mm"
     _log.info("%s: BVH needs constant bone lengths, which moves the joints by %s", path, amount)
 
-    channels = _compute_channels(animation)
+    orders, channels = _compute_channels(animation)
     lines = [
         "HIERARCHY",
-        *_format_hierarchy(animation, "Hips"),
+        *_format_hierarchy(animation, orders, "Hips"),
         "MOTION",
         f"Frames: {len(channels)}",
-        f"Frame Time: {1 / measure_fps(person.header):.8f}",
+        f"Frame Time: {1 / fps:.8f}",
         *(" ".join(f"{value:.6f}" for value in row) for row in channels),
     ]
     write_text(path, "\n".join(lines) + "\n")
 
 
-def _fit_animation(joints: Points3D, frozen_joints: Collection[str] = ()) -> _Animation:
+def _locate_nodes(joints: Points3D) -> dict[str, Vectors]:
+    """Look up each node's positions among the joints, by node name. Toes may be absent."""
+    by_joint = dict(zip(WITH_FEET.joints, joints.swapaxes(0, 1), strict=False))
+    by_joint["mid_hip"] = joints[:, list(HIPS)].mean(1)
+    spine = by_joint["neck"] - by_joint["mid_hip"]
+    pelvis_up = _build_basis(-left_to_right(joints, HIPS), spine)[..., 1]
+    by_joint["waist"] = by_joint["mid_hip"] + _WAIST_FRACTION * norm(spine).mean() * pelvis_up
+    return {node.name: by_joint[node.joint] for node in _NODES if node.joint in by_joint}
+
+
+def _measure_offsets(joints: Points3D) -> dict[str, Float[np.ndarray, "3"]]:
+    """Build a symmetric rest pose with the mean bone lengths, as `_Animation.offsets` has it."""
+    positions = _locate_nodes(np.asarray(joints, float))
+    nodes = [node for node in _NODES[1:] if node.name in positions]
+    offsets = {"Hips": np.zeros(3)}
+    for node in nodes:
+        sides = [other for other in nodes if _strip_side(other.name) == _strip_side(node.name)]
+        length = np.mean([norm(positions[side.name] - positions[side.parent]) for side in sides])
+        offsets[node.name] = length * np.array(node.direction)
+    return offsets
+
+
+def _strip_side(name: str) -> str:
+    return name.removeprefix("Right").removeprefix("Left")
+
+
+def _fit_animation(
+    joints: Points3D,
+    offsets: Mapping[str, Float[np.ndarray, "3"]],
+    fps: float,
+    frozen_joints: Collection[str] = (),
+) -> _Animation:
     """Convert joint positions to joint rotations of a rigid skeleton (inverse kinematics).
 
     Args:
-        joints: Positions in m with y up, shape (T, J, 3). Each bone gets its mean length in these.
+        joints: Positions in m with y up, shape (T, J, 3).
+        offsets: The skeleton's rest pose, from `_measure_offsets`.
+        fps: The frame rate in Hz.
         frozen_joints: The names of joints that are too unreliable to animate. A bone that ends at
             such a joint stays in the rest pose, relative to its parent.
     """
-    by_joint = dict(zip(WITH_FEET.joints, joints.swapaxes(0, 1), strict=False))
-    by_joint["mid_hip"] = joints[:, list(HIPS)].mean(1)
-    nodes = [node for node in _NODES if node.joint in by_joint]
-    positions = {node.name: by_joint[node.joint] for node in nodes}
-
-    offsets = {"Hips": np.zeros(3)}
-    for node in nodes[1:]:
-        length = norm(positions[node.name] - positions[node.parent]).mean()
-        offsets[node.name] = length * np.array(node.direction)
+    joints = np.asarray(joints, float)
+    positions = _locate_nodes(joints)
+    nodes = [node for node in _NODES if node.name in positions]
+    bones = {node.name: positions[node.name] - positions[node.parent] for node in nodes[1:]}
 
     # The pelvis has its x axis exactly along the hips, and the thorax its y axis along the spine.
-    spine = by_joint["neck"] - by_joint["mid_hip"]
-    pelvis = _build_basis(-left_to_right(joints, HIPS), spine)
-    up_left_back = _build_basis(spine, -left_to_right(joints, SHOULDERS))
+    pelvis = _build_basis(-left_to_right(joints, HIPS), bones["Spine"] + bones["Neck"])
+    up_left_back = _build_basis(bones["Neck"], -left_to_right(joints, SHOULDERS))
     thorax = up_left_back[..., [1, 0, 2]] * [1, 1, -1]
     rotations = {"Hips": Rotation.from_matrix(pelvis), "Spine": Rotation.from_matrix(thorax)}
 
-    # Every other node rotates so that it points at its only child. Joint positions do not show the
-    # twist of a limb, so it gets the shortest rotation relative to its parent. Limbs that end at a
-    # frozen joint stay in the rest pose.
+    # Every other node points at its only child, and then twists about that bone.
+    animated = {node.parent: node for node in nodes if node.joint not in frozen_joints}
     for node in nodes:
         if node.name in rotations:
             continue
-        parent_rotation = rotations[node.parent]
-        child = next((other for other in nodes if other.parent == node.name), None)
-        if child is None or child.joint in frozen_joints:
-            local_rotation = Rotation.identity(len(joints))
-        else:
-            bone = parent_rotation.inv().apply(positions[child.name] - positions[node.name])
-            local_rotation = _find_shortest_arc(np.array(child.direction, float), bone)
-        rotations[node.name] = parent_rotation * local_rotation
-    return _Animation(nodes, by_joint["mid_hip"], offsets, rotations)
+        rotation = rotations[node.parent]
+        if child := animated.get(node.name):
+            axis = np.array(child.direction, float)
+            rotation = rotation * _find_shortest_arc(axis, rotation.inv().apply(bones[child.name]))
+            twist = np.zeros(len(joints))
+            if child.name in _HINGES and child.name in animated:
+                lower_bone = rotation.inv().apply(bones[animated[child.name].name])
+                twist = _find_limb_twist(child, lower_bone, fps)
+            elif child.joint.endswith("toe"):
+                heel = joints[:, WITH_FEET.index[child.joint.replace("toe", "heel")]]
+                to_heel = rotation.inv().apply(heel - positions[node.name])
+                twist = _measure_twist(axis, np.array(_DOWN, float), to_heel)
+            rotation = rotation * Rotation.from_rotvec(twist[:, None] * axis)
+        rotations[node.name] = rotation
+    return _Animation(nodes, positions["Hips"], offsets, rotations)
+
+
+def _measure_twist(
+    axis: Float[np.ndarray, "3"], source: Float[np.ndarray, "3"], targets: Vectors
+) -> Values:
+    """Measure the angle about a unit axis from one vector to each target, from -pi to pi."""
+    sideways = np.cross(axis, source)
+    return np.arctan2(targets @ sideways, targets @ np.cross(sideways, axis))
+
+
+def _find_limb_twist(hinge: _Node, lower_bone: Vectors, fps: float) -> Values:
+    """Find the twist of a thigh or an upper arm with which its knee or elbow is a hinge.
+
+    A bent limb shows the twist, but a straight limb does not. So the twist is smoothed over time,
+    with weights that grow with the flexion (a Whittaker smoother).
+
+    Args:
+        hinge: The knee or the elbow.
+        lower_bone: The shank or the forearm, in the axes of the untwisted upper bone.
+        fps: The frame rate in Hz.
+
+    Returns:
+        The angle about the upper bone in each frame, in radians.
+    """
+    axis, (bend, middle) = np.array(hinge.direction, float), _HINGES[hinge.name]
+    lower_bone = np.nan_to_num(lower_bone)
+    twist = _measure_twist(axis, np.array(bend, float), lower_bone)
+    flexion = np.arctan2(norm(np.cross(axis, lower_bone)), lower_bone @ axis)
+    flexion -= _OVEREXTENSION_RAD * np.maximum(-np.cos(twist - middle), 0)
+    weights = (flexion.clip(0) / _STRAIGHT_RAD) ** _TWIST_WEIGHT_POWER
+
+    # The twist has no jump while the limb is bent, and lies mostly within the joint's range.
+    twist = (twist - middle + np.pi) % (2 * np.pi) - np.pi + middle
+    for bent in find_runs(weights > 1):
+        unwrapped = np.unwrap(twist[bent])
+        twist[bent] = unwrapped - 2 * np.pi * np.round(np.median(unwrapped - middle) / (2 * np.pi))
+
+    # Minimise the sum of weights * (x - twist)^2 + x^2 + stiffness * diff(x)^2.
+    stiffness = (_UNTWIST_S * fps) ** 2
+    bands = np.full((3, len(twist)), -stiffness)
+    bands[1] = weights + 1
+    bands[1, 1:] += stiffness
+    bands[1, :-1] += stiffness
+    return np.asarray(solve_banded((1, 1), bands, weights * twist))
 
 
 def _find_shortest_arc(source: Float[np.ndarray, "3"], targets: Vectors) -> Rotation:
     """Find the smallest rotation that turns a unit vector into the direction of each target.
 
-    A target of length zero gets the identity rotation.
+    A target of length zero, or with NaN, gets the identity rotation.
     """
-    targets = np.where(targets.any(-1, keepdims=True), normalize(targets), source)
+    targets = np.where(norm(targets)[:, None] > 0, normalize(targets), source)
     quaternions = np.column_stack([np.cross(source, targets), 1 + targets @ source])
     # For opposite directions, rotate by 180 degrees about any perpendicular axis.
     perpendicular = np.cross(source, np.eye(3)[np.abs(source).argmin()])
@@ -231,23 +347,39 @@ def _build_basis(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
     return orthonormal_axes(first, second).mT
 
 
-def _compute_channels(animation: _Animation) -> Float[np.ndarray, "T channels"]:
-    """Compute the numbers of a BVH file's MOTION section, with one row per frame.
+def _compute_channels(
+    animation: _Animation,
+) -> tuple[dict[str, str], Float[np.ndarray, "T channels"]]:
+    """Compute each node's order of Euler angles, and the numbers of a BVH file's MOTION section.
 
-    A row has the root's position in m, and then each node's Euler angles in degrees, relative to
-    its parent.
+    Each row is a frame. It has the root's position in m, and then each node's Euler angles in
+    degrees, relative to its parent.
     """
     global_rotations = {"": Rotation.identity(), **animation.rotations}
-    channels = [animation.root_trajectory]
+    orders, channels = {}, [animation.root_trajectory]
     for node in animation.nodes:
         local_rotation = global_rotations[node.parent].inv() * global_rotations[node.name]
-        angles = local_rotation.as_euler(_EULER_ORDER, degrees=True, suppress_warnings=True)
+        orders[node.name] = order = _choose_order(local_rotation, node.order)
+        angles = local_rotation.as_euler(order, degrees=True, suppress_warnings=True)
         channels.append(_unwrap_euler(angles))
-    return np.hstack(channels)
+    return orders, np.hstack(channels)
+
+
+def _choose_order(rotations: Rotation, usual: str) -> str:
+    """Choose the usual order of Euler angles, unless another one stays further from gimbal lock.
+
+    No order suits every motion of a shoulder: "XYZ" locks if a hand lies on the belly.
+    """
+
+    def measure_excess(order: str) -> float:
+        middle = rotations.as_euler(order, degrees=True, suppress_warnings=True)[:, 1]
+        return float(np.maximum(np.abs(middle) - _MAX_MIDDLE_ANGLE_DEG, 0).sum())
+
+    return min((usual, *_EULER_ORDERS), key=measure_excess)
 
 
 def _unwrap_euler(angles: Vectors) -> Vectors:
-    """Remove jumps from a sequence of ZXY Euler angles in degrees, without changing the rotations.
+    """Remove jumps from a sequence of Euler angles in degrees, without changing the rotations.
 
     Each frame gets the equivalent triple of angles that is closest to the previous frame's.
     """
@@ -255,26 +387,31 @@ def _unwrap_euler(angles: Vectors) -> Vectors:
     # and multiples of 360 degrees can be added to each angle.
     unwrapped = angles.copy()
     for t in range(1, len(angles)):
-        z, x, y = angles[t]
-        candidates = np.array([[z, x, y], [z + 180, 180 - x, y + 180]])
+        first, middle, last = angles[t]
+        candidates = np.array([angles[t], [first + 180, 180 - middle, last + 180]])
         steps = (candidates - unwrapped[t - 1] + 180) % 360 - 180
         unwrapped[t] = unwrapped[t - 1] + steps[np.abs(steps).sum(1).argmin()]
     return unwrapped
 
 
-def _format_hierarchy(animation: _Animation, name: str) -> list[str]:
+def _format_hierarchy(animation: _Animation, orders: Mapping[str, str], name: str) -> list[str]:
     """Format the named node and its descendants as lines of a BVH file's HIERARCHY section."""
     is_root = name == "Hips"
     channels = [f"{axis}position" for axis in "XYZ"] if is_root else []
-    channels += [f"{axis}rotation" for axis in _EULER_ORDER]
-    offset = " ".join(f"{value:.6f}" for value in animation.offsets[name])
-    block = [f"OFFSET {offset}", f"CHANNELS {len(channels)} {' '.join(channels)}"]
+    channels += [f"{axis}rotation" for axis in orders[name]]
+    offset = animation.offsets[name]
+    block = [_format_offset(offset), f"CHANNELS {len(channels)} {' '.join(channels)}"]
 
     children = [node.name for node in animation.nodes if node.parent == name]
     for child in children:
-        block += _format_hierarchy(animation, child)
+        block += _format_hierarchy(animation, orders, child)
     if not children:
-        # BVH needs an end site for each chain. Hands, toes and head have the length 0.
-        block += ["End Site", "{", "  OFFSET 0 0 0", "}"]
+        direction, ratio = _END_SITES.get(name) or _END_SITES[_strip_side(name)]
+        end_site = ratio * norm(offset) * np.array(direction)
+        block += ["End Site", "{", f"  {_format_offset(end_site)}", "}"]
     keyword = "ROOT" if is_root else "JOINT"
     return [f"{keyword} {name}", "{", *(f"  {line}" for line in block), "}"]
+
+
+def _format_offset(offset: Float[np.ndarray, "3"]) -> str:
+    return "OFFSET " + " ".join(f"{value:.6f}" for value in offset)
