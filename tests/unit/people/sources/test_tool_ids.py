@@ -1,7 +1,9 @@
 """The IDs that another tool has given to its people, and the fields that only look like IDs."""
 
+import itertools
 import json
 import re
+from collections import defaultdict
 from dataclasses import replace
 
 import numpy as np
@@ -183,18 +185,18 @@ def test_placeholders_are_no_ids(load, placeholder, caplog):
 
 @pytest.mark.parametrize(
     ("first", "second"),
-    [([1] * N, [1] * N), (T // 7 % 2, 1 - T // 7 % 2)],
-    ids=["all equal", "the place in the frame's list"],
+    [([4] * N, [4] * N), (4 + T // 7 % 2, 5 - T // 7 % 2)],
+    ids=["all equal", "swapped again and again"],
 )
 def test_ids_that_do_not_follow_a_person_are_ignored_with_a_warning(load, first, second, caplog):
     rows = [(t, x, ids[t]) for x, ids in ((800, first), (650, second)) for t in T]
     assert load(rows) == [("", path(800)), ("", path(650))]
-    assert re.search(r"a\.json: .*IDs.* 1 .*\b0\b.*\b39\b", caplog.text)
+    assert re.search(r"a\.json: .*IDs.* 4\b.*\b0\b.*\b39\b", caplog.text)
 
 
 def test_lines_that_a_second_run_has_appended_do_not_spoil_the_ids(load, caplog):
-    found = load(2 * (track(LEFT, 1) + track(RIGHT, 2)))
-    assert dict(found) == {"1": path(LEFT), "2": path(RIGHT)} and not caplog.messages
+    found = load(2 * (track(LEFT, 1) + track(RIGHT, 3)))
+    assert dict(found) == {"1": path(LEFT), "3": path(RIGHT)} and not caplog.messages
 
 
 def test_rows_without_an_id_join_their_person_or_are_tracked(load):
@@ -234,5 +236,61 @@ def test_a_model_gives_ids_as_the_keys_of_a_dict(draw, body, tmp_path, provenanc
 
 
 def test_one_false_detection_does_not_cost_its_id(load, caplog):
-    found = dict(load(track(LEFT, 1) + track(RIGHT, 2) + [(3, 100, 1)]))
-    assert found == {"1": path(LEFT), "2": path(RIGHT)} and not caplog.text
+    found = dict(load(track(LEFT, 1) + track(RIGHT, 3) + [(3, 100, 1)]))
+    assert found == {"1": path(LEFT), "3": path(RIGHT)} and not caplog.text
+
+
+def count(rows, name):
+    """Give rows of (frame, x, _) the ID `name(i)`, where i is their place in their frame."""
+    counters = defaultdict(itertools.count)
+    return [(t, x, name(next(counters[t]))) for t, x, _ in rows]
+
+
+@pytest.mark.parametrize("name", [int, lambda i: i + 1, "person_{}".format], ids=["0", "1", "text"])
+@pytest.mark.parametrize(
+    "rows",
+    [
+        track(400, 0, range(15)) + track(1100, 0, range(20, N)),
+        track(800, 0, range(20)) + track(845, 0),
+        track(800, 0, range(20, N)) + track(845, 0),
+        track(800, 0, [*range(15), *range(19, N)]) + track(845, 0),
+        sorted(track(560 + 12 * T, 0) + track(1040 - 12 * T, 0)),
+        track(800, 0) + [(t, 200 + 300 * (t % 5), 0) for t in range(1, N, 5)],
+        track(800, 0) + track(803, 0, range(10, 30)),
+        track(200, 0) + track(600, 0, range(12)) + track(1300, 0, range(25, N)),
+    ],
+    ids=[
+        "one leaves and another comes",
+        "the first of a close pair leaves",
+        "a neighbour comes and is listed first",
+        "the first of a close pair is missed",
+        "two cross and are listed from the left",
+        "false detections",
+        "one person is detected twice",
+        "two pass a third in turn",
+    ],
+)
+def test_ids_that_count_the_people_of_each_frame_give_the_same_people_as_no_ids(load, rows, name):
+    counted, without = (load(count(rows, ids)) for ids in (name, lambda _: None))
+    assert [frames for _, frames in counted] == [frames for _, frames in without]
+
+
+def test_the_warning_about_counts_names_the_frame_and_its_remedy_works(load, caplog):
+    rows = track(400, 1, range(15)) + track(1100, 1, range(20, N))
+    assert [tool_id for tool_id, _ in load(rows)] == ["", ""]
+    assert re.search(r"a\.json: .*\b0\b.*\b39\b.*\b20\b.*ID 1\b.*\b10\b", caplog.text)
+    assert [tool_id for tool_id, _ in load([(t, x, i + 10) for t, x, i in rows])] == ["11"]
+
+
+@pytest.mark.parametrize("turn_back", [True, False], ids=["tracked", "counted from the left"])
+def test_the_posture_tells_whether_the_ids_1_and_2_have_met_or_crossed(draw, turn_back, caplog):
+    """One person has raised hands. The boxes are the same in both cases, and say "crossed"."""
+    points = np.array([[draw(x) for x in xs] for xs in zip(LEFT, RIGHT, strict=True)])
+    has_raised_hands = np.where(turn_back | (T <= 20), 0, 1)
+    points[T, has_raised_hands, 6:12:5, 1] -= 40
+    frames, points = T.repeat(2), points.reshape(-1, 14, 2)
+    people = from_arrays("a.json", HEADER, frames, ids=[1, 2] * N, joints_2d=points)
+    assert people.count == 2 and bool(caplog.messages) != turn_back
+    for number in 1, 2:
+        assert np.ptp(people.select_person(number).joints_2d[:, 6, 1]) == 0
+    assert {people.get_tool_id(n) for n in (1, 2)} == ({"1", "2"} if turn_back else {""})

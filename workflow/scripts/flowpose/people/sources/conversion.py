@@ -27,7 +27,7 @@ from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence, is_detected
 from flowpose.io.video.image_array import VideoInput
-from flowpose.people.sources.tool_ids import drop_false_ids, parse_ids
+from flowpose.people.sources.tool_ids import confirm_ids, drop_false_ids, may_be_counts, parse_ids
 from flowpose.tracking.boxes import enclose
 from flowpose.tracking.given_keypoints import rank_tracks, split_shots, track_keypoints
 from flowpose.tracking.prominence import CameraMotion
@@ -181,9 +181,8 @@ def number_people(rows: People, header: FramesHeader, keypoints: People | None =
     labels = np.zeros(len(rows.frames), int)
     ids = None if located.tool_ids is None else located.tool_ids.copy()
     for own, searched_s in split_shots(located, header):
-        shot = located.select_rows(own)
-        shot = replace(shot, tool_ids=drop_false_ids(shot))
-        labels[own] = track_keypoints(shot, searched_s)
+        shot = _track_shot(located.select_rows(own), searched_s)
+        labels[own] = shot.numbers
         if ids is not None:
             ids[own] = shot.tool_ids
     kept = np.flatnonzero(labels)
@@ -191,6 +190,25 @@ def number_people(rows: People, header: FramesHeader, keypoints: People | None =
     names = "source", "skeleton", "joints_2d", "confidence", "joints_3d", "axes"
     values = vars(rows.select_rows(kept))
     return replace(people, **{name: values[name] for name in names})
+
+
+def _track_shot(shot: People, searched_s: float) -> People:
+    """Give each detection between two cuts its person's number, and clear the IDs that are false.
+
+    `searched_s` is the duration of the shot in s. A false detection gets the number 0.
+    """
+    is_kept = np.ones(len(shot.frames), bool)
+    if shot.tool_ids is not None and may_be_counts(shot):
+        # Such IDs must never do harm, so the result without them is the reference.
+        without_ids = replace(shot, tool_ids=np.full(len(shot.frames), ""))
+        labels = track_keypoints(without_ids, searched_s)
+        if not confirm_ids(shot, labels):
+            return replace(without_ids, numbers=labels)
+        is_kept = labels > 0
+        shot = replace(shot, tool_ids=np.where(is_kept, shot.tool_ids, ""))
+    else:
+        shot = replace(shot, tool_ids=drop_false_ids(shot))
+    return replace(shot, numbers=is_kept * track_keypoints(shot, searched_s))
 
 
 def renumber_with_video(people: People, header: FramesHeader, video: VideoInput | None) -> People:

@@ -5,13 +5,15 @@ placeholder, or just the person's position in the list of their frame.
 """
 
 import logging
+import re
 from collections.abc import Sequence
 from itertools import combinations, pairwise, product
 
 import numpy as np
 from jaxtyping import Shaped
 
-from flowpose.geometry.vectors import norm
+from flowpose.arrays import Indices
+from flowpose.geometry.vectors import is_finite, norm
 from flowpose.people.plausibility import compute_max_shift
 from flowpose.tracking.boxes import box_size
 from flowpose.types.people import People
@@ -24,6 +26,9 @@ _LEAP_FRACTION = 0.6
 # An ID is ignored if more than this fraction of its detections share a frame with another person
 # who has the same ID.
 _MAX_DOUBLED = 0.1
+# IDs that may be counts overrule the boxes only if the posture then changes by less than this
+# fraction of its change according to the boxes.
+_MAX_POSTURE_RATIO = 0.5
 
 ToolIds = Shaped[np.ndarray, "n"]  # text; "" for a row without an ID
 
@@ -113,3 +118,65 @@ def drop_false_ids(shot: People) -> ToolIds | None:
         )
         _log.warning(message, shot.source, ", ".join(sorted(false)), *shot.frames[[0, -1]])
     return np.where(np.isin(ids, list(false)) | is_doubled, "", ids)
+
+
+def may_be_counts(shot: People) -> bool:
+    """Check whether another tool's IDs could be mere counts of the people in each frame.
+
+    That is so if every frame with k IDs has the numbers 1 to k, or every such frame 0 to k - 1. A
+    name such as "person_1" stands for its number. A real tracker gives such IDs, too, until it
+    misses the first person while it sees the second.
+
+    Args:
+        shot: The detections between two cuts of the video.
+    """
+    if shot.tool_ids is None or not (has_id := shot.tool_ids != "").any():
+        return False
+    endings = [re.search(r"\d+$", name) for name in shot.tool_ids[has_id]]
+    numbers = [int(ending[0]) for ending in endings if ending]
+    if len(numbers) < len(endings) or (first := min(numbers)) > 1:
+        return False
+    present = set(zip(shot.frames[has_id].tolist(), numbers, strict=True))
+    return all(number == first or (frame, number - 1) in present for frame, number in present)
+
+
+def confirm_ids(shot: People, labels: Indices) -> bool:
+    """Check IDs that may be mere counts against flowpose's own tracking by bounding boxes.
+
+    Both give each detection a predecessor: the latest earlier detection of the same person. The IDs
+    are confirmed if the predecessors are the same. Boxes can swap two people who meet, so an ID may
+    also name another predecessor, provided that its posture is clearly more similar. If the IDs are
+    not confirmed, a warning is logged.
+
+    Args:
+        shot: The detections between two cuts of the video, with the tool's IDs.
+        labels: The person of each detection according to the boxes; 0 for a false detection.
+    """
+    assert shot.tool_ids is not None
+    keypoints = shot.keypoints
+    latest_by_id, latest_by_box = dict[str, int](), dict[int, int]()
+
+    def measure_change(row: int, earlier: int | None) -> float:
+        """Measure the change of posture in px, without the translation. NaN if it is unknown."""
+        if earlier is None:
+            return np.nan
+        moves = keypoints[row] - keypoints[earlier]
+        moves = moves[is_finite(moves)]
+        return float(norm(moves - moves.mean(0)).mean()) if len(moves) else np.nan
+
+    for row in np.flatnonzero((labels > 0) & (shot.tool_ids != "")).tolist():
+        by_id, by_box = latest_by_id.get(shot.tool_ids[row]), latest_by_box.get(labels[row])
+        latest_by_id[shot.tool_ids[row]] = latest_by_box[labels[row]] = row
+        if by_id == by_box:
+            continue
+        # The margin of 1 px keeps rounding from deciding between two equal postures.
+        if not measure_change(row, by_id) + 1 < _MAX_POSTURE_RATIO * measure_change(row, by_box):
+            message = (
+                "%s: the IDs are ignored from frame %d to %d, because they seem only to count the "
+                "people of each frame: in frame %d, the ID %s passes to another person. flowpose "
+                "tracks the people itself (if the IDs are right, add 10 to each)"
+            )
+            where = *shot.frames[[0, -1, row]], shot.tool_ids[row]
+            _log.warning(message, shot.source, *where)
+            return False
+    return True
