@@ -264,9 +264,7 @@ def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monke
         ("--height 170", {}, "--height: .*170"),
         ("--jobs 0", {}, r"--jobs: .*\b0\b"),
         ("--page --jobs 2", {"flow": "raft"}, "--jobs: .*network"),
-        ("", {"crop": [300, 0, 99, 99]}, "two.mkv: .*crop.*320 x 240"),
         ("--step 0", {}, r"--step: .*\b0\b"),
-        ("--start 9", {}, r"two.mkv: .*\b24\b.*\b0\b"),
         ("--max-side 99", {}, "--max-side: .*flo, kitti"),
         ("--export rgb", {}, "--export: .*rgb.*denseflow"),
         ("--labels a.csv", {}, "--labels: .*mmaction"),
@@ -279,11 +277,41 @@ def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monke
         ("", {"estimator": {"pose": POSE, "keypoints": KEYPOINTS}}, "keypoints: .*boxes: true"),
         ("", {"device": "cuda"}, "device: "),
         ("--page", {"flow": {"weights": "no.pth"}}, "flow: no.pth: "),
+        ("", {"estimator": {"format": "npz", "file": "no.npz"}}, "estimator: no.npz: "),
+        ("--export mmaction --labels no.csv", {}, "no.csv: "),
+        ("copy.mkv --step 0", {}, r"--step: .*\b0\b"),
+        ("copy.mkv", {"estimator": {"format": "npz", "file": "no.npz"}}, "estimator: no.npz: "),
     ],
 )
 def test_a_wrong_setting_is_one_line_before_any_work(options, config, message):
-    assert re.fullmatch(f"Error: .*{message}.*\n", run(options, status=1, **config))
+    shutil.copy("two.mkv", "copy.mkv")
+    assert re.fullmatch(f"Error: .*{message}.*\n", run(options, status=2, **config))
     assert not OUT.exists()
+
+
+@pytest.mark.parametrize(
+    ("options", "config", "message"),
+    [("", {"crop": [300, 0, 99, 99]}, "crop.*320 x 240"), ("--start 9", {}, r"\b24\b.*\b0\b")],
+)
+def test_a_video_that_does_not_fit_the_settings_has_failed(options, config, message):
+    assert re.fullmatch(f"Error: .*two.mkv: .*{message}.*\n", run(options, status=1, **config))
+    assert not OUT.exists()
+
+
+def test_a_video_fails_if_the_estimates_of_all_its_people_are_refused():
+    points = np.tile(60 * BODY[:, :2] + [160, 106], (24, 1, 1))
+    np.savez("mine.npz", joints="mediapipe33", joints_2d=points, joints_3d=[1000 * BODY] * 24)
+    for _ in range(2):
+        error = run(estimator={"format": "npz", "file": "mine.npz"}, status=1)
+        assert re.fullmatch(r"Error: .*two.mkv: .*person 1: mine.npz.*\bmm\b.*\n", error)
+
+
+def test_a_glimpse_of_somebody_does_not_fail_the_video_or_cost_its_flow(caplog):
+    images = np.zeros_like(IMAGES)
+    images[:2] = IMAGES[:2]
+    write_video(Path("two.mkv"), images, "ffv1", fps=30)
+    run("--export flo --cuts none")
+    assert "person 1: left out" in caplog.text and len(list(OUT.glob("flo/*.flo"))) == 23
 
 
 def read_sizes():
@@ -407,7 +435,7 @@ def test_the_page_has_a_preview_or_follows_the_size_of_the_exported_flow():
         run(f"--page --export flo {options}")
         dates.append(list_dates()["page.html"])
     assert dates[0] < dates[1] == dates[2]
-    assert "--max-side: " in run("--page --max-side 64", status=1)
+    assert "--max-side: " in run("--page --max-side 64", status=2)
 
 
 def test_the_results_show_themselves_in_a_notebook():

@@ -18,7 +18,14 @@ import yaml
 from click import option
 
 import flowpose
-from flowpose.errors import FlowposeError, InputError, check, describe_error
+from flowpose.errors import (
+    FlowposeError,
+    InputError,
+    SettingsError,
+    blame_settings,
+    check,
+    describe_error,
+)
 from flowpose.settings import Export, ExtractionSettings, merge
 from flowpose.settings.repeated_keys import check_unique_keys
 from flowpose.threads import choose_thread_variables
@@ -77,6 +84,8 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
 
     A run on several videos also writes the table OUT/videos.csv, with a row for each video. If such
     a run has an --export, it writes the web pages only with --page.
+
+    The exit status is 0 on success, 1 if a video has failed, and 2 for a wrong option or config.
     """
     given = {name: value for name, value in options.items() if value not in (None, ())}
     if frames := {name: given.pop(name) for name in _FRAME_KEYS if name in given}:
@@ -87,13 +96,14 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     named = flowpose.steps.list_videos(*videos, fps=settings.get("fps"))
     try:
         is_single = len(videos) == 1 and videos[0] in named.values()
-        keys = ExtractionSettings.parse(settings)
+        with blame_settings():
+            keys = ExtractionSettings.parse(settings)
         if is_single and "mmaction" not in keys.exports and not keys.labels:
             return _extract_one(videos[0], Path(out, *named), settings, overwrite)
         return _extract_many(named, Path(out), settings, overwrite)
     except Exception as error:
         _print_error(_name_options(describe_error(error, videos[0]), options))
-        return 1
+        return 2 if isinstance(error, SettingsError) else 1
 
 
 def _extract_one(video: str, folder: Path, settings: dict[str, Any], overwrite: bool) -> int:
@@ -123,8 +133,8 @@ def main() -> None:
     """Set up logging, threads and signals for a terminal, run the command, and exit.
 
     An error is printed as one line, without a traceback. The exit status is 0 on success, 1 if a
-    setting is not valid or a video has failed, 2 if the command line or the config file is wrong or
-    names no video, and 130 after an interruption.
+    video has failed, 2 if the command line or the config file is wrong or names no video, and 130
+    after an interruption.
     """
     os.environ["FLOWPOSE_COMMAND"] = "flowpose"
     # NumPy, OpenCV and PyTorch are imported only later, so they still read these variables.

@@ -48,6 +48,13 @@ class ModelError(InputError):
     """
 
 
+class SettingsError(InputError):
+    """An error in the settings of a run, which would make every video fail.
+
+    The command `flowpose` exits with the status 2 for this error, and with 1 for a failed video.
+    """
+
+
 class DecodingError(InputError):
     """An error from a video or an image that is missing or cannot be decoded.
 
@@ -133,6 +140,15 @@ def describe_error(error: Exception, video: str) -> str:
         return str(error)
     remedy = "for the traceback, call flowpose.steps.extract_video in Python"
     return f"{video}: {type(error).__name__}: {error} ({remedy})"
+
+
+@contextmanager
+def blame_settings() -> Iterator[None]:
+    """Re-raise any `InputError` from the body of a `with` statement as a `SettingsError`."""
+    try:
+        yield
+    except InputError as error:
+        raise SettingsError(str(error)) from error
 
 
 @contextmanager

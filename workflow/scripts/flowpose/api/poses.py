@@ -178,8 +178,8 @@ def estimate_poses(video: Snapshot, plan: PosePlan) -> VideoPoses:
         warning.
 
     Raises:
-        InputError: The user's pose files or pose model cannot be used, or the requested person does
-            not exist.
+        InputError: The user's pose files or pose model cannot be used, the requested person does
+            not exist, or the estimation fails for everybody.
     """
     keys, estimator, cuts = plan.keys, plan.estimator, find_shots(video, plan.video)
     header = select_used(video.source, video.header, plan.video.frames).with_cuts(cuts)
@@ -246,13 +246,14 @@ def refine_poses(
         with a warning.
 
     Raises:
-        InputError: The video is damaged, or has changed since it was opened.
+        InputError: The refinement fails for every chosen person. Also if the video is damaged, or
+            has changed since it was opened.
     """
     if poses and not poses.has_boxes:
         chosen = choose_main_people(keypoints, chosen)
     if not chosen:
         _warn_of_nobody(keypoints, plan.video)
-    people = {}
+    people, failures = {}, []
     with sum_up_warnings():
         for number in make_progress_bar("Refining the poses")(chosen):
             with sum_up_warnings(f"person {number}: "):
@@ -264,6 +265,11 @@ def refine_poses(
                 except (InputError, ArithmeticError, ValueError) as error:
                     _log.info("person %d has failed", number, exc_info=error)
                     _log.warning("left out, because the pose estimation has failed: %s", error)
+                    # The tracker's unsure track may be an object, in a video without people.
+                    if keypoints.needs_checks or number not in keypoints.doubts:
+                        failures.append(f"person {number}: {error}")
+    if failures:
+        check(people, video.source, f"the pose estimation has failed for everybody: {failures[0]}")
     for number in sorted(plan.heights.keys() - people.keys()):
         _log.warning("the height of person %d is not used, as this person has no pose", number)
     video.check_unchanged()

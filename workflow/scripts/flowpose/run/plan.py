@@ -7,6 +7,7 @@ once. A later run compares the hashes to decide whether saved results are still 
 from collections.abc import Iterable
 from importlib.metadata import distributions
 from pathlib import Path
+from typing import Any
 
 import flowpose
 from flowpose.api.clip import load_mediapipe, locate_mediapipe
@@ -79,6 +80,9 @@ class Plan:
         self._add("lifter", "refinement", "", [lifter] if isinstance(lifter, str) else [])
         for item in self.poses.estimator.models.values():
             self._add("models", "estimator", item.model, filter(None, [item.weights, *item.files]))
+        # A missing file that all videos need is a wrong setting, and not the fault of a video.
+        shared = [source[key] for source, key in self._list_estimates()]
+        list_user_files("estimator", "", [path for path in shared if "{sequence}" not in path])
 
     def add_clip_files(self, name: str) -> None:
         """Register the input files needed to process one video, so that changes can be detected.
@@ -96,10 +100,9 @@ class Plan:
         if self.poses.estimator.needs_tracks:
             self._add("detector files", "detector", "", locate_mediapipe())
         self._add("flow files", "flow", "", self.locate_flow_weights())
-        for source in filter(None, (self.poses.estimator.pose, self.poses.estimator.keypoints)):
-            for key in filter(source.get, (*FILE_KEYS, *FOLDER_KEYS)):
-                source[key] = source[key].replace("{sequence}", name)
-                self._add("estimates", "estimator", "", [source[key]])
+        for source, key in self._list_estimates():
+            source[key] = source[key].replace("{sequence}", name)
+            self._add("estimates", "estimator", "", [source[key]])
 
     def locate_flow_weights(self) -> list[str]:
         """Return the path of the flow network's weights, downloading RAFT's default ones if needed.
@@ -129,6 +132,12 @@ class Plan:
             chosen = estimator.has_boxes and [keys.people, keys.person]
             digests["models"] = digest_value([digests["models"], models, chosen])
         return digests
+
+    def _list_estimates(self) -> list[tuple[dict[str, Any], str]]:
+        """List the paths of another tool's files, each as its source's settings and its key."""
+        sources = filter(None, (self.poses.estimator.pose, self.poses.estimator.keypoints))
+        keys = *FILE_KEYS, *FOLDER_KEYS
+        return [(source, key) for source in sources for key in filter(source.get, keys)]
 
     def _add(self, digest: Digest, key: str, model: object, paths: Iterable[str]) -> None:
         """Register files on which the results depend, and check that they exist.

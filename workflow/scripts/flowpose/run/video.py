@@ -27,7 +27,7 @@ from flowpose.api.poses import check_span, find_shots, refine_poses, run_pose_mo
 from flowpose.api.settings import Keys
 from flowpose.api.video_flow import make_lazy_flow, select_flow_frames
 from flowpose.arrays import File, Flow
-from flowpose.errors import InputError, advise_key, blame_model, check, format_count
+from flowpose.errors import InputError, advise_key, blame_model, blame_settings, check, format_count
 from flowpose.exports.flow_formats import export_flow, export_frames, read_clipped_percent
 from flowpose.exports.mmaction import write_skeletons
 from flowpose.exports.pose_formats import write_coco
@@ -130,8 +130,11 @@ def extract_video(
         ...     sorted(os.listdir(f"{folder}/people/1"))
         ['angles.csv', 'pose.bvh', 'pose.csv', 'pose.npz']
     """
-    keys = ExtractionSettings.parse(settings or {})
-    check(not keys.labels, "labels", "no effect for one video", "remove it, or call extract_videos")
+    with blame_settings():
+        keys = ExtractionSettings.parse(settings or {})
+        remedy = "remove it, or call extract_videos"
+        check(not keys.labels, "labels", "no effect for one video", remedy)
+        Plan(keys)
     return Extraction(Task(name_video(video), Path(video), Path(folder), keys)).run(overwrite)
 
 
