@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure lock
-.PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-flow-step results-h36m-poses results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
+.PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-flow-step results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -230,6 +230,10 @@ results-h36m-poses: .venv/workflow
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/h36m_sample.yaml
 	$(WRITE_TABLES) h36m-poses
 
+results-train-pose: .venv/workflow
+	$(CONVERT_C2F)
+	PYTHONPATH=docs/train_pose $(BIN)/python -m benchmarks.train_pose data/h36m-sample
+
 # SA_GCN and CAMERAS are clones of the repositories that docs/benchmarks.md names.
 results-actions: .venv/workflow
 	$(ONE_THREAD) -m benchmarks.h36m_actions \
@@ -250,10 +254,11 @@ results-page: .venv/pose
 results-limbs: .venv/dev
 	$(ONE_THREAD) -m benchmarks.check_limbs resources/mocap/feet --write
 
-WALK := resources/downloads/walk_video/video.mp4 resources/downloads/walk_joints/sample_mocap.json
+OPENCAP_FILES := video/video.mp4 joints/sample_mocap.json wham/sample_wham.json mono/sample_mono.json
 results-toes: .venv/dev
-	$(SNAKEMAKE) $(WALK) --configfile benchmarks/configs/evidence.yaml
-	$(ONE_THREAD) -m benchmarks.check_toes $(WALK) --write
+	$(SNAKEMAKE) $(foreach clip,walk stool,$(addprefix resources/downloads/$(clip)_,$(OPENCAP_FILES))) \
+	  --configfile benchmarks/configs/evidence.yaml
+	$(ONE_THREAD) -m benchmarks.check_toes resources/downloads --write
 
 $(RENDERED):
 	$(MAKE) scenes

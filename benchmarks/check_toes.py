@@ -1,13 +1,11 @@
-"""Measure how fast planted toes slide in an exported BVH file, against optical motion capture.
+"""Measure how much resting toes slide, against optical markers: `make results-toes`.
 
-    python -m benchmarks.check_toes VIDEO MOCAP [--write]
+    python -m benchmarks.check_toes DOWNLOADS [--write]
 
-VIDEO and MOCAP are the two files of the clip "walk" in benchmarks/configs/evidence.yaml. The poses
-are estimated with the defaults of the command `flowpose` and exported as BVH, which the independent
-library bvhio reads. A toe counts as planted while it hardly moves in the motion capture.
-
-The program prints percentiles of the speed of planted toes. `--write`, which `make results-toes`
-passes, also puts the table into docs/exports.md.
+DOWNLOADS is the folder to which benchmarks/configs/evidence.yaml has fetched two clips of OpenCap.
+Each clip has a video, the joints from the markers, and the joints that WHAM and OpenCap Monocular
+found in that video. flowpose runs with the defaults of its command, and the independent library
+bvhio reads its BVH file. `--write` also puts the table into docs/method.md.
 """
 
 import argparse
@@ -17,91 +15,143 @@ from tempfile import TemporaryDirectory
 
 import bvhio
 import numpy as np
+import pandas as pd
 from jaxtyping import Float
+from scipy.spatial.transform import Rotation
 
 import flowpose
 from flowpose.arrays import Points3D, Times
 from flowpose.exports.trajectories import uniform_times
 from flowpose.geometry.interpolation import resample_linear
-from flowpose.geometry.vectors import norm
+from flowpose.geometry.skeletons import LIMBS, WITH_FEET
+from flowpose.geometry.vectors import norm, normalize
 from tools.pages import make_table, write_results
 
-# The toes' nodes in the BVH, and their bodies in the OpenSim model that is fitted to the markers.
-TOES = {"RightToeBase": "toes_r", "LeftToeBase": "toes_l"}
-# A toe is planted while the motion capture has it slower than this.
-MAX_PLANTED_M_PER_S = 0.1
+CLIPS = "walk", "stool"
+# The scored joints, each with its body in OpenCap's files and its node in the BVH. The first 12 are
+# in the order of `METRO_14`.
+_JOINTS = {
+    "r_ankle": ("talus_r", "RightFoot"),
+    "r_knee": ("tibia_r", "RightLeg"),
+    "r_hip": ("femur_r", "RightUpLeg"),
+    "l_hip": ("femur_l", "LeftUpLeg"),
+    "l_knee": ("tibia_l", "LeftLeg"),
+    "l_ankle": ("talus_l", "LeftFoot"),
+    "r_wrist": ("hand_r", "RightHand"),
+    "r_elbow": ("ulna_r", "RightForeArm"),
+    "r_shoulder": ("humerus_r", "RightArm"),
+    "l_shoulder": ("humerus_l", "LeftArm"),
+    "l_elbow": ("ulna_l", "LeftForeArm"),
+    "l_wrist": ("hand_l", "LeftHand"),
+    "r_toe": ("toes_r", "RightToeBase"),
+    "l_toe": ("toes_l", "LeftToeBase"),
+}
+_BODY, _TOES = slice(12), slice(12, 14)
+# A toe rests below the first speed, and clearly moves above the second.
+_RESTING_M_S, _MOVING_M_S = 0.1, 0.5
+
+_Joints = Float[np.ndarray, "T 14 3"]  # the joints of `_JOINTS`, in metres with y up
 
 
-def read_bvh_toes(path: Path, n_frames: int) -> Points3D:
-    """Read the world positions of the right and the left toe from a BVH file.
-
-    Args:
-        path: A BVH file that flowpose has written.
-        n_frames: The number T of frames to read, from the start.
-
-    Returns:
-        The positions in metres with y up, shape (T, 2, 3).
-    """
-    root = bvhio.readAsHierarchy(str(path))
-    nodes = {node.Name: node for node, *_ in root.layout()}
-    toes = np.empty((n_frames, len(TOES), 3))
-    for t in range(n_frames):
-        root.loadPose(t)
-        toes[t] = [nodes[name].PositionWorld for name in TOES]
-    return toes
-
-
-def read_mocap_toes(path: Path, time: Times) -> Points3D:
-    """Read the positions of the right and the left toe from motion capture, at given times.
-
-    Args:
-        path: A JSON file of OpenCap's visualizer, whose clock starts with the video.
-        time: The times in seconds at which the positions are interpolated, shape (T,).
-
-    Returns:
-        The positions in metres with y up, shape (T, 2, 3).
-    """
-    content = json.loads(path.read_bytes())
-    toes = np.stack([content["bodies"][name]["translation"] for name in TOES.values()], axis=1)
-    return resample_linear(toes, np.array(content["time"]), time)
-
-
-def measure_speeds(toes: Points3D, time: Times) -> Float[np.ndarray, "pairs 2"]:
-    """Measure the horizontal speed of each toe from one frame to the next.
+def score(joints: _Joints, truth: _Joints, time: Times) -> dict[str, float]:
+    """Score the toes, the path and the knees of one clip. docs/method.md defines the columns.
 
     Args:
-        toes: The positions in metres with y up, shape (T, 2, 3).
+        joints: The estimated joints in metres with y up, in any place and facing any way.
+        truth: The same joints from the markers.
         time: The time of each frame in seconds, shape (T,).
 
     Returns:
-        The speeds in m/s, shape (T-1, 2).
+        The scores by the headings of their columns.
     """
-    return norm(np.diff(toes[..., [0, 2]], axis=0)) / np.diff(time)[:, None]
+    speed, true_speed = (
+        norm(np.diff(points[:, _TOES], axis=0)) / np.diff(time)[:, None]
+        for points in (joints, truth)
+    )
+    rests, moves = true_speed < _RESTING_M_S, true_speed > _MOVING_M_S
+    is_held = speed[moves] < _RESTING_M_S
+    return {
+        "sliding (cm/s)": 100 * speed[rests].mean(),
+        "held (%)": 100 * is_held.sum() / max(moves.sum(), 1),
+        "height spread (mm)": 1000 * joints[1:, _TOES, 1][rests].std(),
+        "WA-MPJPE (mm)": 1000 * _measure_aligned_error(joints[:, _BODY], truth[:, _BODY]),
+        "knees (degrees)": np.abs(_measure_knees(joints) - _measure_knees(truth)).mean(),
+    }
+
+
+def _measure_aligned_error(joints: Points3D, truth: Points3D) -> float:
+    """Compute the mean distance after one rotation, scaling and shift of the whole clip."""
+    found, true = ((points - points.mean((0, 1))).reshape(-1, 3) for points in (joints, truth))
+    found = Rotation.align_vectors(true, found)[0].apply(found)
+    return float(norm(found * np.sum(found * true) / np.sum(found**2) - true).mean())
+
+
+def _measure_knees(joints: _Joints) -> Float[np.ndarray, "T 2"]:
+    thighs, shanks = normalize(np.diff(joints[:, LIMBS[0]], axis=1)).swapaxes(0, 1)
+    return np.degrees(np.arccos(np.vecdot(thighs, shanks).clip(-1, 1)))
+
+
+def read_opencap(path: Path, time: Times) -> _Joints:
+    """Read the joints from a JSON file of OpenCap's visualizer, at given times in seconds."""
+    content = json.loads(path.read_bytes())
+    joints = np.stack([content["bodies"][body]["translation"] for body, _ in _JOINTS.values()], 1)
+    return resample_linear(joints, np.array(content["time"]), time)
+
+
+def select_joints(person: flowpose.Person) -> tuple[_Joints, Times]:
+    """Return a person's scored joints in the world, and their times."""
+    joints = person.joints_world[:, [WITH_FEET.index[name] for name in _JOINTS]]
+    return joints.astype(float), person.time
+
+
+def pass_through_bvh(person: flowpose.Person) -> tuple[_Joints, Times]:
+    """Export a person as BVH, and read the joints back. Also return the times of the file."""
+    with TemporaryDirectory() as folder:
+        person.save(file := Path(folder, "pose.bvh"))
+        root = bvhio.readAsHierarchy(str(file))
+    nodes, time = {node.Name: node for node, *_ in root.layout()}, uniform_times(person.header)
+    joints = np.empty((len(time), len(_JOINTS), 3))
+    for t in range(len(time)):
+        root.loadPose(t)
+        joints[t] = [nodes[node].PositionWorld for _, node in _JOINTS.values()]
+    return joints, time
+
+
+def _score_clip(downloads: Path, clip: str) -> pd.DataFrame:
+    """Score all systems in one clip, each in a row."""
+    video = downloads / f"{clip}_video/video.mp4"
+    person = flowpose.video_poses(video, cuts=[])[1]
+    sliding = flowpose.video_poses(video, cuts=[], refinement={"plant_feet": False})[1]
+    markers, time = downloads / f"{clip}_joints/sample_mocap.json", person.time
+    motions = {
+        "flowpose with `plant_feet: false`": select_joints(sliding),
+        "flowpose": select_joints(person),
+        "its `pose.bvh`": pass_through_bvh(person),
+        "WHAM": (read_opencap(downloads / f"{clip}_wham/sample_wham.json", time), time),
+        "OpenCap Monocular": (
+            read_opencap(downloads / f"{clip}_mono/sample_mono.json", time),
+            time,
+        ),
+        "the markers": (read_opencap(markers, time), time),
+    }
+    rows = [
+        score(joints, read_opencap(markers, times), times) for joints, times in motions.values()
+    ]
+    return pd.DataFrame(rows, index=list(motions))
 
 
 def main() -> None:
-    """Estimate the video's poses, and print and optionally write the speeds of planted toes."""
+    """Print the mean scores of the two clips, and optionally write them into the docs."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("video", type=Path)
-    parser.add_argument("mocap", type=Path)
+    parser.add_argument("downloads", type=Path)
     parser.add_argument("--write", action="store_true", help="put the table into the docs")
     args = parser.parse_args()
-    person = flowpose.video_poses(args.video)[1]
-    time = uniform_times(person.header)
-    with TemporaryDirectory() as folder:
-        person.save(file := Path(folder, "pose.bvh"))
-        estimated = measure_speeds(read_bvh_toes(file, len(time)), time)
-    measured = measure_speeds(read_mocap_toes(args.mocap, time), time)
-    is_planted = measured < MAX_PLANTED_M_PER_S
-    rows = (
-        [title, *(f"{speed:.2f}" for speed in np.percentile(speeds[is_planted], [10, 50, 90]))]
-        for title, speeds in {"motion capture": measured, "`pose.bvh`": estimated}.items()
-    )
-    headings = ["speed of a planted toe (m/s)", "10th percentile", "median", "90th percentile"]
-    text = make_table(headings, rows)
+    means = sum(_score_clip(args.downloads, clip) for clip in CLIPS) / len(CLIPS)
+    rows = ([name, *(f"{value:.1f}" for value in row)] for name, row in means.iterrows())
+    text = make_table(["", *means.columns], rows)
     print(text)
     if args.write:
-        write_results("docs/exports.md", "make results-toes", "speeds", text)
+        write_results("docs/method.md", "make results-toes", "feet", text)
 
 
 if __name__ == "__main__":

@@ -61,3 +61,16 @@ downloads:
     sha256: 134fd3b2b08532c559ff981046cb12d57afe340db05f56ac36e3325869a5d74e
   stool_joints:
     url: https://raw.githubusercontent.com/Seeeeeyo/opencap-visualizer/795d1ef1080c2633c918448ff59190477cbee34f/public/samples/STS/sample_mocap.json
+  # What WHAM and OpenCap Monocular found in these videos, for `make results-toes`.
+  walk_wham:
+    url: https://raw.githubusercontent.com/Seeeeeyo/opencap-visualizer/795d1ef1080c2633c918448ff59190477cbee34f/public/samples/walk/sample_wham.json
+    sha256: 037d43304f920f96099e121e9c39f362cff891ca9c65ef1f8bef16190f6ed746
+  walk_mono:
+    url: https://raw.githubusercontent.com/Seeeeeyo/opencap-visualizer/795d1ef1080c2633c918448ff59190477cbee34f/public/samples/walk/sample_mono.json
+    sha256: 8c668cd3ec2d7cad027f6a2aa711d57f256657c934f07c7d3697bb832b35a873
+  stool_wham:
+    url: https://raw.githubusercontent.com/Seeeeeyo/opencap-visualizer/795d1ef1080c2633c918448ff59190477cbee34f/public/samples/STS/sample_wham.json
+    sha256: c9a61f3bb1c60e129dd268a73a4f304a0568657f27ece35f8a8bf9cd6dc5988f
+  stool_mono:
+    url: https://raw.githubusercontent.com/Seeeeeyo/opencap-visualizer/795d1ef1080c2633c918448ff59190477cbee34f/public/samples/STS/sample_mono.json
+    sha256: 8b31312c05214a508af1f1999a1ba9bf98af5eaaf2eff70a93d9cda604a4d778
