@@ -39,8 +39,7 @@ The run also draws `demo/figure.png`:
 
 The top row shows the estimated poses in colour and the ground truth in black, from the camera \
 and from the side. The middle row shows the flow, with its direction as hue and its speed as \
-saturation, and in grey how much each method has changed the initial flow. Not every change is a \
-gain: the green streak beside the foot is an error that the paper's finetuning has added. The \
+saturation, and in grey how much each method has changed the initial flow. The \
 bottom row has the errors of all methods, and the loss of the finetuning.
 
 ## The files of a run

@@ -964,7 +964,7 @@ $defs:
         - minimum: 0
           type: integer
         - type: 'null'
-        default: 160
+        default: 120
         description: 'Maximum number of optimiser steps, however long the video is. `null` means no limit,
           and is
 
@@ -1430,7 +1430,9 @@ $defs:
 
           compared with its initial estimate. If several rows have the given name, the row with the same
 
-          estimator as this method is used.'
+          estimator as this method is used. The run prints the difference, unless the row is [a
+
+          control](#controls-and-ablations).'
     required:
     - algorithm
     type: object
@@ -1584,6 +1586,15 @@ $defs:
           the
 
           video as one continuous shot.'
+      interpolate_bad_poses:
+        default: true
+        description: 'Whether the filter and the paper''s method first replace [impossible
+
+          poses](../docs/paper.md#impossible-poses) by interpolation. The paper''s authors do not, and
+          the
+
+          guided method always does.'
+        type: boolean
       frames:
         $ref: '#/$defs/FrameSettings'
       estimators:
@@ -1841,7 +1852,10 @@ $defs:
       the refinement from the paper "Bootstrapping Human Optical Flow and Pose" takes such terms.'
     properties:
       function:
-        description: The function that computes the residual, such as `my_terms.py:acceleration`.
+        description: 'The function that computes the residual, such as `my_terms.py:acceleration`. In
+          Python, you
+
+          can pass the function itself.'
         pattern: ^[^{}]+\.py:\w+$
         type: string
       weight:
@@ -2004,6 +2018,14 @@ properties:
       [shot](../docs/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]` treats the
 
       video as one continuous shot.'
+  interpolate_bad_poses:
+    default: true
+    description: 'Whether the filter and the paper''s method first replace [impossible
+
+      poses](../docs/paper.md#impossible-poses) by interpolation. The paper''s authors do not, and the
+
+      guided method always does.'
+    type: boolean
   frames:
     $ref: '#/$defs/FrameSettings'
   estimators:
@@ -2374,7 +2396,14 @@ properties:
               description: 'Whether the joints'' motion is fitted to the flow. With `false`, the flow
                 serves only to
 
-                repair keypoints and to detect when a foot is on the ground.'
+                repair keypoints and to find the camera''s rotation.'
+              type: boolean
+            plant_feet:
+              default: true
+              description: 'Whether resting heels and toes are [held in place](../docs/method.md#planting-the-feet),
+                with
+
+                legs of constant length. With `false`, the contacts are still found, but the feet slide.'
               type: boolean
           type: object
         - additionalProperties: false
