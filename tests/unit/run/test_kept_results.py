@@ -297,7 +297,7 @@ def test_new_permissions_or_dates_during_a_run_change_nothing(project):
 
 
 @pytest.mark.slow
-def test_a_failed_model_is_tried_again_but_an_implausible_pose_is_not(project):
+def test_a_failed_model_is_tried_again_and_an_implausible_pose_fails_its_clip(project):
     keys = {"exports": ["mmaction"], "estimator": {"pose": POSE}}
     Path("no memory").write_text("7")
     errors = project.run(keys)["error"]
@@ -305,9 +305,9 @@ def test_a_failed_model_is_tried_again_but_an_implausible_pose_is_not(project):
     Path("no memory").unlink()
     assert not project.run(keys)["error"].any() and project.tasks == ["high_jump/b"]
     project.edit_models(-1)
-    table = project.run(keys)
-    assert not table["error"].any() and not table["people"].any() and table["warnings"].all()
-    assert project.run(keys).equals(table) and not project.tasks
+    assert project.run(keys)["error"].str.contains("failed for everybody").all()
+    project.edit_models(1)
+    assert not project.run(keys)["error"].any()
     Path("lifter.npz").write_text("no weights")
     assert project.run({"refinement": {"network": "lifter.npz"}, "page": False})["error"].all()
 
