@@ -83,7 +83,7 @@ def test_the_printout_explains_the_worse_flow_and_its_paths_exist(finished_demo)
     table = pd.read_csv(folder / "h36m-demo/results/table.csv", index_col="method")
     rises = table["epe_px"] - table.loc["initial estimate", "epe_px"]
     assert "BatchNorm" in printed and rises[CONTROL] > rises[f"{EXACT}, 1 cycle"] / 2 > 0
-    paths = re.findall(r"\S*results/h36m-demo[\w/.]*\w", printed)
+    paths = re.findall(r"\S*results/h36m-demo(?:[\w/.]*\w)?", printed)
     assert len(paths) >= 3 and all((folder / path).exists() for path in paths), paths
 
 

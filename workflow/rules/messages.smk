@@ -71,7 +71,7 @@ onstart:
 onsuccess:
     tidy_openpose_folders(dataset)
     if needed_settings:
-        is_make_table = os.environ["FLOWPOSE_COMMAND"] == "make" and "tables" in needed_settings
+        is_make_table = os.getenv("FLOWPOSE_COMMAND") == "make" and "tables" in needed_settings
         summary = describe_results(dataset, STARTED, needs_table=is_make_table)
         # At the exit, so that it comes after Snakemake's own last lines.
         atexit.register(print, f"\n{summary}")
