@@ -22,9 +22,9 @@ from flowpose.errors import (
     FlowposeError,
     InputError,
     SettingsError,
-    blame_settings,
     check,
     describe_error,
+    reraise_as,
 )
 from flowpose.settings import Export, ExtractionSettings, merge
 from flowpose.settings.repeated_keys import check_unique_keys
@@ -96,7 +96,7 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     named = flowpose.steps.list_videos(*videos, fps=settings.get("fps"))
     try:
         is_single = len(videos) == 1 and videos[0] in named.values()
-        with blame_settings():
+        with reraise_as(SettingsError):
             keys = ExtractionSettings.parse(settings)
         if is_single and "mmaction" not in keys.exports and not keys.labels:
             return _extract_one(videos[0], Path(out, *named), settings, overwrite)

@@ -143,28 +143,19 @@ def describe_error(error: Exception, video: str) -> str:
 
 
 @contextmanager
-def blame_settings() -> Iterator[None]:
-    """Re-raise any `InputError` from the body of a `with` statement as a `SettingsError`."""
-    try:
-        yield
-    except InputError as error:
-        raise SettingsError(str(error)) from error
+def reraise_as(kind: type[InputError]) -> Iterator[None]:
+    """Re-raise any `InputError` from the body of a `with` statement as a more specific error.
 
+    For example, use `reraise_as(ModelError)` around code that loads or runs a model. The caller
+    then knows that the fault lies with the model, and does not record it as a fault of the video.
 
-@contextmanager
-def blame_model() -> Iterator[None]:
-    """Re-raise any `InputError` from the body of a `with` statement as a `ModelError`.
-
-    Use this around code that loads or runs a model. The caller then knows that the fault lies with
-    the model, and does not record it as a fault of the video.
-
-    Raises:
-        ModelError: The body has raised an `InputError`. The message is unchanged.
+    Args:
+        kind: The class of the new error, which keeps the message.
     """
     try:
         yield
     except InputError as error:
-        raise ModelError(str(error)) from error
+        raise kind(str(error)) from error
 
 
 @contextmanager

@@ -27,7 +27,15 @@ from flowpose.api.poses import check_span, find_shots, refine_poses, run_pose_mo
 from flowpose.api.settings import Keys
 from flowpose.api.video_flow import make_lazy_flow, select_flow_frames
 from flowpose.arrays import File, Flow
-from flowpose.errors import InputError, advise_key, blame_model, blame_settings, check, format_count
+from flowpose.errors import (
+    InputError,
+    ModelError,
+    SettingsError,
+    advise_key,
+    check,
+    format_count,
+    reraise_as,
+)
 from flowpose.exports.flow_formats import export_flow, export_frames, read_clipped_percent
 from flowpose.exports.mmaction import write_skeletons
 from flowpose.exports.pose_formats import write_coco
@@ -130,7 +138,7 @@ def extract_video(
         ...     sorted(os.listdir(f"{folder}/people/1"))
         ['angles.csv', 'pose.bvh', 'pose.csv', 'pose.npz']
     """
-    with blame_settings():
+    with reraise_as(SettingsError):
         keys = ExtractionSettings.parse(settings or {})
         remedy = "remove it, or call extract_videos"
         check(not keys.labels, "labels", "no effect for one video", remedy)
@@ -194,7 +202,10 @@ class Extraction:
         with collect_warnings() as warnings:
             check_span(self._video, self._settings)
         # Load the flow network now, so that a broken one fails before any result is deleted.
-        with blame_model(), load_estimator(self._plan.flow, None, device, is_lazy=True) as network:
+        with (
+            reraise_as(ModelError),
+            load_estimator(self._plan.flow, None, device, is_lazy=True) as network,
+        ):
             self._hardware: Keys = {"precision": network.precision, "device": network.device}
         sizes = map(format_size, (self._estimate_bytes(), measure_free(folder)))
         status.info("%s: the results will need about %s, and the disk has %s free.", folder, *sizes)
@@ -281,7 +292,7 @@ class Extraction:
         settings = self._settings.model_copy(update={"cuts": cuts})
 
         def write(path: Path) -> None:
-            with blame_model(), sum_up_warnings():
+            with reraise_as(ModelError), sum_up_warnings():
                 tracks = self._track_missing_shots(settings)
                 log_people(tracks)
             write_people(path, {"tracks": tracks}, self._make_provenance("tracks.h5"))
@@ -329,7 +340,7 @@ class Extraction:
         """
 
         def write(path: Path) -> None:
-            with blame_model():
+            with reraise_as(ModelError):
                 outputs = run_pose_models(self._video, header, self._plan.poses, tracks, chosen)
             write_people(path, outputs, self._make_provenance("model.h5"))
 

@@ -22,7 +22,7 @@ from flowpose._utils.workers import Death, map_in_workers
 from flowpose.api.clip import locate_mediapipe, make_progress_bar
 from flowpose.api.settings import Keys
 from flowpose.arrays import File
-from flowpose.errors import ModelError, blame_settings, describe_error, format_count
+from flowpose.errors import ModelError, SettingsError, describe_error, format_count, reraise_as
 from flowpose.io.storage.atomic import format_size, write_text
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
 from flowpose.run.clip_collection import ClipCollection
@@ -119,7 +119,7 @@ def extract_videos(
         >>> table[["name", "frames", "error"]].values.tolist()
         [['demo', 6, '']]
     """
-    with blame_settings():
+    with reraise_as(SettingsError):
         keys = ExtractionSettings.parse(settings or {})
         # This checks the settings, and downloads RAFT before the workers start.
         Plan(keys.for_clips()).locate_flow_weights()

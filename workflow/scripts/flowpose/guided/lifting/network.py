@@ -18,7 +18,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Joints2D, Joints3D, Pixels, Points3D, Times, Values, Weights
-from flowpose.errors import blame_model, check
+from flowpose.errors import ModelError, check, reraise_as
 from flowpose.geometry.camera import PinholeCamera, look_at_rotation
 from flowpose.geometry.interpolation import Samples, fill_gaps, resample_linear
 from flowpose.geometry.skeletons import (
@@ -296,7 +296,7 @@ def _run_network(
         The 12 limb joints in 3D and the expected error of each, in metres for a person of average
         size.
     """
-    with blame_model():
+    with reraise_as(ModelError):
         first, *hidden, last = _load_layers(file, read_state(file), features.shape[1])
     x = _gelu(first(features))
     for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
