@@ -17,14 +17,14 @@ import bvhio
 import numpy as np
 import pandas as pd
 from jaxtyping import Float
-from scipy.spatial.transform import Rotation
 
 import flowpose
-from flowpose.arrays import Points3D, Times
+from flowpose.arrays import Times
 from flowpose.exports.trajectories import uniform_times
 from flowpose.geometry.interpolation import resample_linear
-from flowpose.geometry.skeletons import LIMBS, WITH_FEET
-from flowpose.geometry.vectors import norm, normalize
+from flowpose.geometry.joint_angles import joint_angles
+from flowpose.geometry.skeletons import KNEES, WITH_FEET
+from flowpose.geometry.vectors import norm
 from tools.pages import make_table, write_results
 
 CLIPS = "walk", "stool"
@@ -70,25 +70,20 @@ def score(joints: _Joints, truth: _Joints, time: Times) -> dict[str, float]:
     )
     rests, moves = true_speed < _RESTING_M_S, true_speed > _MOVING_M_S
     is_held = speed[moves] < _RESTING_M_S
+    as_one_frame = (points[:, _BODY].reshape(1, -1, 3) for points in (joints, truth))
     return {
         "sliding (cm/s)": 100 * speed[rests].mean(),
         "held (%)": 100 * is_held.sum() / max(moves.sum(), 1),
         "height spread (mm)": 1000 * joints[1:, _TOES, 1][rests].std(),
-        "WA-MPJPE (mm)": 1000 * _measure_aligned_error(joints[:, _BODY], truth[:, _BODY]),
+        "WA-MPJPE (mm)": flowpose.steps.pa_mpjpe(*as_one_frame).mean(),
         "knees (degrees)": np.abs(_measure_knees(joints) - _measure_knees(truth)).mean(),
     }
 
 
-def _measure_aligned_error(joints: Points3D, truth: Points3D) -> float:
-    """Compute the mean distance after one rotation, scaling and shift of the whole clip."""
-    found, true = ((points - points.mean((0, 1))).reshape(-1, 3) for points in (joints, truth))
-    found = Rotation.align_vectors(true, found)[0].apply(found)
-    return float(norm(found * np.sum(found * true) / np.sum(found**2) - true).mean())
-
-
 def _measure_knees(joints: _Joints) -> Float[np.ndarray, "T 2"]:
-    thighs, shanks = normalize(np.diff(joints[:, LIMBS[0]], axis=1)).swapaxes(0, 1)
-    return np.degrees(np.arccos(np.vecdot(thighs, shanks).clip(-1, 1)))
+    # OpenCap's files have no neck and no head.
+    body = np.pad(joints[:, _BODY], ((0, 0), (0, 2), (0, 0)), constant_values=np.nan)
+    return joint_angles(body)["flexion"][:, KNEES]
 
 
 def read_opencap(path: Path, time: Times) -> _Joints:
