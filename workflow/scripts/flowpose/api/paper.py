@@ -106,6 +106,7 @@ def bootstrap(
     refinement = parse_part("refinement", refinement, PaperSettings)
     from flowpose.paper.user_terms import load_terms
 
+    # A wrong term must fail now, and not after the first finetuning.
     load_terms(refinement.terms)
     flows = [run_flow(clip, _parse_network(flow, network), network, device, clip.frames)]
     poses = [clip.pose]

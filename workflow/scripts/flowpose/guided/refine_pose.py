@@ -14,9 +14,11 @@ from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints2D, Joints3D, Progress, Vectors
 from flowpose.errors import check, format_count
 from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import norm
 from flowpose.guided.lifting.feet import add_feet
+from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flow_weights import sample_joint_flow
 from flowpose.guided.refinement.initialisation import initialise_pose
 from flowpose.guided.refinement.other_tools import (
@@ -31,6 +33,7 @@ from flowpose.guided.world.ground import add_world_frame, warn_of_slope
 from flowpose.guided.world.planting import plant_feet
 from flowpose.settings import PoseSettings
 from flowpose.types.bad_frames import bridge_bad_frames
+from flowpose.types.camera import CameraEstimate
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Pose
@@ -133,12 +136,9 @@ def refine_pose(
         pose = replace(pose, feet=None, traits=EstimateTraits(), repairs=repairs)
         return _project(pose, observations.keypoints, camera)
 
-    # Heels and toes do not exist yet, so the energy's contacts are those of the ankles.
-    start = build_pose(_move_onto_keypoints(joints, root, observations.keypoints, camera), root)
-    start = replace(start, confidence=observations.confidence).in_first_camera(motion)
-    contact = find_contacts(start, initial.header)[:-1, ANKLES]
-    observations = replace(observations, foot_contact=contact.astype(float))
-    del start  # For an hour of video, this pose takes 40 MB.
+    observations = _add_ankle_contacts(
+        observations, build_pose(joints, root), camera, motion, initial.header
+    )
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
     joints, root, history = minimise_stabilised_energy(
@@ -224,17 +224,23 @@ def _get_joint_flow(
     return replace(flow, votes=initial.joint_flow.votes) if initial.joint_flow else flow
 
 
-def _move_onto_keypoints(
-    joints: Joints3D, root: Vectors, keypoints: Joints2D, camera: PinholeCamera
-) -> Joints3D:
-    """Move root-relative joints at a constant depth, so that they project onto their keypoints.
-
-    The keypoints show more exactly than an estimated 3D pose whether a foot moves in the image.
-    """
-    moved = joints.copy()
-    on_rays = camera.unproject(keypoints) * (joints[..., 2:] + root[:, None, 2:])
-    moved[..., :2] = np.where(np.isfinite(on_rays), on_rays - root[:, None, :2], joints[..., :2])
-    return moved
+def _add_ankle_contacts(
+    observations: Observations,
+    start: Pose,
+    camera: PinholeCamera,
+    motion: CameraEstimate,
+    header: FramesHeader,
+) -> Observations:
+    """Find when the ankles of the solver's starting pose rest. Heels and toes do not exist yet."""
+    # The keypoints show more exactly than the 3D pose whether a foot moves in the image. So each
+    # joint is first moved onto its keypoint, at a constant depth.
+    joints, root = start.joints_3d.copy(), start.root_translation[:, None]
+    on_rays = camera.unproject(observations.keypoints) * start.joints_camera[..., 2:]
+    joints[..., :2] = np.where(np.isfinite(on_rays), on_rays - root[..., :2], joints[..., :2])
+    moved = replace(start, joints_3d=joints, confidence=observations.confidence)
+    moved = _project(moved, observations.keypoints, camera).in_first_camera(motion)
+    contact = find_contacts(moved, header)[:-1, ANKLES]
+    return replace(observations, foot_contact=contact.astype(float))
 
 
 def _project(pose: Pose, keypoints: Joints2D, camera: PinholeCamera) -> Pose:

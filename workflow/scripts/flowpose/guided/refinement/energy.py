@@ -137,8 +137,8 @@ class Observations:
         joint_flow: The optical flow at each keypoint from frame t to t+1 in pixels, shape (T-1, 14,
             2); 0 where unknown.
         flow_weights: The reliability of that flow from 0 to 1, shape (T-1, 14); 0 where unknown.
-        foot_contact: How certain it is that the right and the left foot are on the ground from
-            frame t to t+1, from 0 to 1, shape (T-1, 2).
+        foot_contact: The weight of the contact term for the right and the left ankle from frame t
+            to t+1, shape (T-1, 2). It is 1 while the ankle rests, and otherwise 0.
     """
 
     time: Times
