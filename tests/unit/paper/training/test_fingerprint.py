@@ -175,7 +175,8 @@ def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path
         sys.setprofile(None)
     ran = {name.removeprefix(f"{SCRIPTS}/") for name in called if name.startswith(str(SCRIPTS))}
     hashed = digest_modules("flowpose.paper.finetune", "flowpose.flow.networks.raft.network").keys()
-    assert ran - hashed <= {"flowpose/errors.py", "flowpose/_utils/messages.py"}
+    # That module filters the log, if an earlier test has installed its filter.
+    assert ran - hashed - {"flowpose/_utils/messages.py"} == {"flowpose/errors.py"}
     assert {
         "flowpose/paper/training/schedule.py",
         "flowpose/flow/networks/raft/correlation.py",
