@@ -13,7 +13,6 @@ import numpy as np
 import torch
 from jaxtyping import Float
 from torch import Tensor
-from torch.optim.adam import adam
 
 from flowpose.arrays import Flows, Progress
 from flowpose.errors import check
@@ -158,7 +157,7 @@ def _minimize(
         InputError: The loss is not finite.
     """
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
-    update = _create_adam(variables, settings.learning_rate)
+    optimizer = torch.optim.Adam(variables, lr=settings.learning_rate)
     remedy = "lower refinement.learning_rate or refinement.weights"
     losses: list[float] = []
     for step in progress(range(1, settings.steps + 1)):
@@ -168,43 +167,14 @@ def _minimize(
         loss = torch.stack(list(terms.values())).sum()
         losses.append(loss.item())
         check(math.isfinite(losses[-1]), "pose", f"the energy is not finite at step {step}", remedy)
-        update(torch.autograd.grad(loss, variables, materialize_grads=True))
+        optimizer.zero_grad()
+        # A user's term may have a network, whose weights need no gradients.
+        loss.backward(inputs=variables)
+        optimizer.step()
         if _has_converged(losses):
             break
     values = {name: (first_terms[name].item(), terms[name].item()) for name in terms}
     return [variable.detach().numpy() for variable in variables], np.array(losses), values
-
-
-def _create_adam(
-    variables: list[Tensor], learning_rate: float
-) -> Callable[[Sequence[Tensor]], None]:
-    """Create an Adam optimiser, as a function that takes the gradients and updates `variables`.
-
-    The updates are made in place, and equal those of `torch.optim.Adam`. That class is avoided
-    because it imports PyTorch's compiler, which is slow to load.
-    """
-    means, squares = ([torch.zeros_like(variable) for variable in variables] for _ in range(2))
-    steps = [torch.tensor(0.0) for _ in variables]
-
-    @torch.no_grad()
-    def update(gradients: Sequence[Tensor]) -> None:
-        adam(
-            variables,
-            list(gradients),
-            means,
-            squares,
-            [],
-            steps,
-            lr=learning_rate,
-            beta1=0.9,
-            beta2=0.999,
-            eps=1e-8,
-            weight_decay=0,
-            amsgrad=False,
-            maximize=False,
-        )
-
-    return update
 
 
 def _has_converged(losses: list[float]) -> bool:
