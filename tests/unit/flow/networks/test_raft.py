@@ -182,8 +182,9 @@ def test_flow_is_that_of_torchvision(rng, device, size):
 def in_float64(monkeypatch):
     """Lets torchvision's RAFT run in float64; it makes its coordinates in float32."""
     grid = torchvision_raft.make_coords_grid
-    for module in (torchvision_raft, training):
-        monkeypatch.setattr(module, "make_coords_grid", lambda *size: grid(*size).double())
+    monkeypatch.setattr(torchvision_raft, "make_coords_grid", lambda *size: grid(*size).double())
+    cells = training._locate_cells
+    monkeypatch.setattr(training, "_locate_cells", lambda features: cells(features).double())
 
 
 def gradients(flow, parameters):

@@ -6,7 +6,8 @@ pixels, is called a cell.
 
 * `network` offers RAFT as a `Network`, and `weights` loads its checkpoints.
 * `encoders` runs the encoders and caches their outputs.
-* `correlation` builds the correlation pyramid and reads from it.
+* `correlation` builds the correlation pyramid and reads from it, and `upsampling` makes the flow
+  of the pixels from that of the cells.
 * `parts` splits RAFT into six sub-networks for inference.
 * `estimator` has the inference loop over these sub-networks, and `torch_estimator` runs it in
   PyTorch.

@@ -10,11 +10,10 @@ import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
 from torchvision.models.optical_flow import RAFT
-from torchvision.models.optical_flow._utils import upsample_flow
-from torchvision.models.optical_flow.raft import ConvGRU
 
 from flowpose.flow.networks.raft.correlation import N_LEVELS, build_correlation_pyramid, look_up
 from flowpose.flow.networks.raft.estimator import RaftParts
+from flowpose.flow.networks.raft.upsampling import upsample_flow
 from flowpose.flow.networks.tensors import as_images
 
 # These tensors have one position for each cell of 8 x 8 px.
@@ -36,7 +35,7 @@ def split_raft(model: RAFT) -> RaftParts:
         The six PyTorch modules. They share all layers with `model`, except for the GRU's
         convolutions, which are copied.
     """
-    grus = [gru for gru in model.update_block.modules() if isinstance(gru, ConvGRU)]
+    grus = model.update_block.recurrent_block.children()
     context_size = model.context_encoder.conv.out_channels - model.update_block.hidden_state_size
     context_convs, recurrent_convs = nn.ModuleList(), nn.ModuleList()
     for gru in grus:

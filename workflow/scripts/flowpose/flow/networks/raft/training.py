@@ -16,9 +16,8 @@ import numpy as np
 import torch
 from jaxtyping import Float
 from torch import Tensor
-from torch.nn.functional import avg_pool2d
+from torch.nn.functional import avg_pool2d, grid_sample
 from torchvision.models.optical_flow import RAFT
-from torchvision.models.optical_flow._utils import grid_sample, make_coords_grid, upsample_flow
 
 from flowpose._utils.memory import count_parallel_pairs
 from flowpose.arrays import Flow, Flows, Frames
@@ -29,6 +28,7 @@ from flowpose.flow.networks.raft.correlation import build_correlation_pyramid, l
 from flowpose.flow.networks.raft.encoders import Encoders, FeatureMap, PaddedFrame
 from flowpose.flow.networks.raft.estimator import CONTEXT_CELLS, CONTINUED_ITERATIONS
 from flowpose.flow.networks.raft.recomputation import call, should_recompute
+from flowpose.flow.networks.raft.upsampling import upsample_flow
 from flowpose.flow.networks.tensors import as_images, pad_image, upload
 
 Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
@@ -170,7 +170,7 @@ class FastPass(ForwardPass):
         model, block = self.model, self.model.update_block
         features, encoded, next_features = self._encode(inputs)
         flow = avg_pool2d(inputs.flow[None], CELL_PX) / CELL_PX
-        grid = make_coords_grid(1, *flow.shape[-2:], flow.device)
+        grid = _locate_cells(flow)
         rows, columns = inputs.window or (slice(None), slice(None))
         features, encoded, flow, grid = (
             whole[..., rows, columns].float() for whole in (features, encoded, flow, grid)
@@ -247,7 +247,7 @@ def predict_flow(
         corr_block.build_pyramid(features[:1], features[1:])
     encoded = call(model.context_encoder, images[:1], recompute=recompute)
     hidden_state, context = _split_context(model, encoded)
-    positions = grid = make_coords_grid(1, *context.shape[-2:], context.device)
+    positions = grid = _locate_cells(context)
 
     def update(hidden_state: Tensor, positions: Tensor) -> tuple[Tensor, Tensor]:
         correlation = _look_up_exactly(corr_block.corr_pyramid, positions, corr_block.radius)
@@ -265,7 +265,13 @@ def _upsample(model: RAFT, flow: FeatureMap, hidden_state: FeatureMap) -> Float[
     mask = None
     if model.mask_predictor is not None:
         mask = model.mask_predictor(hidden_state).to(flow.dtype)
-    return upsample_flow(flow, up_mask=mask)
+    return upsample_flow(flow, mask)
+
+
+def _locate_cells(features: FeatureMap) -> Positions:
+    """Return the x and y of each cell of a feature map."""
+    y, x = (torch.arange(float(n), device=features.device) for n in features.shape[-2:])
+    return torch.stack(torch.meshgrid(x, y, indexing="xy"))[None]
 
 
 def _split_context(model: RAFT, encoded: FeatureMap) -> tuple[FeatureMap, FeatureMap]:
@@ -288,6 +294,9 @@ def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: in
     centres = positions.permute(0, 2, 3, 1).reshape(-1, 1, 1, 2)
     samples = []
     for level, maps in enumerate(pyramid):
-        values = grid_sample(maps, centres / 2**level + offsets, align_corners=True)
+        x, y = (centres / 2**level + offsets).unbind(-1)
+        # grid_sample wants positions from -1 to 1.
+        grid = torch.stack([2 * x / (maps.shape[3] - 1), 2 * y / (maps.shape[2] - 1)], -1) - 1
+        values = grid_sample(maps, grid, align_corners=True)
         samples.append(values.view(1, rows, columns, -1))
     return torch.cat(samples, -1).permute(0, 3, 1, 2).contiguous()
