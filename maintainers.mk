@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure lock
-.PHONY: results-wild results-dense results-demo results-cost results-clips results-h36m results-h36m-modes results-flow-step results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
+.PHONY: results-wild results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -163,7 +163,7 @@ docs: .venv/dev
 # Run an experiment, and write its tables into the documents.
 WRITE_TABLES := $(BIN)/python -m tools.result_tables
 
-# TABLES='cuts people' leaves out the tables flow, parkour, joints and halo. HALF=test is only for a release.
+# TABLES='cuts people' leaves out the tables flow, parkour and joints. HALF=test is only for a release.
 # DETECTOR=facebook/detr-resnet-50 writes the table of people for that detector.
 # FLOW=my.py:build only prints the table of the flow, with that network. WEIGHTS is its checkpoint, if it needs one.
 CLONES ?= data/clones
@@ -174,9 +174,6 @@ else
 	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
 	  $(if $(DETECTOR),--detector $(DETECTOR)) --clones "$(CLONES)"
 endif
-
-results-dense: $(RENDERED)
-	$(ONE_THREAD) -m benchmarks.dense
 
 results-demo: table
 	$(SNAKEMAKE) results/demo-cycles/cycles.png --configfile benchmarks/configs/demo_cycles.yaml
@@ -217,13 +214,6 @@ results-h36m-modes: .venv/workflow
 	$(CONVERT_C2F)
 	$(CALM) table --configfile benchmarks/configs/h36m_windows.yaml --config device=$(or $(DEVICE),cpu)
 	$(WRITE_TABLES) h36m-modes
-
-results-flow-step: .venv/workflow
-	$(CONVERT_C2F)
-	for n in 128 16; do \
-	  $(CALM) table --configfile benchmarks/configs/h36m_windows.yaml benchmarks/configs/flow_step.yaml \
-	    --config device=$(or $(DEVICE),cpu) dataset=flow-step-$$n flow_step_px=1/$$n || exit; done
-	$(WRITE_TABLES) flow-step
 
 results-h36m-poses: .venv/workflow
 	$(CONVERT_C2F)

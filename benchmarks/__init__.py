@@ -17,7 +17,7 @@ Speed and cost:
 Accuracy:
 
 * `wild` scores flowpose on real videos with labels.
-* `scenes` renders videos with exact optical flow, and `dense` scores flowpose on them.
+* `scenes` renders videos with exact optical flow.
 * `h36m_sample` and `h36m_actions` use the parts of Human3.6M that other repositories contain.
 * `check_body`, `check_limbs` and `check_repair` test steps of the guided method on motion capture
   with simulated errors. `check_toes` measures foot sliding in a real video.

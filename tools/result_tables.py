@@ -11,7 +11,6 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 from functools import cache
-from itertools import product
 from pathlib import Path
 
 import numpy as np
@@ -283,19 +282,6 @@ def describe_h36m_modes() -> Iterator[Part]:
     yield "docs/paper.md", "errors", make_table(heading, rows)
 
 
-def describe_flow_step() -> Iterator[Part]:
-    """The gain of the trainings that learn from the stored flow, at two steps."""
-    flows = {"fast mode": "raft-int8", "exact mode, frozen BatchNorm": "raft-exact"}
-    rows = []
-    for (name, flow), n in product(flows.items(), (128, 16)):
-        means = read_means(f"flow-step-{n}")
-        before_px, row = means[f"initial estimate, {flow}"].epe_px, means[name]
-        errors = f"{before_px:.3f}", f"{row.epe_px:.3f}", f"{row.epe_px / before_px - 1:+.1%}"
-        rows.append([name, f"`1/{n}`", *errors, f"{row.mpjpe_mm:.2f}"])
-    heading = ["", "`flow_step_px`", "initial EPE (px)", "EPE (px)", "change", "MPJPE (mm)"]
-    yield "docs/results.md", "errors", make_table(heading, rows)
-
-
 def describe_h36m_poses() -> Iterator[Part]:
     """The pose of three estimators in that recording, refined against DIS."""
     means = read_means("h36m-sample")
@@ -416,7 +402,6 @@ EXPERIMENTS = {
     "clips": describe_clips,
     "h36m": describe_h36m,
     "h36m-modes": describe_h36m_modes,
-    "flow-step": describe_flow_step,
     "h36m-poses": describe_h36m_poses,
     "good-poses": describe_good_poses,
     "actions": describe_actions,

@@ -11,7 +11,6 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-import cv2
 import numpy as np
 import torch
 from jaxtyping import Float, UInt8
@@ -24,17 +23,15 @@ from flowpose.flow.dis import search_flow
 from flowpose.flow.networks.padding import locate_image, pad
 from flowpose.geometry.crop_flow import convert_flow
 from flowpose.geometry.frames import CropTransform
-from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.settings.parts import FLOWS
 from planning.code_digest import digest_modules
 from planning.networks import digest_library_code
 
-DIS, RAFT, HALF_RAFT = "DIS", "RAFT", "RAFT at half the size"
+DIS, RAFT = "DIS", "RAFT"
 PAPER, BEFORE_FINETUNING = "the paper's method, fast mode", "control: its RAFT without finetuning"
 GUIDED, WITHOUT_POSE = "the guided method", "control: the guided without a pose"
 # The rows of the table in docs/flow.md.
 MAX_SIDES = {f"`max_side={side}`": side for side in (640, 427, 320)}
-SMALL_VIDEO = "the default, on a video 240 px high"
 # The default of torchvision.
 _RAFT_ITERATIONS = 12
 # As in config/h36m_fast.yaml.
@@ -59,15 +56,6 @@ class TimedFlows(NamedTuple):
 
     flows: Float[np.ndarray, "n H W 2"]
     seconds: float
-
-
-def choose_pairs(video: Video) -> range:
-    """Choose every sixth frame pair of a video for scoring, because RAFT is too slow for all.
-
-    Returns:
-        The index of the first frame of each pair, starting at 2.
-    """
-    return range(2, len(video) - 1, 6)
 
 
 def estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
@@ -101,54 +89,18 @@ def estimate_all_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedF
     Returns:
         The flows and the CPU time of each method, by its name in the tables.
     """
-    results = estimate_main_flows(video, fps, pairs) | estimate_smaller_flows(video, fps, pairs)
-    start = time.process_time()
-    clip = estimate_pose(video, fps, 1)
-    tracking_s = (time.process_time() - start) / (len(video) - 1)
-    return results | estimate_paper_flows(clip, pairs, results[DIS], tracking_s)
-
-
-def estimate_main_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
-    """Run and time DIS, RAFT, and the guided method with and without poses.
-
-    Args:
-        video: The RGB frames.
-        fps: The frame rate in Hz.
-        pairs: The index of the first frame of each pair whose flow is needed.
-
-    Returns:
-        The flows and the CPU time of each method, by its name in the tables.
-    """
-    return {
+    results = {
         DIS: _time(lambda: [search_flow(video[t], video[t + 1]) for t in pairs]),
         RAFT: run_raft(video, pairs),
         GUIDED: _run_guided(video, pairs, fps=fps),
         WITHOUT_POSE: _run_guided(video, pairs, fps=fps, people=0),
     }
-
-
-def estimate_smaller_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedFlows]:
-    """Run and time RAFT and the guided method at reduced resolutions.
-
-    Both run on the video at half its size. The guided method also runs with each value of its
-    setting `max_side` in `MAX_SIDES`.
-
-    Args:
-        video: The RGB frames.
-        fps: The frame rate in Hz.
-        pairs: The index of the first frame of each pair whose flow is needed.
-
-    Returns:
-        The flows at the video's full size and the CPU time of each variant, by its name in the
-        tables.
-    """
-    results = {
-        HALF_RAFT: run_at_half_size(run_raft, video, pairs),
-        SMALL_VIDEO: run_at_half_size(_run_guided, video, pairs, fps=fps),
-    }
     for name, side in MAX_SIDES.items():
         results[name] = _run_guided(video, pairs, fps=fps, max_side=side)
-    return results
+    start = time.process_time()
+    clip = estimate_pose(video, fps, 1)
+    tracking_s = (time.process_time() - start) / (len(video) - 1)
+    return results | estimate_paper_flows(clip, pairs, results[DIS], tracking_s)
 
 
 def estimate_paper_flows(
@@ -200,24 +152,6 @@ def _paste(clip: flowpose.Clip, flows: np.ndarray, pairs: range, whole: np.ndarr
             )
             flow[y : y + height, x : x + width] = inner[y : y + height, x : x + width]
     return whole
-
-
-def run_at_half_size(run: Callable, video: Video, pairs: range, **keys: int) -> TimedFlows:
-    """Run a flow method on a video at half its width and height, and scale the flows up again.
-
-    Args:
-        run: The method, which is called with the smaller video, `pairs` and `keys`.
-        video: The RGB frames at their full size.
-        pairs: The index of the first frame of each pair whose flow is needed.
-        **keys: Further keyword arguments of the method.
-
-    Returns:
-        The flows at the full size, and the method's CPU time without the resizing.
-    """
-    size = video.shape[2] // 2, video.shape[1] // 2
-    halved = np.array([cv2.resize(frame, size, interpolation=cv2.INTER_AREA) for frame in video])
-    flows, seconds = run(halved, pairs, **keys)
-    return TimedFlows(np.array([resize_flow(flow, video.shape[1:3]) for flow in flows]), seconds)
 
 
 def _run_guided(video: Video, pairs: range, **keys: int) -> TimedFlows:

@@ -1,9 +1,8 @@
 """Score flowpose on labelled real videos, and update the tables in the docs: `make results-wild`.
 
 The tables cover the detection of cuts (`cuts`), the optical flow on TAP-Vid (`flow`), the 3D pose
-on LAAS Parkour (`parkour`), the tracking of people (`people`), the 2D joints on JHMDB (`joints`),
-and the flow that bleeds onto the background in DAVIS (`halo`). Missing data sets are first
-extracted from the git clones in the folder `--clones`.
+on LAAS Parkour (`parkour`), the tracking of people (`people`), and the 2D joints on JHMDB
+(`joints`). Missing data sets are first extracted from the git clones in the folder `--clones`.
 
 All tables are printed. Those that the docs show for the chosen half and detector are also written
 into the docs. The underlying scores go to CSV files in results/wild, except that those of TAP-Vid
@@ -15,7 +14,7 @@ import logging
 import os
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
 from functools import cache, partial
 from multiprocessing import get_context
@@ -29,7 +28,6 @@ from tqdm import tqdm
 import flowpose
 from benchmarks.wild import flows, parkour, people, tap_vid
 from benchmarks.wild.clips import (
-    N_FRAMES,
     NOBODY,
     RESULTS,
     LabelledClip,
@@ -39,7 +37,6 @@ from benchmarks.wild.clips import (
 )
 from benchmarks.wild.cuts import tabulate_cuts
 from benchmarks.wild.joints import estimate_joints, score_joints
-from benchmarks.wild.outline import Outline
 from benchmarks.wild.prepare import lay_out
 from benchmarks.wild.tables import (
     PAGE,
@@ -72,7 +69,6 @@ _SHOWN = {
     ("people", "development", "mediapipe"): _COMMAND,
     ("people", "development", _DETR): f"{_COMMAND} DETECTOR={_DETR}",
     ("joints", "test", "mediapipe"): _TEST_COMMAND,
-    ("halo", "test", "mediapipe"): _TEST_COMMAND,
 }
 # The sets in data/wild that each table needs.
 _SETS = {
@@ -95,8 +91,7 @@ def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "media
 
     Args:
         labelled: A clip of DAVIS, JHMDB or MOT15.
-        tables: The names of the wanted tables. "joints" applies only to JHMDB, and "halo" only to
-            the DAVIS clips with a person.
+        tables: The names of the wanted tables. "joints" applies only to JHMDB.
         detector: "mediapipe", or the name of a person detector on Hugging Face.
 
     Returns:
@@ -126,8 +121,6 @@ def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "media
     else:
         is_on = people.is_on_mask(poses, labelled.read_masks())
         found |= people.score_performer(poses, is_on, len(video))
-        if "halo" in tables:
-            rows["halo"] = list(_score_halo(labelled))
     return rows | {"people": [found]}
 
 
@@ -163,24 +156,6 @@ def _score_joints(labelled: LabelledClip, poses: people.Poses, is_on: np.ndarray
         | score_joints(mask_points(joints, is_scored[:, None]), labels[index])
         for name, joints in estimate_joints(clip).items()
     ]
-
-
-def _score_halo(labelled: LabelledClip) -> Iterator[dict]:
-    """Measure how much each method's flow bleeds onto the background in one DAVIS clip.
-
-    Yields:
-        A row for each scored frame pair and method, with the `halo` in pixels. RAFT's flow serves
-        as the true motion of the background.
-    """
-    video, masks = labelled.read_frames()[:N_FRAMES], labelled.read_masks()
-    pairs = flows.choose_pairs(video)
-    results = flows.estimate_main_flows(video, labelled.fps, pairs)
-    for n, t in enumerate(pairs):
-        outline = Outline(masks[t])
-        background = outline.read_background(results[flows.RAFT].flows[n])
-        for method, result in results.items():
-            halo = outline.measure_halo(result.flows[n], background)
-            yield {"pair": t, "method": method, "halo": halo}
 
 
 def map_clips(function: Callable, clips: list) -> list:
@@ -254,7 +229,7 @@ def run_half(half: str, tables: list[str], detector: str) -> None:
 
     Args:
         half: "development" or "test".
-        tables: Any of "people", "joints" and "halo".
+        tables: "people", "joints" or both.
         detector: "mediapipe", or the name of a person detector on Hugging Face.
     """
     clips, rows = list_clips(half), defaultdict(list)

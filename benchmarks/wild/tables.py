@@ -142,17 +142,6 @@ def _rate_angles(errors: pd.Series) -> tuple[float, float]:
     return errors.mean(), 100 * (errors > _WRONG_DEG).mean()
 
 
-def tabulate_halo(rows: pd.DataFrame) -> str:
-    """Make the Markdown table of each method's halo: flow that bleeds onto the background.
-
-    Args:
-        rows: The halo in pixels on DAVIS, with one row for each clip, frame pair and method.
-    """
-    means = rows.groupby("method", sort=False).halo.mean()
-    title = f"{len(rows.drop_duplicates(['clip', 'pair']))} pairs of DAVIS"
-    return make_table([title, *means.index], [["halo (px)", *means.map("{:.2f}".format)]])
-
-
 def summarise_people(rows: pd.DataFrame) -> str:
     """Make a sentence on how often the tracker misses people in DAVIS, JHMDB and MOT15.
 
@@ -181,4 +170,4 @@ def _join(values: pd.Series, digits: int = 0) -> str:
 
 
 # The tables that can be made for both the development half and the test half.
-TABLES = {"people": tabulate_people, "joints": tabulate_joints, "halo": tabulate_halo}
+TABLES = {"people": tabulate_people, "joints": tabulate_joints}

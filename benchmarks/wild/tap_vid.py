@@ -28,14 +28,7 @@ BASELINES = Path(__file__).with_name("tap_vid_baselines.csv")
 BACKGROUNDS = Path(__file__).with_name("tap_vid_backgrounds.npz")
 # A point is fast if it moves farther than this in one pair.
 _FAST_PX = 20
-_COMPARED = [
-    flows.DIS,
-    flows.RAFT,
-    flows.HALF_RAFT,
-    flows.PAPER,
-    flows.BEFORE_FINETUNING,
-    flows.GUIDED,
-]
+_COMPARED = [flows.DIS, flows.RAFT, flows.PAPER, flows.BEFORE_FINETUNING, flows.GUIDED]
 _HEADINGS = {
     "error": "mean error (px)",
     "capped": f"capped at {MAX_ERROR_PX} px",
@@ -135,8 +128,7 @@ def summarise_flow(rows: pd.DataFrame) -> str:
     """
     headings = {"error": "error on people (px)", "halo": "halo (px)"}
     headings["seconds"] = "CPU time per frame (s)"
-    methods = [method for method in _COMPARED if method != flows.HALF_RAFT]
-    means = _average(rows).loc[methods, list(headings)]
+    means = _average(rows).loc[_COMPARED, list(headings)]
     return make_table(["", *headings.values()], mark_lowest(means, "{:.2f}".format).itertuples())
 
 
@@ -182,7 +174,7 @@ def tabulate_sizes(rows: pd.DataFrame) -> str:
     Args:
         rows: The scores on TAP-Vid, with one row for each clip and method.
     """
-    means = _average(rows).loc[[flows.GUIDED, *flows.MAX_SIDES, flows.SMALL_VIDEO]]
+    means = _average(rows).loc[[flows.GUIDED, *flows.MAX_SIDES]]
     means = means.rename({flows.GUIDED: "the default"})
     return _tabulate_means("", means[["error", "halo", "seconds"]])
 

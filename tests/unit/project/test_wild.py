@@ -153,7 +153,7 @@ def test_tap_vid_asks_only_for_its_own_two_repositories(tmp_path, monkeypatch):
     assert [Path(line).name for line in commands] == ["KNN-project", "dif-fused-dino-tracker"]
 
 
-def test_raft_runs_12_iterations_and_its_flow_at_half_the_size_is_doubled(tmp_path, monkeypatch):
+def test_raft_runs_12_iterations(tmp_path, monkeypatch):
     def raft(first, second, num_flow_updates):
         """Each iteration adds the change from black to white, which is 2."""
         assert torch.all(first == -1)
@@ -163,8 +163,8 @@ def test_raft_runs_12_iterations_and_its_flow_at_half_the_size_is_doubled(tmp_pa
     monkeypatch.setattr(flows, "locate_file", str)
     monkeypatch.setattr("flowpose.steps.load_raft", lambda _: raft)
     video = np.array([np.full((20, 30, 3), grey, np.uint8) for grey in (0, 255)])
-    result = flows.run_at_half_size(flows.run_raft, video, range(1))
-    np.testing.assert_array_equal(result.flows, np.full((1, 20, 30, 2), 48))
+    result = flows.run_raft(video, range(1))
+    np.testing.assert_array_equal(result.flows, np.full((1, 20, 30, 2), 24))
 
 
 def test_a_clip_without_a_person_is_scored_with_the_flow_of_dis():
