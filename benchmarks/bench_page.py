@@ -39,7 +39,7 @@ def main() -> None:
             f"or {value['CPU time of all processes']} s of processor time. "
             f"The poses are ready after {value['until pose.csv']} s."
         )
-        write_results("docs/own-video.md", "make results-page", "time", sentence)
+        write_results("make results-page", "time", sentence)
 
 
 if __name__ == "__main__":

@@ -108,7 +108,7 @@ def compare_disk(baseline: Path) -> tuple[float, float]:
         per_px = (f"{size / n_pairs / frame_px:.2f}" for size in sizes)
         rows.append([f"`{step}`", *per_px, f"{total_gb[step]:.0f}"])
     heading = ["`flow_step_px`", *(f"{name} (bytes per px)" for name in FLOWS), "Human3.6M (GB)"]
-    write_results("docs/results.md", "make bench-scale", "sizes", make_table(heading, rows))
+    write_results("make bench-scale", "sizes", make_table(heading, rows))
     old_gb = extrapolate_gb([measure_baseline_flow(path, target, baseline) for path in sources])
     config = yaml.safe_load((ROOT / "config/h36m.yaml").read_text())
     return old_gb, total_gb[config["flow_step_px"]]

@@ -294,7 +294,7 @@ def main() -> None:
     text = make_table(["", *table.columns], rows)
     print(text)
     if args.write:
-        write_results("docs/exports.md", "make results-limbs", "errors", text)
+        write_results("make results-limbs", "errors", text)
 
 
 if __name__ == "__main__":

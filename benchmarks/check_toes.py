@@ -146,7 +146,7 @@ def main() -> None:
     text = make_table(["", *means.columns], rows)
     print(text)
     if args.write:
-        write_results("docs/method.md", "make results-toes", "feet", text)
+        write_results("make results-toes", "feet", text)
 
 
 if __name__ == "__main__":

@@ -76,7 +76,7 @@ def main() -> None:
         f"of {n_flows:,} flows and {n_steps:,} steps",
         f"GPU hours at {TFLOP_PER_S} TFLOP/s",
     ]
-    write_results("docs/reproduce.md", "make results-cost", "operations", make_table(heading, rows))
+    write_results("make results-cost", "operations", make_table(heading, rows))
 
 
 if __name__ == "__main__":

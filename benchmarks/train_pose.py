@@ -77,7 +77,7 @@ def main(folder: Path) -> None:
     rows.append(["the guided pose itself", *format_errors(guided, clip, true)])
     table = make_table(["MPJPE / PA-MPJPE (mm)", "the trained half", "the other half"], rows)
     print(table)
-    write_results("docs/train-pose.md", "make results-train-pose", "errors", table)
+    write_results("make results-train-pose", "errors", table)
 
 
 if __name__ == "__main__":

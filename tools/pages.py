@@ -4,7 +4,9 @@ A generated section starts at a comment with its name, such as `<!-- make result
 and ends at the next `<!-- end -->`. The benchmarks and the other tools share these functions.
 """
 
+import subprocess
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
 import pandas as pd
 
@@ -61,13 +63,26 @@ def replace_part(page: str, name: str, text: str) -> str:
     return f"{before}{start}\n\n{text}\n{_END}{rest.split(_END, 1)[1]}"
 
 
-def write_results(page: str, command: str, part: str, table: str) -> None:
-    """Write a table into a page of the docs, replacing the section `<!-- command: part -->`.
+def write_results(command: str, part: str, table: str) -> None:
+    """Write a table into the page that has the section `<!-- command: part -->`.
 
     Args:
-        page: The path of the page, relative to the root of the repository.
         command: The command that produces the table, such as "make results-demo".
         part: The name that distinguishes the tables of that command, such as "errors".
-        table: The new Markdown text of the section.
+        table: The new Markdown text of the section. A line with the present commit is added.
+
+    Raises:
+        ValueError: No page or several pages have the section.
     """
-    (ROOT / page).write_text(replace_part((ROOT / page).read_text(), f"{command}: {part}", table))
+    name = f"{command}: {part}"
+    pages = [ROOT / "README.md", *ROOT.glob("docs/**/*.md")]
+    (page,) = (page for page in pages if f"<!-- {name} -->" in page.read_text())
+    page.write_text(replace_part(page.read_text(), name, f"{table}\n\n{name_origin(command)}"))
+
+
+def name_origin(command: str) -> str:
+    """Make the line below a table that names its command and the commit of the code."""
+    git = partial(subprocess.run, cwd=ROOT, capture_output=True, text=True)
+    commit = git(["git", "rev-parse", "--short=8", "HEAD"]).stdout.strip() or "unknown"
+    is_edited = git(["git", "diff", "--name-only", "HEAD", "--", "*.py", "*.smk", "*.yaml"]).stdout
+    return f"<sub>`{command}`, commit {commit}{' with edits' if is_edited else ''}</sub>"

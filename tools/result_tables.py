@@ -31,8 +31,8 @@ from tools import ROOT
 from tools.pages import make_table, write_results
 from tools.results_page import write_results_page
 
-# The page, the name of the part in it, and its table.
-Part = tuple[str, str, str]
+# The name of a part of the docs, and its table.
+Part = tuple[str, str]
 
 _POSE_METRICS = ("mpjpe_mm", "pa_mpjpe_mm")
 # These name the file with a method's scores, in this order.
@@ -146,7 +146,7 @@ def describe_demo_files() -> Iterator[Part]:
         "differences": f"method compared_with {intervals} epe_px_difference",
     }.items():
         table = quote_demo_csv("table.csv", methods, columns)
-        yield "docs/results.md", f"{part} in table.csv", table
+        yield f"{part} in table.csv", table
 
     methods = "initial estimate", finetuned, _GUIDED
     choices = "algorithm estimator flow crop_flow finetuning refinement cycles"
@@ -155,7 +155,7 @@ def describe_demo_files() -> Iterator[Part]:
         "errors": "method sequence precision n_frames n_scored mpjpe_mm pa_mpjpe_mm epe_px",
     }.items():
         table = quote_demo_csv("sequences.csv", methods, columns)
-        yield "docs/results.md", f"{part} in sequences.csv", table
+        yield f"{part} in sequences.csv", table
 
 
 def describe_demo() -> Iterator[Part]:
@@ -164,11 +164,11 @@ def describe_demo() -> Iterator[Part]:
     names = *_POSE_METRICS, "accel_mm", "epe_px"
     all_rows = tabulate_metrics(dict(table.iterrows()), names)
     write_results_page(all_rows)
-    yield "docs/tutorial.md", "errors", all_rows
+    yield "errors", all_rows
     yield from describe_demo_files()
     is_main = table.compared_with.isna() | (table.compared_with == "initial estimate")
     main = table[is_main | (table.index == _UNTRAINED)]
-    yield "README.md", "errors", tabulate_metrics(dict(main.iterrows()), names)
+    yield "summary", tabulate_metrics(dict(main.iterrows()), names)
 
     pose = ROOT / "results/demo/cam01/paper/mediapipe.quick-raft.fast/paper/pose_1.h5"
     with open_file(pose) as h5:
@@ -176,7 +176,7 @@ def describe_demo() -> Iterator[Part]:
             [f"`{name}`", f"{weight:g}", *(f"{value:.3f}" for value in h5["terms"][name])]
             for name, weight in PaperWeights()
         ]
-    yield "docs/extend.md", "terms", make_table(["term", "weight", "first step", "last step"], rows)
+    yield "terms", make_table(["term", "weight", "first step", "last step"], rows)
 
 
 def describe_sintel() -> Iterator[Part]:
@@ -198,7 +198,7 @@ def describe_sintel() -> Iterator[Part]:
         rows.append([title, *errors, format_time(table.loc["mean", method])])
     columns = [f"{scene} ({table.loc[scene].n_frames.max() - 1:.0f} pairs)" for scene in scenes]
     heading = ["EPE on the person / boundary / background (px)", *columns, _TIME_HEADING]
-    yield "docs/benchmarks.md", "errors", make_table(heading, rows)
+    yield "errors", make_table(heading, rows)
 
 
 def tabulate_cycles(dataset: str, names: Sequence[str]) -> str:
@@ -225,7 +225,7 @@ def describe_long_scenes() -> Iterator[Part]:
     heading = ["change after cycle 2", "on the person", "on the background", "at the joints"]
     changes = ([scene, *list_changes(scene)] for scene in table.index.unique("sequence"))
     tables = tabulate_cycles("long-scenes", names), make_table(heading, changes)
-    yield "docs/paper.md", "errors", "\n\n".join(tables)
+    yield "errors", "\n\n".join(tables)
 
 
 def score_repaired_pose() -> pd.Series:
@@ -252,7 +252,7 @@ def describe_h36m() -> Iterator[Part]:
     }
     first, *others = read_means("h36m-sample-fast", titles).items()
     repair = "control: only interpolating three impossible poses", score_repaired_pose()
-    yield "README.md", "errors", tabulate_metrics(dict([first, repair, *others]), names)
+    yield "errors", tabulate_metrics(dict([first, repair, *others]), names)
 
     cycles = "1 cycle", "2 cycles", "3 cycles", "4 cycles"
     rows = []
@@ -260,7 +260,7 @@ def describe_h36m() -> Iterator[Part]:
         results = [means["initial estimate"], *(means[f"{name}, {count}"] for count in cycles)]
         rows.append([name, *(" / ".join(format_metrics(row, names)) for row in results)])
     heading = ["MPJPE (mm) / EPE at the joints (px)", "initial estimate", *cycles]
-    yield "docs/benchmarks.md", "cycles", make_table(heading, rows)
+    yield "cycles", make_table(heading, rows)
 
 
 def describe_h36m_modes() -> Iterator[Part]:
@@ -279,7 +279,7 @@ def describe_h36m_modes() -> Iterator[Part]:
             label = f"initial flow: {title}" if name == initial else name
             rows.append([label, *errors, change, format_time(mean)])
     heading = ["EPE at the joints (px)", *windows, "change of the mean", _TIME_HEADING]
-    yield "docs/paper.md", "errors", make_table(heading, rows)
+    yield "errors", make_table(heading, rows)
 
 
 def describe_h36m_poses() -> Iterator[Part]:
@@ -302,7 +302,7 @@ def describe_h36m_poses() -> Iterator[Part]:
         "guided": _GUIDED,
         "guided without flow": "the guided method without flow",
     }
-    yield "docs/benchmarks.md", "errors", tabulate(titles, list(columns))
+    yield "errors", tabulate(titles, list(columns))
 
 
 def describe_good_poses() -> Iterator[Part]:
@@ -321,7 +321,7 @@ def describe_good_poses() -> Iterator[Part]:
         for label, title in titles.items()
     )
     heading = ["MPJPE / PA-MPJPE (mm)", *estimators.values()]
-    yield "docs/benchmarks.md", "errors", make_table(heading, rows)
+    yield "errors", make_table(heading, rows)
 
 
 def describe_actions() -> Iterator[Part]:
@@ -337,7 +337,7 @@ def describe_actions() -> Iterator[Part]:
         rows.append([method, *means, f"{(errors.mpjpe_mm > filtered).sum()} of {len(errors)}"])
     columns = (f"{subject} ({len(filtered[subject])} recordings)" for subject in subjects)
     heading = ["MPJPE / PA-MPJPE (mm)", *columns, "MPJPE above the filter's"]
-    yield "docs/benchmarks.md", "errors", make_table(heading, rows)
+    yield "errors", make_table(heading, rows)
 
 
 def describe_clips() -> Iterator[Part]:
@@ -348,7 +348,7 @@ def describe_clips() -> Iterator[Part]:
         [title, *(format_errors(table.loc[clip, method]) for clip in clips)]
         for method, title in (("initial estimate",) * 2, ("guided", _GUIDED))
     )
-    yield "docs/method.md", "clips", make_table(["", *clips], rows)
+    yield "clips", make_table(["", *clips], rows)
 
     means = read_means("evidence")
     # A rotation hardly changes the other errors.
@@ -357,10 +357,10 @@ def describe_clips() -> Iterator[Part]:
     initial = {"initial estimate": means.pop("initial estimate")}
     means = initial | {"only turned into the camera's axes": turned} | means
     means = {_GUIDED if name == "guided" else name: row for name, row in means.items()}
-    yield "docs/method.md", "ablation", tabulate_metrics(means, [*_POSE_METRICS, "accel_mm"])
+    yield "ablation", tabulate_metrics(means, [*_POSE_METRICS, "accel_mm"])
 
     angles = [read_angles(clip) for clip in clips if clip != "mean"]
-    yield "docs/exports.md", "angles", tabulate_angle_errors(angles)
+    yield "angles", tabulate_angle_errors(angles)
 
 
 def score_in_camera_axes(clip: str) -> float:
@@ -412,8 +412,8 @@ EXPERIMENTS = {
 
 def main(experiment: str) -> None:
     """Write the tables of an experiment that has run."""
-    for page, part, table in EXPERIMENTS[experiment]():
-        write_results(page, f"make results-{experiment}", part, table)
+    for part, table in EXPERIMENTS[experiment]():
+        write_results(f"make results-{experiment}", part, table)
 
 
 if __name__ == "__main__":

@@ -39,7 +39,6 @@ from benchmarks.wild.cuts import tabulate_cuts
 from benchmarks.wild.joints import estimate_joints, score_joints
 from benchmarks.wild.prepare import lay_out
 from benchmarks.wild.tables import (
-    PAGE,
     TABLES,
     summarise_marks,
     summarise_people,
@@ -187,22 +186,19 @@ def _prepare_process() -> None:
     logging.getLogger("flowpose").setLevel(logging.ERROR)
 
 
-def _write_table(page: str, command: str, part: str, table: str) -> None:
-    """Print a table, and write it into a page below the comment `<!-- command: part -->`."""
+def _write_table(command: str, part: str, table: str) -> None:
+    """Print a table, and write it into the docs below the comment `<!-- command: part -->`."""
     print(table, end="\n\n")
-    write_results(page, command, part, table)
+    write_results(command, part, table)
 
 
 def run_tap_vid() -> None:
-    """Score all flow methods on TAP-Vid, replace the stored baselines, and update the docs.
-
-    The tables go into README.md, docs/benchmarks.md and docs/flow.md.
-    """
+    """Score all flow methods on TAP-Vid, replace the stored baselines, and update the docs."""
     tap_vid.store_baselines(map_clips(tap_vid.score_baselines, list_tap_vid()))
     rows = pd.read_csv(tap_vid.BASELINES)
-    _write_table("README.md", _COMMAND, "flow", tap_vid.summarise_flow(rows))
-    _write_table(PAGE, _COMMAND, "flow", tap_vid.tabulate_flow(rows))
-    _write_table("docs/flow.md", _COMMAND, "sizes", tap_vid.tabulate_sizes(rows))
+    _write_table(_COMMAND, "summary", tap_vid.summarise_flow(rows))
+    _write_table(_COMMAND, "flow", tap_vid.tabulate_flow(rows))
+    _write_table(_COMMAND, "sizes", tap_vid.tabulate_sizes(rows))
 
 
 def run_parkour(half: str) -> None:
@@ -216,7 +212,7 @@ def run_parkour(half: str) -> None:
     rows.to_csv(RESULTS / half / "parkour.csv", index=False)
     print(tables := f"{tabulate_parkour(rows)}\n\n{tabulate_marks(rows)}", end="\n\n")
     if half == "test":
-        write_results(PAGE, _TEST_COMMAND, "parkour", tables)
+        write_results(_TEST_COMMAND, "parkour", tables)
         text = _TEMPLATE.read_text("utf-8")
         _TEMPLATE.write_text(replace_part(text, "measured errors", summarise_marks(rows)), "utf-8")
 
@@ -243,10 +239,10 @@ def run_half(half: str, tables: list[str], detector: str) -> None:
     for name in tables:
         print(table := TABLES[name](pd.DataFrame(rows[name])), end="\n\n")
         if command := _SHOWN.get((name, half, detector)):
-            write_results(PAGE, command, name, table)
+            write_results(command, name, table)
     if half == "test" and detector == "mediapipe" and "people" in tables:
         sentence = summarise_people(pd.DataFrame(rows["people"]))
-        write_results(PAGE, _TEST_COMMAND, "people", sentence)
+        write_results(_TEST_COMMAND, "people", sentence)
 
 
 def main() -> None:
@@ -262,7 +258,7 @@ def main() -> None:
     lay_out(options.clones, [name for table in options.tables for name in _SETS[table]])
     (RESULTS / options.half).mkdir(parents=True, exist_ok=True)
     if "cuts" in options.tables:
-        _write_table(PAGE, _COMMAND, "cuts", tabulate_cuts())
+        _write_table(_COMMAND, "cuts", tabulate_cuts())
     if "flow" in options.tables:
         run_tap_vid()
     if "parkour" in options.tables:

@@ -13,7 +13,6 @@ from benchmarks.wild.tap_vid import compare
 from flowpose.evaluation.tables.study import mean_with_interval
 from tools.pages import make_table
 
-PAGE = "docs/benchmarks.md"
 # An angle with a larger error is wrong.
 _WRONG_DEG = 20
 

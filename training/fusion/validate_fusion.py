@@ -18,8 +18,7 @@ from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from flowpose.geometry.vectors import norm
 from flowpose.guided.adaptation.fusion import FusionNetwork
-from tools import ROOT
-from tools.pages import make_table, replace_part
+from tools.pages import make_table, write_results
 from training.fusion.fusion_examples import (
     estimate_initial_flow,
     load_pair,
@@ -27,7 +26,6 @@ from training.fusion.fusion_examples import (
     open_raft,
 )
 
-COMMAND = "make results-fusion"
 COLUMNS = "EPE on the person (px)", "EPE elsewhere (px)", "pairs that get worse on the person"
 # The fault of the pose in each row, and whether its motion is used.
 ROWS = {
@@ -90,8 +88,7 @@ def main() -> None:
         tables = tabulate(files, DenseInverseSearch(), "DIS"), tabulate(files[::4], raft, "RAFT")
     text = "\n\n".join(tables)
     print(text)
-    page = ROOT / "docs/fusion.md"
-    page.write_text(replace_part(page.read_text(), f"{COMMAND}: errors", text))
+    write_results("make results-fusion", "errors", text)
 
 
 if __name__ == "__main__":
