@@ -21,7 +21,7 @@ from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import format_main_table
 from monitoring.records import RUNS, read_records
 from monitoring.run_state import FINISHED, STATES, Job, RunState
-from planning.misfits import read_misfits
+from planning.logged_warnings import read_warnings
 
 
 def describe_run(state: RunState) -> str:
@@ -80,7 +80,7 @@ def _tabulate_finished(state: RunState) -> str:
     """Format the main table for the finished sequences, marked as partial if there are others."""
     facts, finished = state.run.facts, state.list_sequences(FINISHED)
     logs = [log for name in finished for log in state.list_logs(name)]
-    so_far = {"sequences": finished, "misfits": read_misfits(logs)}
+    so_far = {"sequences": finished, "warnings": read_warnings(logs)}
     study = StudyDescription.from_dict(facts["tables"] | so_far)
     try:
         means = read_means(study, [path for name in finished for path in facts["scores"][name]])

@@ -7,12 +7,12 @@ from flowpose.evaluation.tables.text_tables import format_main_table, write_text
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
 from jobs import job
-from planning.misfits import read_misfits
+from planning.logged_warnings import read_warnings
 
 with job(snakemake):
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    misfits = read_misfits(params.logs)
-    study = StudyDescription.from_dict(params.contents | {"misfits": misfits})
+    warnings = read_warnings(params.logs)
+    study = StudyDescription.from_dict(params.contents | {"warnings": warnings})
     means = read_means(study, list(inputs.scores))
     summary = build_summary(study, means)
     write_csv(build_table(study, summary), output.csv)

@@ -104,8 +104,8 @@ class StudyDescription:
         left_out: The videos that are deliberately not part of the experiment, each with the reason.
         recordings: The subject and the action shown in each video, if known, as in Human3.6M.
         note: A text to add to the captions, such as a remark on the evaluation protocol.
-        misfits: Warnings that an input file, such as imported keypoints, does not seem to match its
-            video, or that a finetuning has raised its loss.
+        warnings: Messages that an input file, such as imported keypoints, does not seem to match
+            its video, or that a finetuning has raised its loss.
         metrics: The names of the metrics to show as the main columns. None selects the defaults.
     """
 
@@ -116,7 +116,7 @@ class StudyDescription:
     left_out: Mapping[str, str] = field(default_factory=dict)
     recordings: Mapping[str, Sequence[str]] = field(default_factory=dict)
     note: str = ""
-    misfits: Sequence[str] = ()
+    warnings: Sequence[str] = ()
     metrics: Sequence[str] | None = None
 
     @classmethod

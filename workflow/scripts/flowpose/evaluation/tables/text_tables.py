@@ -49,7 +49,7 @@ _ABOUT_POOLED = (
     "protocol always divides the summed EPE by 32 joints; the standard EPE is about twice as large."
 )
 _NO_BASELINE = "n/a"
-_MAX_MISFITS = 10
+_MAX_WARNINGS = 10
 
 
 @dataclass(frozen=True)
@@ -214,7 +214,7 @@ def write_tables(
     sections.append("All metrics of each single sequence are in sequences.csv.")
     write_text(markdown, _join_markdown(study, sections))
     notice = f"{name_missing(study.missing)}. " if study.missing else ""
-    if study.misfits:
+    if study.warnings:
         notice += "WARNING: some results may be invalid; see table.md. "
     floats = [f"% {notice}Written by flowpose {__version__}. It needs the package booktabs."]
     for table in tables:
@@ -228,11 +228,11 @@ def _join_markdown(study: StudyDescription, sections: list[str]) -> str:
     """Join formatted result tables to a Markdown text, together with the experiment's warnings.
 
     If videos are missing from the results, the text starts with a notice. It ends with up to ten
-    of the warnings in `study.misfits`.
+    of the warnings in `study.warnings`.
     """
     missing = [f"**{name_missing(study.missing)}**"] if study.missing else []
-    sections = [*missing, *sections, *study.misfits[:_MAX_MISFITS]]
-    if (n_more := len(study.misfits) - _MAX_MISFITS) > 0:
+    sections = [*missing, *sections, *study.warnings[:_MAX_WARNINGS]]
+    if (n_more := len(study.warnings) - _MAX_WARNINGS) > 0:
         sections.append(f"The logs have {format_count(n_more, 'more warning')} of this kind.")
     return "\n\n".join(sections) + "\n"
 

@@ -1,7 +1,7 @@
 """The tables repeat the warnings about inputs that do not fit their video."""
 
 from flowpose.errors import DOES_NOT_FIT
-from planning.misfits import read_misfits
+from planning.logged_warnings import read_warnings
 
 
 def test_each_warning_is_listed_once_with_its_sequence(tmp_path):
@@ -9,5 +9,5 @@ def test_each_warning_is_listed_once_with_its_sequence(tmp_path):
     warning = f"2027-01-03 06:00:00,123 truth.npz: the ground truth {DOES_NOT_FIT}"
     for name in "ab":
         (logs / f"{name}.log").write_text(f"{warning}\n2027-01-03 06:00:01,000 finished\n")
-    found = read_misfits(str(logs / f"{name}.log") for name in "abc")
+    found = read_warnings(str(logs / f"{name}.log") for name in "abc")
     assert found == [f"Warning for S9 Walking 1: truth.npz: the ground truth {DOES_NOT_FIT}"]

@@ -10,7 +10,7 @@ from pathlib import Path
 from flowpose.errors import DOES_NOT_FIT, LOSS_HAS_RISEN
 
 
-def read_misfits(logs: Iterable[str]) -> list[str]:
+def read_warnings(logs: Iterable[str]) -> list[str]:
     """Search Snakemake job logs for warnings of an unfitting input file or a failed finetuning.
 
     Args:
