@@ -21,8 +21,10 @@ with exit_on_input_error():
 config = CONFIG.model_dump(mode="json") | {"folder": CONFIG.folder}
 
 
-# What all stages share: paths, the files that track settings and code, and downloads.
+# What all stages share: paths, input functions, the files that track settings and code, and downloads.
 include: "workflow/rules/common.smk"
+include: "workflow/rules/inputs.smk"
+include: "workflow/rules/triggers.smk"
 include: "workflow/rules/settings.smk"
 include: "workflow/rules/fetch.smk"
 # Stage 1: extract the frames of each video.
@@ -57,7 +59,7 @@ rule all:
     """Make the files that the config key `exports` lists; by default, the results table."""
     default_target: True
     input:
-        list_targets(),
+        list_targets(dataset) if CONFIG.extract is None else rules.extract.output,
         missing_files,
 
 

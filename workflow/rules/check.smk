@@ -1,12 +1,15 @@
 # Checks to run before a long experiment: the disk space that it needs, and for Human3.6M the errors
 # of the initial estimates, which should match the published ones.
-from planning.cost import estimate_flow_bytes, needs_scratch
+from planning import checks
+from planning.cost import needs_scratch
+
+CHECKED = f"{DATASET}/check.{{estimator}}"
 
 
 rule check:
     """Report the disk space that a run needs, and compare METRO's errors with published ones."""
     input:
-        tables=checked_tables,
+        tables=lambda w: expand(f"{CHECKED}.csv", estimator=checks.list_checked_estimators(dataset)),
         videos=lambda w: [given(item.video) for item in dataset.sequences.values()],
         # Each download that fails says where to put its files.
         downloads=lambda w: dataset.list_downloads(),
@@ -17,14 +20,7 @@ rule check:
         ENVIRONMENT
     params:
         needs_scratch=lambda w: needs_scratch(dataset),
-        sequences=lambda w: {
-            name: {
-                "video": item.video,
-                "settings": item.select("fps", "rotate", "frames", "crop"),
-                "flow_bytes": estimate_flow_bytes(dataset, name),
-            }
-            for name, item in dataset.sequences.items()
-        },
+        sequences=lambda w: checks.describe_videos(dataset),
     script:
         "../scripts/check/check.py"
 
@@ -33,10 +29,10 @@ rule check:
 rule check_data:
     """Score an estimator's initial poses on all sequences, and list sequences with bad files."""
     input:
-        checked_files,
+        lambda w: list(map(given, checks.list_checked_files(dataset, w.estimator))),
         trigger=lambda w: run_if(True),
     output:
-        multiext(f"{DATASET}/check.{{estimator}}", ".csv", ".md"),
+        multiext(CHECKED, ".csv", ".md"),
     log:
         f"{DATASET_LOGS}/check_data.{{estimator}}.log",
     # Its warnings must reach the terminal.
@@ -47,10 +43,10 @@ rule check_data:
     resources:
         mem_mb=2000,
     params:
-        sequences=checked_sequences,
+        sequences=lambda w: checks.describe_estimates(dataset, w.estimator),
         missing=lambda w: {
             name: reason for name, reason in dataset.missing.items() if name not in CONFIG.exclude
         },
-        difference=difference_from_metro,
+        difference=lambda w: checks.compare_with_metro(dataset, w.estimator),
     script:
         "../scripts/check/check_data.py"

@@ -14,7 +14,7 @@ ALGORITHMS["drawn"] = Algorithm(
 rule draw_pose_flow:
     """Overwrite the initial flow on the limbs with the 2D motion of the refined pose."""
     input:
-        code=code("draw_pose_flow"),
+        code=code("drawn/draw_pose_flow"),
         step=settings("flow_step"),
         pose=GUIDED_POSE.after(1),
         flow=INITIAL_FLOW,

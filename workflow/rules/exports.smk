@@ -7,7 +7,7 @@ rule export_pose:
     """Export a method's pose, in the file format that the output's name selects."""
     input:
         unpack(exported_poses),
-        code=code("export_pose"),
+        code=code("exports/export_pose"),
         method=settings("{row}method"),
     output:
         f"{EXPORTS}{{export}}",
@@ -34,7 +34,7 @@ rule export_flow:
     """Export a method's final flow in the .flo or KITTI format, with one file per frame pair."""
     input:
         unpack(exported_poses),
-        code=code("export_flow"),
+        code=code("exports/export_flow"),
         method=settings("{row}method"),
         flow=exported_flow,
     output:

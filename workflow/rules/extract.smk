@@ -29,7 +29,7 @@ rule extract_shard:
         * (threads * WORKER_MB + shards.keys.has_other_network * USER_MODEL_MB),
         # The retries must stay in the profile: see findings/snakemake-retries.sh.
         can_get_more_memory=lambda w, attempt: int(workflow.remote_exec and attempt == 1),
-        runtime=minutes(240),
+        runtime=per_attempt(240),
     script:
         "../scripts/extract/extract_shard.py"
 

@@ -1,5 +1,6 @@
 # Visualise the results: a web page and an overlay video for each sequence, a figure that compares
 # all methods, and a figure of the flow in the cycles of the paper's method.
+from planning.rows import choose_examples, choose_finetuned
 
 
 rule draw_page:
@@ -8,7 +9,7 @@ rule draw_page:
         unpack(exported_poses),
         unpack(flows_of_page),
         unpack(evaluation),
-        code=code("draw_page"),
+        code=code("figures/draw_page"),
         method=settings("{row}method"),
         estimator=exported_estimator,
         video=video,
@@ -42,9 +43,9 @@ use rule draw_page as draw_overlay with:
 rule draw_methods:
     """Draw example poses and flows of the main methods, and the mean errors of all methods."""
     input:
-        unpack(lambda w: example_results(example_methods())),
+        unpack(lambda w: example_results(choose_examples(study))),
         unpack(losses_and_true_flow),
-        code=code("draw_methods"),
+        code=code("figures/draw_methods"),
         settings=settings("tables"),
         scores=all_scores,
     output:
@@ -63,7 +64,7 @@ rule draw_methods:
         ENVIRONMENT
     params:
         contents=lambda w: dataset.describe_tables(),
-        examples=lambda w: [method.name for method in example_methods()],
+        examples=lambda w: [method.name for method in choose_examples(study)],
     script:
         "../scripts/figures/draw_methods.py"
 
@@ -71,8 +72,8 @@ rule draw_methods:
 rule draw_cycles:
     """Draw a flow before and after the paper's finetuning, and plot its error against the cycles."""
     input:
-        unpack(lambda w: example_results(finetuned_example())),
-        code=code("draw_cycles"),
+        unpack(lambda w: example_results(choose_finetuned(study))),
+        code=code("figures/draw_cycles"),
         settings=settings("tables"),
         scores=all_scores,
     output:
@@ -89,6 +90,6 @@ rule draw_cycles:
         ENVIRONMENT
     params:
         contents=lambda w: dataset.describe_tables(),
-        examples=lambda w: [method.name for method in finetuned_example()],
+        examples=lambda w: [method.name for method in choose_finetuned(study)],
     script:
         "../scripts/figures/draw_cycles.py"

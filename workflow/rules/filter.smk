@@ -13,7 +13,7 @@ ALGORITHMS["filter"] = Algorithm(
 rule filter_pose:
     """Smooth the initial 3D pose over time with a Gaussian or a Savitzky-Golay filter."""
     input:
-        code=code("filter_pose"),
+        code=code("filter/filter_pose"),
         refinement=settings("refinements/{refinement}"),
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,

@@ -1,11 +1,12 @@
 # Frame extraction: a video, or a folder of images, becomes one HDF5 file.
+from planning.memory import locate_size
 
 
 rule extract_frames:
     """Decode, crop and scale the selected frames of a video. All methods share these frames."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].followed_sources.files)),
-        code=code("extract_frames"),
+        code=code("frames/extract_frames"),
         settings=settings("sequences/{sequence}/frames"),
         video=video,
         trigger=run_if_missing(FRAMES),
@@ -19,6 +20,6 @@ rule extract_frames:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * READER_MB,
+        mem_mb=per_attempt(READER_MB),
     script:
         "../scripts/frames/extract_frames.py"

@@ -29,7 +29,7 @@ ALGORITHMS["guided"] = Algorithm(
 rule refine_pose:
     """Repair gross errors in the initial 3D pose, and fit it to the keypoints and the flow."""
     input:
-        code=code("refine_pose"),
+        code=code("guided/refine_pose"),
         refinement=settings("refinements/{refinement}"),
         height=settings("sequences/{sequence}/height"),
         error=settings("sequences/{sequence}/errors/{estimator}"),
@@ -47,7 +47,7 @@ rule refine_pose:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=memory_of_refinement(SMALL_JOB_MB),
+        mem_mb=refinement_mb(SMALL_JOB_MB, FRAMES),
     script:
         "../scripts/guided/refine_pose.py"
 
@@ -56,7 +56,7 @@ rule adapt_flow:
     """Re-estimate the flow on zoomed crops around the person, guided by the refined pose."""
     input:
         unpack(lambda w: pretrained(w.crop_flow)),
-        code=code("adapt_flow"),
+        code=code("guided/adapt_flow"),
         step=settings("flow_step"),
         network=settings("flows/{crop_flow}"),
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
@@ -73,12 +73,12 @@ rule adapt_flow:
         f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.tsv"
     priority: by_sequence
     conda:
-        lambda w: environment_of_flow(w.crop_flow)
-    threads: lambda w: threads_of_flow(w.crop_flow)
+        environment_of_flow
+    threads: threads_of_flow
     resources:
-        gpu=lambda w: gpus_of_flow(w.crop_flow),
-        mem_mb=memory_of_adaptation,
-        runtime=minutes_of_flow,
+        gpu=RESOURCES.flow_gpus,
+        mem_mb=RESOURCES.adaptation_mb,
+        runtime=RESOURCES.flow_minutes,
     params:
         starts_from_dis=lambda w: w.cycle == "1" and CONFIG.flows[w.flow].model == "dis",
     script:
@@ -88,7 +88,7 @@ rule adapt_flow:
 # From the second cycle on, the pose is refined against the flow of the previous cycle.
 use rule refine_pose as refine_pose_again with:
     input:
-        code=code("refine_pose"),
+        code=code("guided/refine_pose"),
         refinement=settings("refinements/{refinement}"),
         height=settings("sequences/{sequence}/height"),
         error=settings("sequences/{sequence}/errors/{estimator}"),

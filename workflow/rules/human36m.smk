@@ -12,7 +12,7 @@ rule prepare_videopose3d_npz:
     """Convert the original labels of Human3.6M to the two npz files of VideoPose3D."""
     input:
         unpack(original_labels),
-        code=code("prepare_videopose3d_npz"),
+        code=code("human36m/prepare_videopose3d_npz"),
         settings=settings("labels"),
         trigger=run_if_missing(*LABEL_FILES.values()),
     output:
@@ -23,7 +23,7 @@ rule prepare_videopose3d_npz:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * 2000,
+        mem_mb=per_attempt(2000),
     script:
         "../scripts/human36m/prepare_videopose3d_npz.py"
 

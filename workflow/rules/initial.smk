@@ -8,7 +8,7 @@ rule run_pose_model:
     """Run a user's own model on a video to estimate 3D poses, 2D keypoints or both."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].locate_boxes(w.model).files)),
-        code=code("run_pose_model"),
+        code=code("initial/run_pose_model"),
         settings=settings("sequences/{sequence}/models/{model}"),
         weights=lambda w: given(pose_model(w).weights),
         video=video,
@@ -24,9 +24,9 @@ rule run_pose_model:
         environment_of_pose_model
     threads: threads_of_video
     resources:
-        gpu=lambda w: gpus_if(pose_model(w).gpu),
-        mem_mb=lambda w, attempt: attempt * USER_MODEL_MB,
-        runtime=minutes(120),
+        gpu=lambda w: RESOURCES.gpus_if(pose_model(w).gpu),
+        mem_mb=per_attempt(USER_MODEL_MB),
+        runtime=per_attempt(120),
     script:
         "../scripts/initial/run_pose_model.py"
 
@@ -35,8 +35,8 @@ rule run_pose_model:
 rule assemble_estimates:
     """Combine a person's 3D poses and 2D keypoints into the initial estimate of a sequence."""
     input:
-        unpack(lambda w: all_given(estimates(w).files)),
-        code=code("assemble_estimates"),
+        unpack(lambda w: all_given(dataset[w.sequence].locate_estimates(w.estimator).files)),
+        code=code("initial/assemble_estimates"),
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
         frames=FRAMES,
         video=video,
@@ -53,7 +53,7 @@ rule assemble_estimates:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * READER_MB,
+        mem_mb=per_attempt(READER_MB),
     script:
         "../scripts/initial/assemble_estimates.py"
 
@@ -62,7 +62,7 @@ rule estimate_flow:
     """Estimate the initial dense flow with a pretrained network or dense inverse search."""
     input:
         unpack(lambda w: pretrained(w.flow)),
-        code=code("estimate_flow"),
+        code=code("initial/estimate_flow"),
         step=settings("flow_step"),
         network=settings("flows/{flow}"),
         frames=FRAMES,
@@ -77,12 +77,12 @@ rule estimate_flow:
         flow=any_of(name for name, flow in CONFIG.flows.items() if not flow.folder),
     priority: by_sequence
     conda:
-        lambda w: environment_of_flow(w.flow)
-    threads: lambda w: threads_of_flow(w.flow)
+        environment_of_flow
+    threads: threads_of_flow
     resources:
-        gpu=lambda w: gpus_of_flow(w.flow),
-        mem_mb=memory_of_flow,
-        runtime=minutes_of_flow,
+        gpu=RESOURCES.flow_gpus,
+        mem_mb=RESOURCES.flow_mb,
+        runtime=RESOURCES.flow_minutes,
     script:
         "../scripts/initial/estimate_flow.py"
 
@@ -90,7 +90,7 @@ rule estimate_flow:
 rule import_flow:
     """Import the initial dense flow from a folder of precomputed flow files."""
     input:
-        code=code("import_flow"),
+        code=code("initial/import_flow"),
         step=settings("flow_step"),
         network=settings("flows/{flow}"),
         settings=settings("sequences/{sequence}/flows/{flow}"),

@@ -1,10 +1,12 @@
 # The warnings before a run's first job, its record for `make status`, and the summary after its last
 # job. If another workflow includes this one as a module, that workflow is responsible for these.
 import atexit
+import time
 from urllib.parse import quote
 
 from monitoring.records import RUNS, Recorder
 from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
+from planning.gpus import has_gpu
 from planning.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
 STARTED = time.time()

@@ -31,7 +31,7 @@ rule finetune:
     """Finetune the flow network on its own flow, overwritten on the limbs by the pose's motion."""
     input:
         unpack(lambda w: pretrained(w.flow)),
-        code=code("finetune"),
+        code=code("paper/finetune"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
@@ -48,12 +48,12 @@ rule finetune:
         f"{LOGS}/finetune.{{estimator}}.{{flow}}.{{finetuning}}.tsv"
     priority: by_sequence
     conda:
-        lambda w: environment_of_flow(w.flow)
-    threads: lambda w: threads_of_flow(w.flow)
+        environment_of_flow
+    threads: threads_of_flow
     resources:
-        gpu=lambda w: gpus_of_flow(w.flow),
-        mem_mb=memory_of_finetuning,
-        runtime=minutes_of_finetuning,
+        gpu=RESOURCES.flow_gpus,
+        mem_mb=RESOURCES.finetuning_mb,
+        runtime=RESOURCES.finetuning_minutes,
     script:
         "../scripts/paper/finetune.py"
 
@@ -62,7 +62,7 @@ rule finetune:
 rule estimate_finetuned_flow:
     """Estimate the dense optical flow with the finetuned weights."""
     input:
-        code=code("estimate_finetuned_flow"),
+        code=code("paper/estimate_finetuned_flow"),
         step=settings("flow_step"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
@@ -80,12 +80,12 @@ rule estimate_finetuned_flow:
         f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.tsv"
     priority: by_sequence
     conda:
-        lambda w: environment_of_flow(w.flow)
-    threads: lambda w: threads_of_flow(w.flow)
+        environment_of_flow
+    threads: threads_of_flow
     resources:
-        gpu=lambda w: gpus_of_flow(w.flow),
-        mem_mb=memory_of_flow,
-        runtime=minutes_of_flow,
+        gpu=RESOURCES.flow_gpus,
+        mem_mb=RESOURCES.flow_mb,
+        runtime=RESOURCES.flow_minutes,
     script:
         "../scripts/paper/estimate_finetuned_flow.py"
 
@@ -93,7 +93,7 @@ rule estimate_finetuned_flow:
 rule refine_pose_paper:
     """Refine the initial 3D pose by minimising the paper's energy with this cycle's flow."""
     input:
-        code=code("refine_pose_paper"),
+        code=code("paper/refine_pose_paper"),
         refinement=settings("refinements/{refinement}"),
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
@@ -107,7 +107,7 @@ rule refine_pose_paper:
     conda:
         TORCH_ENVIRONMENT
     resources:
-        mem_mb=memory_of_refinement(1100),
+        mem_mb=refinement_mb(1100, FRAMES),
     script:
         "../scripts/paper/refine_pose_paper.py"
 
@@ -117,7 +117,7 @@ rule refine_pose_paper:
 
 use rule finetune as finetune_again with:
     input:
-        code=code("finetune"),
+        code=code("paper/finetune"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
@@ -139,7 +139,7 @@ use rule finetune as finetune_again with:
 
 use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
     input:
-        code=code("estimate_finetuned_flow"),
+        code=code("paper/estimate_finetuned_flow"),
         step=settings("flow_step"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),

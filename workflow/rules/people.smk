@@ -6,7 +6,7 @@ from flowpose.settings import DETECTOR, LANDMARKS
 rule find_people:
     """Detect and track all people in a video, and estimate their poses with MediaPipe."""
     input:
-        code=code("find_people"),
+        code=code("people/find_people"),
         settings=settings("sequences/{sequence}/people"),
         video=video,
         detector=DETECTOR,
@@ -22,8 +22,8 @@ rule find_people:
         lambda w: "../../envs/detectors.yaml" if has_own_detector(w) else ENVIRONMENT
     threads: threads_of_video
     resources:
-        gpu=lambda w: gpus_if(has_own_detector(w)),
+        gpu=lambda w: RESOURCES.gpus_if(has_own_detector(w)),
         mem_mb=lambda w, attempt: attempt * (USER_MODEL_MB if has_own_detector(w) else SMALL_JOB_MB),
-        runtime=minutes(30),
+        runtime=per_attempt(30),
     script:
         "../scripts/people/find_people.py"

@@ -15,6 +15,7 @@ os.environ.update(PYTHONPATH=os.pathsep.join(filter(None, [sys.path[0], os.geten
 from flowpose.threads import choose_thread_variables
 from planning.configuration import Config, locate_demo_files
 from planning.given_files import check_config_files, exit_on_input_error
+from planning.rows import list_targets
 
 # Planning creates many objects, but little garbage. Frequent collection would slow it by a tenth.
 gc.set_threshold(100_000)

@@ -1,4 +1,5 @@
 # Stage 5: compute each method's errors per frame and joint, and average them into the result tables.
+from planning.logged_warnings import list_logs
 
 GATHERED = f"{SEQUENCE}/scores/.gathered"
 # The tables of the last run are copied to the top of the results.
@@ -9,7 +10,7 @@ rule score:
     """Compute all metrics of one method's final pose and flow in one video sequence."""
     input:
         unpack(scored_results),
-        code=code("score"),
+        code=code("tables/score"),
         has_true_flow=settings("sequences/{sequence}/has_true_flow"),
         truth=TRUTH,
         trigger=run_if_missing(SCORES),
@@ -30,7 +31,7 @@ rule score_true_flow:
     """Score the ground-truth flow like an estimate, to show what each flow metric can reach."""
     input:
         unpack(person_mask),
-        code=code("score_true_flow"),
+        code=code("tables/score_true_flow"),
         true_flow=TRUE_FLOW,
         frames=FRAMES,
         truth=TRUTH,
@@ -64,7 +65,7 @@ rule gather_scores:
 rule make_tables:
     """Write the tables of mean errors and paired differences; for Human3.6M, also by action."""
     input:
-        code=code("make_tables"),
+        code=code("tables/make_tables"),
         settings=settings("tables"),
         scores=all_scores,
         gathered=lambda w: expand(GATHERED, sequence=list(dataset.sequences)),
@@ -94,7 +95,7 @@ rule make_tables:
         ENVIRONMENT
     params:
         contents=lambda w: dataset.describe_tables(),
-        logs=logs_with_warnings,
+        logs=lambda w: list_logs(dataset),
     script:
         "../scripts/tables/make_tables.py"
 
@@ -105,9 +106,7 @@ rule copy_table:
         tables=[f"{DATASET}/{name}" for name in COPIED_TABLES],
         missing=missing_files,
         # The existing copy may be newer than this table, but belong to another dataset.
-        trigger=lambda w: run_if(
-            has_other_content(f"{CONFIG.results}/table.csv", f"{DATASET}/table.csv")
-        ),
+        trigger=lambda w: run_if_copy_differs(f"{CONFIG.results}/table.csv", f"{DATASET}/table.csv"),
     output:
         [f"{CONFIG.results}/{name}" for name in COPIED_TABLES],
     log:

@@ -5,7 +5,7 @@ rule assemble_truth:
     """Read a sequence's ground-truth joints, and save those of the selected frames."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].truth.files)),
-        code=code("assemble_truth"),
+        code=code("truth/assemble_truth"),
         settings=settings("sequences/{sequence}/truth"),
         frames=FRAMES,
         trigger=run_if_missing(TRUTH),
@@ -17,7 +17,7 @@ rule assemble_truth:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * READER_MB,
+        mem_mb=per_attempt(READER_MB),
     script:
         "../scripts/truth/assemble_truth.py"
 
@@ -26,7 +26,7 @@ rule assemble_true_flow:
     """Read a sequence's ground-truth optical flow, and save it for the selected frames."""
     input:
         unpack(lambda w: all_given(dataset[w.sequence].true_flow.files)),
-        code=code("assemble_true_flow"),
+        code=code("truth/assemble_true_flow"),
         settings=settings("sequences/{sequence}/true_flow"),
         frames=FRAMES,
         trigger=run_if_missing(TRUE_FLOW),

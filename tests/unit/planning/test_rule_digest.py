@@ -40,12 +40,12 @@ def test_a_command_is_neither_a_docstring_nor_a_comment():
     assert rule_digest.remove_comments(rule) == rule
 
 
-def test_a_rule_and_its_script_must_be_where_the_digest_looks(tmp_path):
-    assert rule_digest.name_script(RULES / "paper.smk", "finetune") == "paper/finetune"
-    with pytest.raises(InputError, match=r"mine\.smk: .*scripts/mine/finetune\.py"):
-        rule_digest.name_script(RULES / "mine.smk", "finetune")
-    with pytest.raises(InputError, match=r"paper\.smk: .*workflow/rules"):
-        rule_digest.name_script(tmp_path / "paper.smk", "finetune")
+def test_a_rule_and_its_script_must_be_where_the_digest_looks(tmp_path, monkeypatch):
+    with pytest.raises(InputError, match=r'"mine/finetune".*scripts/mine/finetune\.py'):
+        rule_digest.digest_rule("mine/finetune")
+    monkeypatch.setattr(rule_digest, "RULES", tmp_path)
+    with pytest.raises(InputError, match=r'"paper/finetune".*/paper\.smk: '):
+        rule_digest.digest_rule("paper/finetune")
 
 
 def test_a_module_beside_a_script_counts(tmp_path):

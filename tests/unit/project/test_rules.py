@@ -35,7 +35,8 @@ def test_every_rule_that_computes_a_result_depends_on_its_code(rule):
     is_exempt = rule.startswith(("fetch_", "unpack_", "copy_", "check"))
     # Like the command, these go by the version.
     is_exempt |= rule in ("extract", "extract_shard")
-    assert (f'code=code("{rule}")' in RULES[rule]) != is_exempt
+    assert is_exempt or f'code=code("{SCRIPTS[rule].parent.name}/{rule}")' in RULES[rule]
+    assert is_exempt != ("code=code(" in RULES[rule])
 
 
 def test_every_rule_whose_result_is_read_again_makes_it_again_if_it_is_deleted():

@@ -9,8 +9,9 @@ A run uses the modules in this order:
 4. `stage_settings` writes the settings and hashes of each processing step into a small file, so
    that a job reruns when they change. The hashes come from `code_digest`, `rule_digest` and
    `given_files`.
-5. `memory`, `gpus` and `cost` estimate the resources that the jobs need.
-6. `start_of_run`, `logged_warnings` and `end_of_run` produce the warnings and the final summary.
+5. `rows` chooses what is scored, drawn and exported, and `checks` what the rule `check` reads.
+6. `resources` requests what the jobs need, by the estimates of `memory`, `gpus` and `cost`.
+7. `start_of_run`, `logged_warnings` and `end_of_run` produce the warnings and the final summary.
 
 `shards` plans the jobs of the rule `extract`, which processes a large collection of videos. An edit
 of this package does not by itself rerun any job. Snakemake's own environment may lack NumPy, h5py

@@ -8,6 +8,25 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from flowpose.errors import DOES_NOT_FIT, LOSS_HAS_RISEN
+from planning.dataset import Dataset
+
+
+def list_logs(dataset: Dataset) -> list[str]:
+    """List the logs of the finetunings, and of the jobs that check a user's files."""
+    # The names must match the rules' `log`.
+    jobs = ["extract_frames", "assemble_truth"]
+    jobs += [f"assemble_estimates.{name}" for name in dataset.estimators]
+    jobs += [f"import_flow.{name}" for name, flow in dataset.flows.items() if flow.folder]
+    for row in dataset.study.methods:
+        if row.algorithm == "paper" and row.has("finetuning"):
+            first = "finetune.{estimator}.{flow}.{finetuning}".format(**row.parts)
+            later = range(2, row.parts["cycles"] + 1)
+            jobs += [first, *(f"{first}.{row.parts['refinement']}.{cycle}" for cycle in later)]
+    return [
+        f"{item.folder}/logs/{job}.log"
+        for item in dataset.sequences.values()
+        for job in jobs + ["assemble_true_flow"] * bool(item.true_flow)
+    ]
 
 
 def read_warnings(logs: Iterable[str]) -> list[str]:

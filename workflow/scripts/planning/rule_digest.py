@@ -17,28 +17,6 @@ RULES = SCRIPTS.parent / "rules"
 _RULE_DOCSTRING = re.compile(r'^(rule \w+:\n) +""".*?"""\n', re.MULTILINE | re.DOTALL)
 
 
-def name_script(rule_file: Path, script: str) -> str:
-    """Work out the name of a rule's script within workflow/scripts, and check that it exists.
-
-    By convention, the scripts of the rules in `paper.smk` are in the folder `paper`.
-
-    Args:
-        rule_file: The path of the .smk file that defines the rule.
-        script: The script's file name without its suffix, such as "finetune".
-
-    Returns:
-        The folder and the name, such as "paper/finetune".
-
-    Raises:
-        InputError: The .smk file is not in workflow/rules, or the script does not exist.
-    """
-    where, name = f'{rule_file.name}: code("{script}")', f"{rule_file.stem}/{script}"
-    check(rule_file.parent.samefile(RULES), where, f"the rule must be in a file in {RULES}")
-    path = SCRIPTS / f"{name}.py"
-    check(path.is_file(), where, f"the script was not found at {path}", "move it there")
-    return name
-
-
 def digest_rule(name: str) -> dict[str, str]:
     """Hash the code of a rule: its script, the script's imports, and the rule's .smk file.
 
@@ -48,8 +26,14 @@ def digest_rule(name: str) -> dict[str, str]:
     Returns:
         The hash of each Python file by its path, and the hash of the .smk file by its name.
         Comments and the docstrings of rules and scripts do not affect the hashes.
+
+    Raises:
+        InputError: The script does not exist, or no .smk file has the name of its folder.
     """
     rule_file = RULES / f"{Path(name).parent}.smk"
+    for path in SCRIPTS / f"{name}.py", rule_file:
+        remedy = 'the script "paper/finetune" belongs to a rule in paper.smk'
+        check(path.is_file(), f'code("{name}")', f"{path}: no such file", remedy)
     digest = digest_value(remove_comments(rule_file.read_text("utf-8")))
     return digest_code(f"{name}.py") | {rule_file.name: digest}
 

@@ -1,0 +1,218 @@
+# The input functions of the rules. The argument `w` is a job's wildcards. methods.smk defines
+# `study`, which has the methods, and `dataset`, which has the sequences.
+from flowpose.errors import check
+from flowpose.paper.cycles import continues_flow, finetuning_reads_flow
+from planning.networks import locate_weights
+from planning.resources import name_flow, rank_sequences, share_cores
+from planning.rows import choose_examples, find_exported, list_scored
+
+# --- The files that the config names ---
+
+
+def given(path):
+    """Turn a path from the config into a rule's input; exit if a user's file is missing."""
+    # The date of a user's file is ignored, because a settings file tracks the hash of its content.
+    if not path or IS_MODULE or dataset.is_made(path):
+        return path or []
+    if not Path(path).exists():
+        sys.exit(dataset.describe_missing(path))
+    return ancient(path)
+
+
+def all_given(paths):
+    """Turn a dictionary of paths from the config into named inputs of a rule."""
+    return {name: given(path) for name, path in paths.items()}
+
+
+def missing_files(w):
+    """List the missing input files that a user's own rule may create, as inputs of a target."""
+    # If no rule can create such a file, Snakemake would silently keep the old results, unless the
+    # target itself needs the file.
+    return [path for path in dataset.list_missing() if IS_MODULE or dataset.may_have_own_rule(path)]
+
+
+def original_labels(w):
+    """Return the original 3D joint positions of each Human3.6M subject, as named inputs."""
+    if not (CONFIG.human36m and CONFIG.human36m.raw):
+        sys.exit("human36m.raw: not set (name the folder with the D3_Positions of each subject)")
+    return all_given(CONFIG.human36m.locate_raw())
+
+
+def video(w):
+    """Return the video of the job's sequence, as an input."""
+    return given(dataset[w.sequence].video)
+
+
+def pose_model(w):
+    """Look up the settings of the user's pose model that the job runs."""
+    return dataset[w.sequence].models[w.model]
+
+
+def pretrained(flow):
+    """Return the pretrained weights of a flow preset as the input `weights`, if it is a network."""
+    # A user's own network may have no weights file; the input is then empty.
+    network = CONFIG.flows[flow]
+    return {"weights": given(locate_weights(network))} if network.is_network else {}
+
+
+def training_reads_flow(w):
+    """Tell whether the job's finetuning reads the flow of the previous cycle."""
+    return finetuning_reads_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
+
+
+def is_continued(w):
+    """Tell whether the job's finetuned network continues the flow of the previous cycle."""
+    return continues_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
+
+
+def lifter(refinement):
+    """Return the user's own weights for the 2D-to-3D lifting network, if a refinement has any."""
+    network = study.refinements[refinement].network
+    return given(network) if isinstance(network, str) else []
+
+
+# --- Environments, priorities and threads ---
+
+
+def environment_of_flow(w):
+    """Return the conda environment of the job's flow preset."""
+    return f"../../envs/{CONFIG.flows[name_flow(w)].kind.environment}.yaml"
+
+
+def environment_of_pose_model(w):
+    """Return the conda environment of a user's pose model: its own, or else that with PyTorch."""
+    file = pose_model(w).conda
+    return str(Path(file).resolve()) if file else TORCH_ENVIRONMENT
+
+
+def has_own_detector(w):
+    """Tell whether the job's sequence uses a person detector other than MediaPipe's."""
+    return dataset[w.sequence].settings.detector != "mediapipe"
+
+
+def by_sequence(w):
+    """Return the priority with which the sequences are finished one after another."""
+    return rank_sequences(dataset).get(w.sequence, 0)
+
+
+def threads_of_video(w):
+    """Return a sequence's share of the cores."""
+    try:
+        return share_cores(workflow.cores, dataset)
+    except WorkflowError:
+        # `--report` needs no --cores.
+        return 1
+
+
+def threads_of_flow(w):
+    """Return the threads of a job that runs or finetunes a flow preset."""
+    return RESOURCES.flow_threads(w, threads_of_video(w))
+
+
+# --- The results of methods ---
+
+
+def scored_results(w):
+    """Return the inputs for scoring a method: its final pose and flow, and the references."""
+    method = study[w.method]
+    files = {
+        "paths": settings(f"results/{w.method}"),
+        "pose": study.locate(method, "pose", w.sequence),
+        "estimate": INITIAL_POSE.format(**w, **method.parts),
+        "keypoints": KEYPOINTS.format(**w, **method.parts),
+    }
+    if method.has("flow"):
+        files["flow"] = study.locate(method, "flow", w.sequence)
+        files |= {"frames": FRAMES.format(**w), **person_mask(w)}
+    return files | true_flow_for(method, w.sequence)
+
+
+def person_mask(w):
+    """Return the initial pose and keypoints from which the scores' person mask is drawn."""
+    # All methods of a sequence share the mask, so that their scores can be compared.
+    names = {"sequence": w.sequence, "estimator": dataset.choose_mask_estimator(w.sequence)}
+    return {
+        "mask": settings(f"sequences/{w.sequence}/mask"),
+        "mask_pose": INITIAL_POSE.format(**names),
+        "mask_keypoints": KEYPOINTS.format(**names),
+    }
+
+
+def true_flow_for(method, sequence):
+    """Return the ground-truth flow as an input, if it exists and the method has a flow."""
+    if not (method.has("flow") and dataset[sequence].true_flow):
+        return {}
+    return {"true_flow": TRUE_FLOW.format(sequence=sequence)}
+
+
+def scores_of(sequence):
+    """List the score files of one sequence."""
+    return [SCORES.format(sequence=sequence, method=id) for id in list_scored(dataset, sequence)]
+
+
+def all_scores(w):
+    """List the score files of all sequences; exit if there are no sequences."""
+    with exit_on_input_error():
+        dataset.check_human36m()
+        check(dataset.sequences, CONFIG.dataset, "no sequences", "are all excluded or missing?")
+    return [path for sequence in dataset.sequences for path in scores_of(sequence)]
+
+
+def exported(w):
+    """Look up the method that an export or a page shows."""
+    return find_exported(study, w.row)
+
+
+def exported_poses(w):
+    """Return the inputs of an export: the keypoints, and the pose before and after the method."""
+    return {
+        "before": INITIAL_POSE.format(sequence=w.sequence, **exported(w).parts),
+        "keypoints": KEYPOINTS.format(sequence=w.sequence, **exported(w).parts),
+        "after": study.locate(exported(w), "pose", w.sequence),
+    }
+
+
+def exported_flow(w):
+    """Return the final flow of the exported method; exit if the method has no flow."""
+    return study.locate(find_exported(study, w.row, needs_flow=True), "flow", w.sequence)
+
+
+def exported_estimator(w):
+    """Return the settings file of the exported method's estimator, which has the frame rate."""
+    return settings(f"sequences/{w.sequence}/estimators/{exported(w).parts['estimator']}")
+
+
+def flows_of_page(w):
+    """Return the initial and the final flow of the method on a page, if the method has a flow."""
+    if not exported(w).has("flow"):
+        return {}
+    initial = study.get_initial_estimate(exported(w))
+    return {"initial_flow": study.locate(initial, "flow", w.sequence), "flow": exported_flow(w)}
+
+
+def evaluation(w):
+    """Return the ground truth, and the scores before and after the method that a page shows."""
+    rows = study.get_initial_estimate(exported(w)), exported(w)
+    return {
+        "truth": TRUTH.format(**w),
+        "scores": [SCORES.format(**w, method=row.id) for row in rows],
+    }
+
+
+def example_results(methods):
+    """Return the inputs of a figure of some methods: their results on the first sequence."""
+    sequence = next(iter(dataset.sequences))
+    return {
+        "frames": FRAMES.format(sequence=sequence),
+        "truth": TRUTH.format(sequence=sequence),
+        "example_poses": [study.locate(method, "pose", sequence) for method in methods],
+        "example_flows": [study.locate(method, "flow", sequence) for method in methods],
+    }
+
+
+def losses_and_true_flow(w):
+    """The further files of the first sequence that figure.png shows."""
+    sequence, methods = next(iter(dataset.sequences)), choose_examples(study)
+    # The panel has room for the finetunings of one method.
+    losses = next(filter(None, (study.locate(item, "losses", sequence) for item in methods)), [])
+    return {"losses": losses, **true_flow_for(methods[0], sequence)}

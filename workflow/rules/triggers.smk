@@ -1,0 +1,85 @@
+# Dummy inputs that make a job run: if its settings file is outdated (settings.smk), if its output
+# has been deleted, or if a download has another source.
+import time
+from functools import cache
+
+from flowpose.errors import check
+from flowpose.io.storage.manifest import has_other_source
+from planning.stage_settings import format_settings, is_current
+
+TRIGGER = Path(".snakemake/flowpose/triggers", CONFIG.dataset)
+if not TRIGGER.exists():
+    TRIGGER.parent.mkdir(parents=True, exist_ok=True)
+    TRIGGER.touch()
+# The keys of the settings files on which the targets of this run depend. The value is the date of
+# an outdated file, which this run will rewrite, and otherwise None.
+needed_settings = {}
+
+
+@cache
+def run_if(condition):
+    """Return a dummy input that forces a job to run if the condition is true."""
+    # The file is then newer than all results. Otherwise it is marked as ancient, and has no effect.
+    if not condition:
+        return ancient(str(TRIGGER))
+    TRIGGER.write_text(str(time.time()))
+    return str(TRIGGER)
+
+
+def run_if_missing(*outputs):
+    """Make a dummy input that forces a job to run if one of these outputs has been deleted."""
+
+    # Snakemake would make a deleted file again only if a job that must run needs it. But the deleted
+    # file may have been the only sign that later results are outdated.
+    def trigger(w):
+        # A cluster's node runs the job anyway, and must not touch the file that all jobs share.
+        if workflow.remote_exec:
+            return []
+        return [] if all(Path(path.format(**w)).exists() for path in outputs) else run_if(True)
+
+    return trigger
+
+
+@cache
+def settings_text(key):
+    """Generate the JSON that the settings file `key` should contain with the current config."""
+    with exit_on_input_error():
+        return format_settings(dataset, key, USES_CONDA)
+
+
+def new_settings(w):
+    """Return the JSON that a job of the rule `write_settings` writes."""
+    # A dry run of many new videos need not hash them.
+    is_new_video = w.key.startswith("sequences/") and not Path(settings(w.key)).exists()
+    return "" if is_new_video and workflow.dryrun else settings_text(w.key)
+
+
+def run_if_settings_differ(w):
+    """Return a dummy input that makes `write_settings` run if its file is missing or outdated."""
+    needed_settings.setdefault(w.key)
+    path = Path(settings(w.key))
+    if not path.exists():
+        return run_if(True)
+    with exit_on_input_error():
+        differs = not is_current(dataset, w.key, settings_text(w.key))
+        if differs:
+            needed_settings[w.key] = path.stat().st_mtime
+        trigger = run_if(differs)
+        is_stuck = differs and path.stat().st_mtime >= TRIGGER.stat().st_mtime
+        problem = "the file is out of date, but its modification time is in the future"
+        check(not is_stuck, path, problem, "check the clock of this machine")
+    return trigger
+
+
+def run_if_source_differs(package):
+    """Return a dummy input that repeats a download if its origin in the config has changed."""
+    if package not in PACKAGES:
+        sys.exit(f"downloads.{package}: not in this config (add --configfile config/h36m.yaml)")
+    return run_if(has_other_source(Path(MANIFEST.format(package=package)), PACKAGES[package]))
+
+
+def run_if_copy_differs(copy, original):
+    """Return a dummy input that repeats a copying, unless both files exist and are equal."""
+    copy, original = Path(copy), Path(original)
+    both_exist = copy.exists() and original.exists()
+    return run_if(not both_exist or copy.read_bytes() != original.read_bytes())

@@ -1,0 +1,62 @@
+"""The choice of the rows that are scored, drawn and exported, and of a run's default targets."""
+
+from flowpose.errors import check
+from planning.dataset import Dataset
+from planning.given_files import exit_on_input_error
+from planning.methods import INITIAL, Method, Study
+
+
+def list_targets(dataset: Dataset) -> list[str]:
+    """List the files that a study makes if no target is named, from the config's `exports`."""
+    config, study, targets = dataset.config, dataset.study, dataset.list_exports()
+    if "table.csv" not in config.exports:
+        return targets
+    if any(method.has("flow") for method in study.list_main() + study.list_own()):
+        targets.append(f"{dataset.folder}/figure.png")
+    if _list_finetuned(study):
+        targets.append(f"{dataset.folder}/cycles.png")
+    return [f"{config.results}/table.csv", *targets]
+
+
+def list_scored(dataset: Dataset, sequence: str) -> list[str]:
+    """List the IDs of all methods, and "truth" if the sequence has a ground-truth flow."""
+    ids = list(dict.fromkeys(method.id for method in dataset.study.methods))
+    return [*ids, "truth"] if dataset[sequence].true_flow else ids
+
+
+@exit_on_input_error()
+def choose_examples(study: Study) -> list[Method]:
+    """Choose the rows for figure.png: an initial estimate, and up to three methods with a flow."""
+    # Each algorithm is represented by its last main method. The user's own variants follow.
+    main = [method for method in study.list_main() if method.has("flow")]
+    own = [method for method in study.list_own() if method.has("flow")]
+    check(main + own, "figure.png", "no method has a flow", "table.md shows their errors")
+    last = {method.algorithm: method for method in main if method.algorithm != INITIAL}
+    return [study.get_initial_estimate((own + main)[-1]), *[*last.values(), *own][-3:]]
+
+
+@exit_on_input_error()
+def choose_finetuned(study: Study) -> list[Method]:
+    """Choose the rows for cycles.png: an initial estimate, and the last method that finetunes."""
+    rows = _list_finetuned(study)
+    check(rows, "cycles.png", "no method has a finetuning", "add one with algorithm: paper")
+    return [study.get_initial_estimate(rows[-1]), rows[-1]]
+
+
+@exit_on_input_error()
+def find_exported(study: Study, folder: str, *, needs_flow: bool = False) -> Method:
+    """Look up the method whose page and exports are in a folder, such as `methods/guided/`.
+
+    The empty folder stands for the method that the config key `show` selects.
+    """
+    folders = " ".join(filter(None, study.by_folder))
+    check(folder in study.by_folder, folder, "no such method", f"the folders are {folders}")
+    method, problem = study.by_folder[folder], "this method has no flow to export"
+    check(method.has("flow") or not needs_flow, method.name, problem, "set show to another row")
+    return method
+
+
+def _list_finetuned(study: Study) -> list[Method]:
+    """List the rows of the paper's method that finetune a network, and are not controls."""
+    rows = study.list_own() + study.list_main()
+    return [row for row in rows if row.algorithm == "paper" and row.has("finetuning")]
