@@ -79,7 +79,7 @@ lint-python: .venv/dev
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	cd workflow/scripts && PYTHONPATH=. ../../$(BIN)/lint-imports --no-cache ../../pyproject.toml
+	$(BIN)/lint-imports --no-cache
 
 lint-workflow: .venv/dev
 	$(BIN)/snakefmt --check Snakefile workflow

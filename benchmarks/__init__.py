@@ -29,7 +29,6 @@ Accuracy:
 import sys
 from pathlib import Path
 
-# Make the library importable without installing it, and also the helpers of the tests, from which
-# some benchmarks take their inputs.
-_FOLDERS = ("workflow/scripts", "tests/helpers", "tests/golden")
+# Some benchmarks take their inputs from the helpers of the tests.
+_FOLDERS = ("tests/helpers", "tests/golden")
 sys.path[:0] = [str(Path(__file__).parents[1] / folder) for folder in _FOLDERS]

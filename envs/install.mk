@@ -15,17 +15,9 @@ ANNOUNCE = $(if $(ANNOUNCED),,$(eval ANNOUNCED := yes)echo "Installing packages 
 	  f"Python 3.11 to 3.14 is needed, {sys.executable} is {v[0]}.{v[1]}: make PYTHON=python3.12 ...")'
 	@$(PYTHON) -m venv .venv
 
-# This makes the library of this folder importable, with its command and Snakemake's logger plugin.
-# `pip install --editable` would do the same, but with build tools that are not locked.
-.venv/library: | .venv/bin/python
-	@cd .venv/lib/python3*/site-packages && echo ../../../../workflow/scripts > flowpose.pth
-	@printf '#!/bin/sh\nexec "$$(dirname "$$(realpath "$$0")")/python" -P -m flowpose "$$@"\n' > .venv/bin/flowpose
-	@chmod +x .venv/bin/flowpose
-	@touch $@
-
 # The package immutables has no wheel for Python 3.14, and not everybody has a C compiler. The wheel for 3.13 works
 # there, too: it also contains the same in Python. Its tag has to say so, or uv would replace it.
-.venv/pose: envs/requirements-pose.txt | .venv/bin/python .venv/library
+.venv/pose: envs/requirements-pose.txt | .venv/bin/python
 	@$(ANNOUNCE)
 	@$(PIP) --require-hashes --constraint $< --no-deps --upgrade \
 	  --only-binary=:all: --python-version=3.13 --target .venv/lib/python3*/site-packages \
@@ -33,6 +25,7 @@ ANNOUNCE = $(if $(ANNOUNCED),,$(eval ANNOUNCED := yes)echo "Installing packages 
 	@for file in .venv/lib/python3.14/site-packages/immutables-*/WHEEL; do \
 	  if [ -f $$file ]; then printf 'Wheel-Version: 1.0\nTag: py3-none-any\n' > $$file; fi; done
 	@$(INSTALL) -r $< $(LOGGED)
+	@$(PIP) --no-deps --no-build-isolation --editable . $(LOGGED)
 	@touch $@
 
 # With DEVICE=cpu, PyTorch's build for CPUs takes the place of the usual one, which comes with CUDA.

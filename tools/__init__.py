@@ -13,9 +13,6 @@ Run a program from the root of the repository, as in `python -m tools.generate`.
 * `pages` has the shared functions that put a table into a Markdown page.
 """
 
-import sys
 from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
-# Make the library importable without installing it.
-sys.path.insert(0, str(ROOT / "workflow/scripts"))

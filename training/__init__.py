@@ -6,9 +6,3 @@ Run a program from the root of the repository, as in `python -m training.train_l
   `soap`.
 * `fusion` trains the two networks that combine candidate optical flows in the guided method.
 """
-
-import sys
-from pathlib import Path
-
-# Make the library importable without installing it.
-sys.path.insert(0, str(Path(__file__).parents[1] / "workflow/scripts"))

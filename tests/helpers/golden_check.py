@@ -15,10 +15,6 @@ from pathlib import Path
 
 import numpy as np
 import torch
-from torch.nn.functional import smooth_l1_loss
-
-sys.path.insert(0, str(Path(__file__).parents[2] / "workflow" / "scripts"))
-
 from exact_raft import estimate_flow, finetune_toward
 from golden_compare import (
     BONE_M,
@@ -44,6 +40,7 @@ from golden_compare import (
 from golden_e2e import check_e2e
 from golden_labels import check_labels
 from refining import make_unscaled_clip
+from torch.nn.functional import smooth_l1_loss
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError

@@ -15,8 +15,6 @@ from pathlib import Path
 import numpy as np
 import torch
 
-sys.path.insert(0, str(Path(__file__).parents[3] / "workflow" / "scripts"))
-
 from flowpose.io.npz import _ALLOWED, _Unpickler
 
 FORBIDDEN = ("open", "os.", "subprocess.", "exec", "compile", "socket.", "ctypes.", "shutil.")

@@ -17,6 +17,7 @@ CONTAINER = (ENVS / "Containerfile").read_text()
 EXECUTORS = {f"snakemake-executor-plugin-{name}" for name in ("slurm", "cluster-generic")}
 SNAKEMAKE = {"snakemake", "pygments", *EXECUTORS}
 COMMAND = {"click", "pyyaml"}
+BUILD = {"hatchling", "editables"}
 
 
 def requirements(path: Path) -> dict[str, Requirement]:
@@ -42,7 +43,7 @@ REQUIRED = requirements(ENVS / "requirements-pose.in") | requirements(ENVS / "re
 def test_conda_environments_have_what_scripts_need(file, without):
     *_, pip = yaml.safe_load((ENVS / file).read_text())["dependencies"]
     pins = {tuple(line.split("==")) for line in pip["pip"]}
-    assert {name for name, _ in pins} == set(REQUIRED) - SNAKEMAKE - COMMAND - without
+    assert {name for name, _ in pins} == set(REQUIRED) - SNAKEMAKE - BUILD - COMMAND - without
     assert pins <= ALL
 
 
@@ -60,7 +61,8 @@ def test_ptlflow_adds_the_same_packages_with_conda_and_with_make_and_replaces_no
 def test_the_library_declares_the_same_packages_as_the_workflow():
     project = tomllib.loads((ENVS.parent / "pyproject.toml").read_text())["project"]
     lines = project["dependencies"] + project["optional-dependencies"]["torch"]
-    assert {Requirement(line).name for line in lines} - {"pip"} == set(REQUIRED) - SNAKEMAKE
+    names = {Requirement(line).name for line in lines}
+    assert names - {"pip"} == set(REQUIRED) - SNAKEMAKE - BUILD
 
 
 @pytest.mark.parametrize("status", [0, 3])

@@ -51,7 +51,6 @@ def empty_environment(tmp_path):
         shutil.copy(ROOT / name, tmp_path)
     shutil.copytree(ROOT / "envs", tmp_path / "envs")
     (tmp_path / ".venv/bin").mkdir(parents=True)
-    (tmp_path / ".venv/lib/python3.12/site-packages").mkdir(parents=True)
     (tmp_path / ".venv/bin/python").touch()
 
 
