@@ -181,10 +181,6 @@ def _write_labels(path: Path, joints_world: Joints3D) -> None:
 
     The file has one record, with 32 joints per frame in mm. Joints that the demo lacks are filled
     with the mean of nearby joints.
-
-    Args:
-        path: The file to write.
-        joints_world: The `METRO_14` joints in world coordinates, in metres, shape (T, 14, 3).
     """
     joints = []
     for name in (name.rstrip("*") for name in H36M_32.joints):

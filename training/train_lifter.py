@@ -281,11 +281,6 @@ def _synthesize_exercises(
     Few clips show such exercises. The legs and the trunk move between standing and a random
     posture. Relative to the trunk, the arms move as before.
 
-    Args:
-        rng: The random generator for the postures and the speeds.
-        joints: The joints of n windows in metres, shape (n, 9, 12, 3).
-        time_offsets: The times of each window in seconds from its centre, shape (n, 9).
-
     Returns:
         The joints relative to the midpoint of the ankles, in metres, shape (n, 9, 12, 3).
     """
@@ -334,12 +329,6 @@ def _sample_angles(
     rng: np.random.Generator, is_usual: np.ndarray, usual: tuple[int, int], whole: tuple[int, int]
 ) -> np.ndarray:
     """Sample angles uniformly, each from one of two ranges.
-
-    Args:
-        rng: The random generator for the angles.
-        is_usual: For each angle, whether it is drawn from `usual` and not from `whole`.
-        usual: The limits of the narrow range, in degrees.
-        whole: The limits of the wide range, in degrees.
 
     Returns:
         The angles in radians, in the shape of `is_usual`.
@@ -505,11 +494,6 @@ def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndar
     exercise, a third get synthetic arms, and a fifth get synthetic legs. Some bend sideways or lie,
     and half are mirrored.
 
-    Args:
-        rng: The random generator for all choices.
-        clips: The motion capture to sample from.
-        time_offsets: The times of each window in seconds from its centre, shape (n, 9).
-
     Returns:
         The joints in metres with y up, shape (n, 9, 12, 3).
     """
@@ -635,10 +619,6 @@ def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np
     These depths are an optional input of the lifting network. Each bone has its own error, so the
     errors add up toward the wrists and ankles. Most of an error stays the same for a second.
     Sometimes a whole limb is mirrored in depth.
-
-    Args:
-        rng: The random generator for the errors.
-        joints: The true joints in the camera's axes, in metres, shape (n, 9, 12, 3).
 
     Returns:
         The depths relative to the hips in metres, shape (n, 9, 12). A quarter of the examples are
@@ -843,12 +823,6 @@ def _train(
     """Train the lifting network in place with SOAP, and print its progress every 500 steps.
 
     The learning rate rises linearly during a warm-up, and then decays linearly to 0.
-
-    Args:
-        network: The network to train.
-        batches: The inputs and the targets of each optimiser step.
-        validation: The held-out inputs and targets, whose MPJPE is printed.
-        n_steps: The number of optimiser steps.
     """
     optimizer = Soap(network.parameters(), _LEARNING_RATE)
     start, losses = time.monotonic(), []

@@ -181,10 +181,6 @@ def compute_normals(
 def _retarget(body: Body, joints: dict[str, np.ndarray]) -> dict[int, np.ndarray]:
     """Derive the rotations of a body's bones from the joint positions of one motion capture frame.
 
-    Args:
-        body: The mesh and its skeleton in the rest pose.
-        joints: The position of each of the `MOCAP_JOINTS`, by name.
-
     Returns:
         The rotation matrix from the rest pose to the world, by the index of the bone. Bones that
         are missing here rotate with their parents.

@@ -129,11 +129,6 @@ def _score_joints(labelled: LabelledClip, poses: people.Poses, is_on: np.ndarray
     The track that matches the labelled person most often is refined, and is scored in the frames in
     which it matches.
 
-    Args:
-        labelled: The clip, with its labelled joints.
-        poses: The tracked poses of all people in the clip.
-        is_on: Whether each row of `poses` matches the labelled person.
-
     Returns:
         A row for each method. A clip with fewer than ten matching frames, or for which no pose can
         be estimated, gets a single row without a method, so that it counts as missed.

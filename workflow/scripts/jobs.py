@@ -406,10 +406,6 @@ def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
 
     After such a change, Snakemake would wrongly treat the job's results as up to date.
 
-    Args:
-        snakemake: The object that Snakemake defines in a rule's script.
-        checksums: The SHA-256 of each input file when the job started, by path.
-
     Raises:
         InputError: A file has changed. The message lists all such files.
     """

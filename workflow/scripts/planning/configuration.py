@@ -66,13 +66,7 @@ OWN_VIDEO_CONFIG = OWN_VIDEO | {
 
 
 def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
-    """Create a pydantic string type whose values must match a regular expression.
-
-    Args:
-        pattern: The regular expression.
-        allowed: A description of the valid values, for the error message.
-        reserved: A string to reject even though it matches `pattern`, or None.
-    """
+    """Create a pydantic string type whose values must match a regular expression."""
 
     def refuse_reserved(text: str) -> str:
         if text == reserved:

@@ -345,14 +345,6 @@ def _make_clip(
 
     The keypoints and the pose each come from the first source that has them: the user's arrays, the
     files or pose models specified in `estimator`, or flowpose's own tracker.
-
-    Args:
-        snapshot: The video, with its metadata.
-        given: The estimates from the user's arrays, under the keys "pose" and "keypoints".
-        estimator: The settings that say which files or pose models provide the estimates that the
-            user has not passed as arrays.
-        settings: The choice of the person, the frames and the crop, and the camera's parameters.
-        device: Where a detector or a pose model runs.
     """
     check_device(device)
     video, tracks = snapshot.source, None

@@ -255,13 +255,6 @@ def _measure_fit(candidates: _Candidates, header: FramesHeader, frames: Frames, 
     at the point's new position, and one at its old position. If the ground truth is correct, the
     patch at the new position is the more similar one. Only a sample of the frames is tested.
 
-    Args:
-        candidates: One or more versions of the ground-truth joints, such as projections with
-            different focal lengths, in pixels of `frames`, shape (versions, T, 14, 2).
-        header: The metadata of the frames, of which the crop is used.
-        frames: The cropped and scaled RGB images.
-        step: The number of frames between the two compared images.
-
     Returns:
         The statistics of the comparison, with one value for each version of the joints.
     """

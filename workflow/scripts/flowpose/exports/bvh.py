@@ -285,11 +285,6 @@ def _find_limb_twist(hinge: _Node, lower_bone: Vectors, fps: float) -> Values:
     A bent limb shows the twist, but a straight limb does not. So the twist is smoothed over time,
     with weights that grow with the flexion (a Whittaker smoother).
 
-    Args:
-        hinge: The knee or the elbow.
-        lower_bone: The shank or the forearm, in the axes of the untwisted upper bone.
-        fps: The frame rate in Hz.
-
     Returns:
         The angle about the upper bone in each frame, in radians.
     """

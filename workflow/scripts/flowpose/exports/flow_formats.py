@@ -64,13 +64,6 @@ def _encode(
 ) -> dict[str, bytes]:
     """Encode the optical flow from frame t to frame t + 1 as the contents of one or two files.
 
-    Args:
-        flow: The flow in pixels, shape (H, W, 2).
-        t: The index of the first frame among the exported frames.
-        header: Provides the frames' numbers in the video, for the file names.
-        file_format: "flo" or "kitti" for one file, or "denseflow" for two JPEGs (x and y).
-        bound: For denseflow only: the flow is clipped to ±`bound` pixels.
-
     Returns:
         The bytes of each file, by its name.
     """

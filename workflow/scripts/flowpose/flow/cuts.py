@@ -203,10 +203,6 @@ def _is_cut(before: Sequence[_Frame], after: Sequence[_Frame]) -> bool:
       difference.
     * A flash: mainly the brightness changes, and some frame in `before` resembles some frame in
       `after`.
-
-    Args:
-        before: The frames up to the change, in order.
-        after: The frames from the change on, in order.
     """
     usual = [_correlate_start(side) for side in (before[::-1], after) if len(side) > 1] or [1.0]
     # Between very short shots, the neighbouring pairs are cuts, too. So the baseline has a floor.

@@ -260,11 +260,6 @@ def _make_zero_flow(frame: Frame, fb_error: FbErrorMap | None) -> FlowResult:
 def _resample_pose(pose: Pose, own: FramesHeader, header: FramesHeader) -> Pose:
     """Interpolate a pose to other frames of the same video, and convert it to their crop and scale.
 
-    Args:
-        pose: The pose in the frames that `own` describes.
-        own: The frame numbers and crop for which the pose was estimated.
-        header: The frame numbers and crop of the result.
-
     Returns:
         The pose in the frames of `header`, with its 3D joints in the camera axes of each frame.
         Only the joints and the root translation are transferred, and not the feet or the

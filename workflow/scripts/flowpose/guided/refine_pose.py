@@ -169,11 +169,6 @@ def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: flo
     * `sigma_prior_m`, for the joint positions, by `error_mm / default_error_mm`.
     * `sigma_rotation_deg`, for the tilt of the whole pose, by `(error_mm / 60) ** 3`.
 
-    Args:
-        settings: The settings as the user has given them.
-        error_mm: The typical mean joint position error of the estimator, in mm.
-        default_error_mm: The estimator error that the unscaled `sigma_prior_m` is meant for, in mm.
-
     Returns:
         A copy of the settings with the scaled `sigma_prior_m` and `sigma_rotation_deg`.
     """

@@ -142,13 +142,6 @@ def _minimize(
 ) -> tuple[list[np.ndarray], Float[np.ndarray, "steps"], TermValues]:
     """Minimise a sum of loss terms with Adam, until it converges or the step limit is reached.
 
-    Args:
-        compute_terms: A function that takes one tensor for each variable, and returns the scalar
-            terms of the loss by name.
-        initial: The starting value of each variable.
-        settings: The learning rate and the maximum number of optimiser steps.
-        progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
-
     Returns:
         Three things: the optimised variables, the total loss before each step, and the value of
         each loss term at the first and at the last step.

@@ -82,13 +82,6 @@ def _draw_keypoint_target(
 
     The result is the target for finetuning a flow network on a video that has no 3D pose estimate.
     A bone is drawn only if both of its ends have a confidence above 0.6 in both frames.
-
-    Args:
-        flow: The estimated flow between two frames in pixels. It is not modified.
-        keypoints: x and y in pixels and the confidence of 14 body joints and the nose in the first
-            frame, shape (15, 3).
-        next_keypoints: The keypoints in the second frame, in the same format.
-        radius: Half the side length of a square block, in pixels.
     """
 
     def sample_confident_bones(detections: Float[np.ndarray, "15 3"]) -> Pixels:
@@ -106,10 +99,6 @@ def _sample_bones(
     joints: Float[np.ndarray, "J 2"], bones: tuple[tuple[int, int], ...] = FLOW_BONES
 ) -> Float64[np.ndarray, "{22*len(bones)} 2"]:
     """Sample 22 evenly spaced points along each bone, including both of its ends.
-
-    Args:
-        joints: The joints of one frame in pixels.
-        bones: The indices of the two joints of each bone.
 
     Returns:
         The points of all bones in pixels, one bone after another. The rounding matches the code of

@@ -154,13 +154,7 @@ def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
 
 
 def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
-    """Warn or fail if a pose or keypoints exist in fewer than half of the processed frames.
-
-    Args:
-        is_covered: The mask of the frames that have an estimate, shape (T,).
-        where: The file or the model of the estimates, for the message.
-        strict: True to raise an InputError, False to log a warning.
-    """
+    """Warn or fail if a pose or keypoints exist in fewer than half of the processed frames."""
     counts = f"{is_covered.sum()} of the {len(is_covered)} frames selected for processing"
     problem = f"there are estimates in only {counts}, which is fewer than half"
     if is_covered.mean() < _MIN_COVERED_FRACTION:

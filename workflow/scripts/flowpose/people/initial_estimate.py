@@ -201,11 +201,6 @@ def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
     Without this, the 3D pose that is later lifted from the keypoints would freeze during such gaps.
     The filled keypoints get the confidence 0.5. Only joints that the detector has found in at least
     one other frame are filled.
-
-    Args:
-        keypoints: The detected keypoints in px of the cropped and scaled frames.
-        pose_2d: The 3D pose estimator's 2D joints in the same pixels, shape (T, 14, 2); NaN if
-            missing.
     """
     is_detected = keypoints.confidence > 0
     is_filled = ~is_detected.any(1, keepdims=True) & is_detected.any(0) & is_finite(pose_2d)

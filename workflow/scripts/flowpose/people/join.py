@@ -151,14 +151,6 @@ def _describe_track(
     """Collect the metadata about one tracked person that reports and exports need.
 
     This includes the person's number, the detection score in each frame, and the face keypoints.
-
-    Args:
-        everybody: The keypoints of all people, used to count the others.
-        person: The keypoints of this person.
-        poses: The 3D poses of this person. They provide the detection scores if `person` has no
-            scores.
-        header: The metadata of the frames that are processed. Scores and face keypoints are
-            returned for these frames.
     """
 
     def spread(people: People, values: np.ndarray) -> np.ndarray:

@@ -180,12 +180,6 @@ def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance:
     frames. Each side of the box is placed at the outermost inlier. If there are no inliers, all
     keypoints are used.
 
-    Args:
-        points: The keypoints in px, shape (n, J, 2); NaN where undetected.
-        rows: The indices of the frames to enclose. The other frames only help to find outliers.
-        time: The time of each frame in s, ascending, shape (n,).
-        tolerance: The largest distance of an inlier from its joint's trajectory, in px.
-
     Returns:
         The upper left and the lower right corner in px, shape (2, 2).
     """
@@ -216,12 +210,6 @@ def _fits_trajectory(
 
     Three straight-line motions are fitted robustly: to the positions before the keypoint, after it,
     and around it.
-
-    Args:
-        point: The keypoint in px.
-        others: The joint's positions in other frames, in px, shape (n, 2).
-        time_offsets: The times of these frames relative to the keypoint's frame, in s, shape (n,).
-        tolerance: The largest allowed distance from a predicted position, in px.
 
     Returns:
         True if any of the lines predicts the keypoint within the tolerance, or if there are too few

@@ -434,12 +434,6 @@ def _find_switches(
     Fast but steady motion, such as a cyclist's, is not flagged: its velocity is similar to that in
     the neighbouring frames.
 
-    Args:
-        root: The midpoint of the hips in px, shape (T, 2).
-        log_scale: The logarithm of the person's scale in px per m, shape (T,).
-        heights: The person's height in the image in px, shape (T,).
-        time: The time of each frame in s, shape (T,).
-
     Returns:
         A mask of shape (T-1,) that is True if there is a jump from frame t to frame t+1.
     """

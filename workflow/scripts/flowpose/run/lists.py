@@ -121,13 +121,6 @@ def _write_lists(
 
     The files are classes.txt, skeletons.pkl, and lists such as flows.txt. Each line of a list gives
     one video's flow folder, its number of flow fields, and its class label.
-
-    Args:
-        path: Any file path in the output folder. The annotation files are written next to it.
-        data: The videos of the data set.
-        labels: The action class of each video.
-        rows: The number of frames and other statistics of each successfully processed video, by its
-            name. Only these videos are included.
     """
     write_text(path.with_name("classes.txt"), "".join(f"{name}\n" for name in labels.classes))
     skeletons = {name: data.out / name / "skeletons.npz" for name in rows}

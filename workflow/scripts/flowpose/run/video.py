@@ -515,10 +515,6 @@ class Extraction:
 
         The marker lets later runs skip this video. The caller writes it to disk.
 
-        Args:
-            digests: The version of flowpose and the content hashes of the input files.
-            row: The video's row for the overview table videos.csv.
-
         Returns:
             Both arguments, together with hashes of the input files' current sizes and dates.
 

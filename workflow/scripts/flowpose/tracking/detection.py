@@ -138,12 +138,6 @@ class TiledDetector:
 
         The count decides which tiles are worth searching for new people.
 
-        Args:
-            tile: The square region of the image.
-            background: The current greyscale image. It is NaN on and around the people who are
-                already tracked, so that their motion is not counted.
-            frame: The index of the current frame.
-
         Returns:
             The number of changed pixels. It is infinite if the tile has not been searched for 4 s,
             so that even a static tile is searched from time to time.

@@ -122,11 +122,6 @@ class KeyframeTracker:
         The 2D joints are tracked by optical flow from the first keyframe, and the other values of
         the pose are interpolated linearly. If the tracked joints end too far from those in the
         second keyframe, the pose network is run on the frames in between, too.
-
-        Args:
-            frames: Consecutive frames, including both keyframes.
-            first: The person's pose in the first keyframe.
-            last: The person's pose in the second keyframe.
         """
         tracked = self._track(frames, first)
         drift = last.joints_2d - tracked[-1]

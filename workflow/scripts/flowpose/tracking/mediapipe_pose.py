@@ -332,10 +332,6 @@ def _refine_with_heatmaps(
     A landmark stays where it is if it lies outside the crop, or if its heatmap has no value of at
     least 0.5 nearby.
 
-    Args:
-        points: The landmarks in px of the network's input crop, shape (n, 2).
-        heatmaps: The logits of one heatmap per landmark, shape (side, side, n).
-
     Returns:
         The refined landmarks, and the maximum of each heatmap near its landmark, from 0 to 1.
     """

@@ -205,11 +205,6 @@ def _track(
 def _join_rows(people: list[Identity], tracks: dict[int, Track]) -> dict[str, Any]:
     """Collect the tracked poses of all people into a table with one row per person and frame.
 
-    Args:
-        people: The people, who are numbered from 1 in this order. Each lists the track segments
-            that show this person.
-        tracks: The recorded poses of each track, by track ID.
-
     Returns:
         The table's columns by name, such as "frames" and "joints_2d". The rows are sorted by frame.
     """

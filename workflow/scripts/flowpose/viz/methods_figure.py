@@ -214,17 +214,7 @@ def _draw_example(area: SubFigure, example: Example) -> None:
 def _draw_means(
     axes: Axes, candidates: Sequence[str], means: pd.DataFrame, kinds: Mapping[str, str]
 ) -> None:
-    """Draw a bar chart of one metric, with a bar for each method and a dot for each sequence.
-
-    Args:
-        axes: The panel to draw into.
-        candidates: Metric names in order of preference. The chart shows the first of these metrics
-            that `means` contains.
-        means: The mean values, with a column for each metric and a row for each combination of
-            method and video sequence.
-        kinds: The category of each method, such as "initial estimate", by the method's name. It
-            selects the colour and hatching of the bar.
-    """
+    """Draw a bar chart of one metric, with a bar for each method and a dot for each sequence."""
     metric = METRICS_BY_NAME[next((name for name in candidates if name in means), candidates[0])]
     axes.set(title=metric.title, xlabel=metric.unit, yticks=[], ylim=(len(kinds) - 0.5, -0.5))
     if metric.name not in means:

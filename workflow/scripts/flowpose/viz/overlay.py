@@ -253,12 +253,6 @@ class Skeletons:
 
 class _PeoplePainter:
     """Draws the people's skeletons, ID numbers and joint angles onto the frames of an output video.
-
-    Args:
-        people: The people to draw, by their ID numbers.
-        frames: The frames that the output video shows, as frame numbers of the original video.
-        size: The width and height of the images in pixels.
-        evaluation: The ground truth to draw, or None.
     """
 
     def __init__(

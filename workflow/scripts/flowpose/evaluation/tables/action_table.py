@@ -63,13 +63,6 @@ def _tabulate(
 
     Further columns hold the means over all actions, a confidence interval and the numbers of
     videos. Methods without values for the metric are left out.
-
-    Args:
-        study: The description of the experiment and its methods.
-        means: The mean of each metric, with one row for each method and video.
-        actions: For each action, such as "Walking", the part of `means` for the videos of that
-            action. Each action becomes one column.
-        metric: The name of the metric.
     """
     overall, rows = summarise(means, metric), []
     for name in overall[metric].dropna().index:
@@ -97,15 +90,6 @@ def _format(
 
     A last column "±" gives the half-width of the 95 % confidence interval of the mean over the
     actions. It is omitted if no interval could be computed.
-
-    Args:
-        study: The description of the experiment, for the caption.
-        table: The numbers to show, with a row per method and a column per action.
-        means: The mean of each metric, with one row for each method and video. It is used to state
-            how much data the overall means cover.
-        actions: For each action, such as "Walking", the part of `means` for the videos of that
-            action. Each action becomes one column.
-        metric: The metric that the table shows.
     """
     numbers: list[Column] = []
     for column, sequences in {**actions, _OVER_FRAMES: means, _OVER_ACTIONS: means}.items():

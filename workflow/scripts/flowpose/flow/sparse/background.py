@@ -227,13 +227,6 @@ def _track_corners(
 ) -> tuple[_Corners, _Corners]:
     """Track the keyframe's corners into a new image with Lucas-Kanade.
 
-    Args:
-        keyframe: The reference image with its corners.
-        grey: The new image.
-        predicted: The expected position of each corner in the new image, where the search starts.
-        boxes: The people in the new image. Corners that end on a person are dropped.
-        levels: The number of coarser pyramid levels to search. More levels find larger motions.
-
     Returns:
         The positions of the successfully tracked corners in the keyframe, and in the new image.
     """

@@ -195,10 +195,6 @@ def _weigh_crop(distance_m: _Map, px_per_m: float) -> _Map:
     The weight is 1 inside the crop, and fades to 0 at its border to avoid a visible seam. The fade
     is as wide as 5 cm on the person's body. Pixels that show the person keep the weight 1, even at
     the border.
-
-    Args:
-        distance_m: Each pixel's distance from the person's limbs in metres, shape (H, W).
-        px_per_m: How many pixels of the map `distance_m` correspond to 1 m on the person's body.
     """
     from_edges_px = [np.minimum(np.arange(n), np.arange(n)[::-1]) for n in distance_m.shape]
     from_edge_m = np.minimum.outer(*from_edges_px) / px_per_m

@@ -113,12 +113,6 @@ def _propose(
     from the camera. The alternatives include the flow of the nearest foreground pixel, a smoothed
     flow, the flow caused by the camera, and zero flow.
 
-    Args:
-        images: The two images, scaled down to the current pyramid level.
-        flow: The current flow estimate at that level.
-        initial: The flow from dense inverse search, which is one of the alternatives.
-        matched: The flow from block matching, which is one of the alternatives.
-
     Returns:
         A pair. The first item is the network's input: the alternative flows, and some feature maps.
         The second is the flow of the background alone, in which foreground pixels are filled in

@@ -228,12 +228,6 @@ def _measure_full_length(
     limb is visible. A bone may be foreshortened in all frames, so the estimate is raised to at
     least 95 % of the bone's median length in 3D.
 
-    Args:
-        projected: Each bone's length in each frame after projection onto the image plane, in
-            metres.
-        in_3d: Each bone's length in each frame of the estimated 3D pose, in metres.
-        seen: Whether each limb is visible in each frame.
-
     Returns:
         The lengths in metres. They are NaN for a limb that is never visible.
     """

@@ -446,12 +446,6 @@ def _compute_flow_sigma(
 
     The standard deviation is sigma_flow_m + sigma_flow_per_speed * the joint's speed in the image.
 
-    Args:
-        observations: The keypoints and their flow, in pixels.
-        m_per_px: The metres per pixel at the person's depth, in x and y.
-        inv_dt: The inverse of the time between consecutive frames, in units of 1 / (0.1 s).
-        config: Gives the two coefficients.
-
     Returns:
         The standard deviation of the flow term in metres per 0.1 s.
     """
@@ -491,12 +485,6 @@ def _compute_acceleration_sigma(
     * For the root's x and y, it is the constant `sigma_root_xy_m`.
     * For the root's depth z, it is the local RMS of the smoothed acceleration in depth. It is
       clipped to the range from `sigma_root_z_m` to `sigma_root_xy_m`.
-
-    Args:
-        joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
-        root: The estimated root translation, in metres, shape (T, 3).
-        inv_dt: The inverse of the time between consecutive frames, in units of 1 / (0.1 s).
-        config: The settings that hold the four `sigma_*` constants.
 
     Returns:
         The standard deviations in metres per (0.1 s)², for the 45 coordinates of the joints and the

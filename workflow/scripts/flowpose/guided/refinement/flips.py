@@ -124,15 +124,7 @@ def find_flipped_frames(joints: Points3D, time: Times, estimated: FrameMask) -> 
 
 
 class _Turns:
-    """Finds sudden reversals (flips) in the direction of a vector that changes over time.
-
-    Args:
-        vectors: One vector for each frame, such as the trunk's left-to-right axis, shape (T, d).
-            Frames whose vector is NaN or zero are ignored.
-        time: The time of each frame in seconds, shape (T,).
-        estimated: True for the frames whose pose was estimated from the image, shape (T,). Frames
-            whose pose was only interpolated are ignored.
-    """
+    """Finds sudden reversals (flips) in the direction of a vector that changes over time."""
 
     def __init__(
         self, vectors: Float[np.ndarray, "T d"], time: Times, estimated: FrameMask

@@ -109,14 +109,6 @@ def _compute_correction(
     is rotated and scaled to match the original pose, and the correction is the difference between
     the two. So it changes the posture, but not the body's orientation or size.
 
-    Args:
-        joints: The joints from an external pose estimator, relative to the root, in metres, shape
-            (T, 14, 3).
-        root: The root translation in camera coordinates, in metres, shape (T, 3).
-        camera: The intrinsics of each frame.
-        time: The time of each frame in seconds, shape (T,).
-        weights_file: The npz file with the network's weights.
-
     Returns:
         The vector to add to each joint, in metres and in the camera's axes, shape (T, 14, 3).
     """

@@ -284,11 +284,6 @@ def _find_false_swaps(joints: Joints3D, states: Int[np.ndarray, "T"], time: Time
     * Only the legs are swapped, which does not affect the trunk.
     * The run is shorter than 0.5 s, and has frames both before and after it.
 
-    Args:
-        joints: The 3D joints before the correction, shape (T, 14, 3).
-        states: For each frame, a code from 0 to 7 for the swapped limb groups; 0 means no swap.
-        time: The time of each frame in seconds.
-
     Returns:
         The mask of the frames whose swaps should be discarded.
     """
@@ -317,10 +312,6 @@ def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:
     when they overlap. The legs then seem to bounce off each other instead of passing. The Viterbi
     algorithm decides for each meeting whether the labels change there. This needs a frame rate of
     at least about 15 Hz; at lower rates, no swaps are reported.
-
-    Args:
-        keypoints: The 2D joints in units of the person's height, shape (T, 14, 2).
-        time: The time of each frame in seconds.
 
     Returns:
         The mask of the frames in which the left and the right leg must be exchanged.

@@ -111,11 +111,6 @@ class _CameraMotion:
     Many methods take the focal length as a factor `zoom`. It multiplies the focal length that the
     user has given, or else a default focal length.
 
-    Args:
-        background: The homography of the background from the previous frame into each of the T
-            frames.
-        header: The description of these frames, with their timestamps and the video's properties.
-
     Attributes:
         moves: Whether the background moves noticeably. Call the methods only if this is true.
     """
@@ -316,10 +311,6 @@ def _fit_fields(
 
     The flow is given at nine points of the image's background. A basis field is, for example, the
     flow that a rotation of the camera about one axis causes.
-
-    Args:
-        fields: The components (u, v) of each basis field, each of shape (n, 9).
-        flow: The measured flow in n frames or time windows, each of which is fitted separately.
 
     Returns:
         The coefficient of each basis field, and the flow that remains unexplained.

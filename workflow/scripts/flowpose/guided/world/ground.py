@@ -304,11 +304,6 @@ class _Body:
     Each `score_` method takes K candidate unit vectors in the camera's axes, and returns an
     unnormalised likelihood for each of the T frames and each candidate.
 
-    Args:
-        joints: The 3D joints in camera coordinates, in metres, shape (T, J, 3); NaN if unknown.
-            Both hips must be known in every frame.
-        leg_weight: How reliably the legs are detected in each frame, from 0 to 1, shape (T,).
-
     Attributes:
         centre: The centre of mass of the known joints, shape (T, 3).
         offsets: The joints relative to the centre of mass, shape (T, J, 3).
@@ -503,13 +498,6 @@ def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> Candida
     A direction is probable if, with it as the vertical, the person is in balance, their left and
     right sides are equally high, and the height of the ground is constant. A prior favours the
     usual orientations of a camera.
-
-    Args:
-        ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K, 3).
-        body: The person's postures in T frames.
-        is_clear: True for the frames that are reliable evidence of the vertical, such as those in
-            which the person stands, shape (T,). The other frames get a low weight, because an
-            unseen seat may support the person.
     """
     heights = body.heights(ups)
     is_upright = body.score_upright(ups)
@@ -539,11 +527,6 @@ def _log_camera_prior(ups: Directions, camera_height: CandidateScores) -> Candid
     """Compute the log prior of the camera pose that each candidate up direction implies.
 
     The prior favours a camera that has little roll, looks slightly down, and is above the ground.
-
-    Args:
-        ups: K candidates for the up direction, as unit vectors in the camera's axes, shape (K, 3).
-        camera_height: The camera's height above the ground for each candidate, in metres, shape
-            (K,).
     """
     pitch, roll = np.arcsin([-ups[:, 2], ups[:, 0]])
     tilt = np.hypot(pitch - _MEAN_PITCH_RAD, roll) / _TILT_SIGMA_RAD
@@ -558,13 +541,7 @@ def _student(
     dimensions: int = 1,
     degrees_of_freedom: int = _DEGREES_OF_FREEDOM,
 ) -> Float[np.ndarray, "*n"]:
-    """Evaluate the density of Student's t distribution, scaled so that its peak is 1.
-
-    Args:
-        squared_errors: The squared distances from the mean, in units of the distribution's scale.
-        dimensions: The number of dimensions in which these distances are measured.
-        degrees_of_freedom: The fewer there are, the heavier are the tails.
-    """
+    """Evaluate the density of Student's t distribution, scaled so that its peak is 1."""
     return (1 + squared_errors / degrees_of_freedom) ** (-(degrees_of_freedom + dimensions) / 2)
 
 

@@ -157,13 +157,6 @@ def _collect(
 ) -> ClassLabels:
     """Assign each clip the integer label of its class, and bundle the labels with the splits.
 
-    Args:
-        names: The names of all clips.
-        classes: The class names, in the order of their labels.
-        class_of: The class name of each clip. A clip that is missing here, or whose class is not in
-            `classes`, gets the label -1.
-        splits: The names of the clips in each split.
-
     Raises:
         InputError: Two splits have names that differ only in case.
     """

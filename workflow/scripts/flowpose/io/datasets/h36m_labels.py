@@ -120,14 +120,6 @@ def _check_camera(
     matching: H36mCamera | None, camera: str, coordinates: CoordinateFrame, where: str
 ) -> None:
     """Raise an InputError if Human3.6M's 2D labels belong to another camera than the requested one.
-
-    Args:
-        matching: The camera whose calibration projects the 3D labels onto the 2D labels, or None if
-            no camera does. None is an error if the 3D labels are in world coordinates, because
-            converting them needs the right calibration.
-        camera: The ID of the requested camera.
-        coordinates: The coordinate system in which the 3D labels are stored.
-        where: The file and the recording, for the error message.
     """
     if matching is None:
         problem = f"neither camera {camera} nor another one projects the 3D labels to the 2D labels"

@@ -216,13 +216,6 @@ def _check_camera_coordinates(
 def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, source: str) -> Labels:
     """Convert ground-truth joints from world to camera coordinates, and project them to 2D.
 
-    Args:
-        world_mm: The METRO_14 joints in world coordinates in millimetres, shape (F, 14, 3).
-        calibration: An npz file with each camera's extrinsics, intrinsics and lens distortion in
-            OpenCV's model.
-        camera: The name of the camera in that file.
-        source: The origin of the joints, for later messages.
-
     Returns:
         Labels with the 3D joints in metres, and the 2D joints in pixels of the video.
     """

@@ -185,12 +185,6 @@ def _fetch_from_archives(
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:
     """Download a file to `path` unless it is already there with the right hash, and return `path`.
-
-    Args:
-        path: Where the file is saved.
-        address: The URL or package requirement, which is passed to `download`.
-        sha256: The expected SHA-256 hash. None accepts any content.
-        download: The function that transfers the file, with the signature of a Pooch downloader.
     """
     try:
         with silence_pooch():

@@ -78,10 +78,6 @@ def _is_centred(lit: Float[np.ndarray, "n"], bar: int) -> bool:
 
     This is true if, on both sides, non-black pixels begin within a few pixels of the bar's inner
     edge.
-
-    Args:
-        lit: The fraction of non-black pixels in each column (or row) of the video, shape (n,).
-        bar: The width of each of the two opposite bars in pixels. 0 always gives True.
     """
     if not bar:
         return True
@@ -92,9 +88,6 @@ def _is_centred(lit: Float[np.ndarray, "n"], bar: int) -> bool:
 
 def _measure_bar(lit: Float[np.ndarray, "n"]) -> int:
     """Measure the width in pixels of the two equal black bars on opposite sides of a video.
-
-    Args:
-        lit: The fraction of non-black pixels in each column (or row) of the video, shape (n,).
 
     Returns:
         The width of one bar, or 0 if no dark border with a straight edge is found.

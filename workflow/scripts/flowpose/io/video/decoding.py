@@ -590,14 +590,7 @@ def _is_complete_avi(path: File) -> bool:
 def _to_upright_rgb(
     frame: av.VideoFrame, size: Size | None, scaler: VideoReformatter, converter: VideoReformatter
 ) -> RgbImage:
-    """Convert a decoded video frame to an RGB array, rotated and mirrored as its metadata says.
-
-    Args:
-        frame: The frame from PyAV, in the codec's pixel format.
-        size: The width and height in pixels of the upright result. None keeps the original size.
-        scaler: The PyAV reformatter for scaling, which is reused across frames for speed.
-        converter: The PyAV reformatter for the colour conversion, reused likewise.
-    """
+    """Convert a decoded video frame to an RGB array, rotated and mirrored as its metadata says."""
     scaled = (
         scaler.reformat(frame, *rotate_size(size, frame.rotation), threads=1) if size else frame
     )

@@ -266,18 +266,7 @@ def _make_people(
     ids: list[Any],
     **keys: Any,
 ) -> People:
-    """Build a `People` object, flowpose's table of detections, from an array of 2D keypoints.
-
-    Args:
-        source: The file or folder that the keypoints were read from, for messages.
-        timeline: The metadata of the video in which the keypoints were detected.
-        frames: The frame number of each of the n detections.
-        skeleton: The J body joints to keep. They must be the first J of the K keypoints. The
-            remaining keypoints, such as those of the hands and the face, are dropped.
-        keypoints: x and y in px and the confidence of each keypoint, shape (n, K, 3).
-        ids: The track ID of each detection, as found in the file.
-        **keys: Further arguments for `make_people`.
-    """
+    """Build a `People` object, flowpose's table of detections, from an array of 2D keypoints."""
     used = keypoints[:, : len(skeleton)]
     keys |= {"joints_2d": used[..., :2], "confidence": used[..., 2]}
     return make_people(source, timeline.header, frames, skeleton, ids=ids, **keys)
@@ -357,11 +346,6 @@ def _read_frame_files(
     folder: File, files: list[Path], parse: Callable[[Path], _FramePeople]
 ) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any]]:
     """Parse a list of keypoint files, one for each frame, and stack all their detections.
-
-    Args:
-        folder: The folder of the files, for messages.
-        files: The files, in any order.
-        parse: A function that reads one file, and returns each person's keypoints and raw track ID.
 
     Returns:
         Four values for the n detections: the index of each one's file in `files`, their common

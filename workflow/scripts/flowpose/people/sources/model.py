@@ -209,14 +209,6 @@ def _join_rows(
     """Stack the per-frame 3D poses or 2D keypoints of a user's model into one `People` table.
 
     A warning is logged if the output is identical in all frames.
-
-    Args:
-        rows: The model's results, one for each person in each frame, sorted by frame.
-        kind: Which output of the model to stack: "pose" or "keypoints". A result without this
-            output is filled with NaN.
-        skeleton: The joints of that output.
-        name: The name of the model, for messages.
-        whole: The video's image size, and the timestamps of all its frames.
     """
     missing = np.full((len(skeleton), 3), np.nan)
     values = np.array([row.values.get(kind, missing) for row in rows], float)
@@ -255,13 +247,6 @@ def _call_model(
     model: Callable[..., Any], arguments: list[Any], name: str, numbers: range
 ) -> Iterator[tuple[int, Any]]:
     """Call a user's pose model, and yield each frame's number with the model's result for it.
-
-    Args:
-        model: The model, which returns or yields one result for each frame.
-        arguments: The arguments of the call: the video frames, and optionally one person's bounding
-            boxes.
-        name: The name of the model, for messages.
-        numbers: The frame numbers of these frames, counted in the whole video.
 
     Raises:
         InputError: The model raises an exception, or does not give exactly one result for each

@@ -192,14 +192,6 @@ class RaftEstimator(Estimator):
     ) -> Float[np.ndarray, "_ _ 2"]:
         """Run RAFT's iterations on a rectangular region of the first image, and return its flow.
 
-        Args:
-            image: The encoded first image.
-            next_image: The encoded second image. Matches are searched for in this whole image.
-            iterations: The maximum number of iterations.
-            initial_flow: The flow to start from, for the whole image, in pixels, shape (H, W, 2).
-                None starts from zero.
-            window: The region, as slices of the rows and columns of RAFT's 1/8-resolution grid.
-
         Returns:
             The flow of the region at full resolution, in pixels.
         """

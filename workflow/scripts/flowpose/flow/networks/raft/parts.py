@@ -154,11 +154,6 @@ def _split_convolutions(convs: list[nn.Conv2d], context_size: int) -> tuple[nn.C
     The convolutions are first stacked along their output channels. The outputs of the two results
     add up to the output of that stack.
 
-    Args:
-        convs: Convolutions whose input channels are the hidden state, the context features and the
-            motion features, in that order.
-        context_size: The number of channels of the context features.
-
     Returns:
         The convolution of the context, which has the bias, and the convolution of the hidden state
         and the motion features.
