@@ -1,9 +1,9 @@
 """Run and time the optical flow methods that `make results-wild` compares on real videos.
 
-The methods are OpenCV's dense inverse search (DIS), RAFT, the paper's method and the guided method,
-with their controls and smaller variants. Each returns a flow of the video's full size for every
-requested frame pair. A pair is named by the index of its first frame. The slow results of RAFT and
-of the paper's method are cached in results/wild/flows.
+The methods are DIS, RAFT, the paper's method and the guided method, with their controls and smaller
+variants. Each returns a flow of the video's full size for every requested frame pair. A pair is
+named by the index of its first frame. The slow results of RAFT and of the paper's method are cached
+in results/wild/flows.
 """
 
 import hashlib
@@ -109,7 +109,7 @@ def estimate_paper_flows(
     """Run and time the paper's method in its fast mode, and its RAFT without the finetuning.
 
     Both see only a crop around one person. Outside that crop, and in frames without the person, the
-    flow of dense inverse search (DIS) is used.
+    flow of DIS is used.
 
     Args:
         clip: The frames and estimates of person 1, or None if no person was found.

@@ -150,7 +150,7 @@ def estimate_initial_flow(
     Args:
         rng: The random generator for the resolution.
         pair: The rendered pair, of which only the images are used.
-        estimator: A flow network, or dense inverse search (DIS).
+        estimator: A flow network, or DIS.
         choose: The fusion network. As in the guided method, it improves the flow of DIS, but not
             that of a flow network.
 

@@ -69,7 +69,7 @@ class ReplayBuffer:
     Args:
         rng: The random generator for all choices.
         files: The npz files of the training pairs.
-        raft: The RAFT estimator, which replaces dense inverse search for some pairs.
+        raft: The RAFT estimator, which replaces DIS for some pairs.
 
     Attributes:
         rounds: For each of the latest 1500 rounds, its candidates, features, true flow and loss
@@ -196,7 +196,7 @@ def train(files: list[Path], raft: Estimator, steps: int, checkpoint: Path) -> F
 
     Args:
         files: The npz files of the training pairs.
-        raft: The RAFT estimator, which replaces dense inverse search for some pairs.
+        raft: The RAFT estimator, which replaces DIS for some pairs.
         steps: The total number of optimiser steps, including those before the checkpoint.
         checkpoint: The file that is read if it exists, and is written every 1000 steps.
 

@@ -1,8 +1,8 @@
 """Snakemake script: draw cycles.png, which shows how finetuning changes the optical flow.
 
-The method of Arko et al. (BMVC 2022) alternates between finetuning the flow network and refining
-the pose. One such iteration is a cycle. The figure shows an example flow before and after the
-finetuning, and plots the flow's error after each cycle.
+The paper's method alternates between finetuning the flow network and refining the pose. One such
+iteration is a cycle. The figure shows an example flow before and after the finetuning, and plots
+the flow's error after each cycle.
 """
 
 from flowpose.evaluation.tables.study import StudyDescription, read_means

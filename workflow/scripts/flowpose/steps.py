@@ -3,9 +3,8 @@
 * Improving flow and pose with each other, without training: `estimate_flow` computes an initial
   optical flow, `flowpose.refine_pose` refines the pose with it, and `adapt_flow` improves the flow
   with that pose.
-* The method of "Bootstrapping Human Optical Flow and Pose": `load_raft` loads the flow network,
-  `finetune` trains it on a clip, `estimate_finetuned_flow` runs the trained network, and
-  `refine_pose_paper` optimises the pose.
+* The paper's method: `load_raft` loads the flow network, `finetune` trains it on a clip,
+  `estimate_finetuned_flow` runs the trained network, and `refine_pose_paper` optimises the pose.
 * Evaluation: `filter_pose` smooths a pose as a simple baseline, and `mpjpe` and `pa_mpjpe` measure
   a pose's error.
 * The steps of the command-line tool `flowpose`: `list_videos` finds videos, `read_first_frames`

@@ -1,6 +1,6 @@
 """Estimate the initial dense optical flow between consecutive frames, without using the pose.
 
-The estimator is a pretrained network or dense inverse search.
+The estimator is a pretrained network or DIS.
 """
 
 from contextlib import ExitStack

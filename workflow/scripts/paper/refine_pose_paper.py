@@ -1,7 +1,7 @@
 """Snakemake script: refine a 3D pose so that its motion agrees with the optical flow.
 
 The script reads the initial pose, the 2D keypoints and the flow. It minimises the energy of the
-paper "Bootstrapping Human Optical Flow and Pose", and writes the refined pose.
+paper, and writes the refined pose.
 """
 
 from flowpose.io.storage.flow_file import open_flows

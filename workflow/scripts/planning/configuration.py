@@ -318,7 +318,7 @@ class Config(SequenceSettings):
 
     A config lists the input videos, their ground truth, and the methods to run on them. It also
     defines named groups of settings (presets) that the methods can select, such as `flows.raft` for
-    the flow network RAFT. config/README.md explains every key.
+    RAFT. config/README.md explains every key.
     """
 
     dataset: DatasetName

@@ -61,8 +61,8 @@ def flow_job_mb(
         threads: The job's number of threads. With more threads, more frame pairs are computed at
             once.
         gpu: Whether the network runs on a GPU. If so, the estimate is a constant.
-        is_compiled: Whether the network RAFT has already been quantised to int8 and cached on disk.
-            A job that uses this cached network needs less memory, because it does not load PyTorch.
+        is_compiled: Whether RAFT has already been quantised to int8 and cached on disk. A job that
+            uses this cached network needs less memory, because it does not load PyTorch.
 
     Returns:
         The memory in MB.
@@ -122,7 +122,7 @@ def finetuning_job_mb(
 
 
 def has_compiled_raft(results: str) -> bool:
-    """Tell whether an int8-quantised copy of the flow network RAFT is cached in a results folder.
+    """Tell whether an int8-quantised copy of RAFT is cached in a results folder.
 
     A failed quantisation leaves a small cache file with the reason for the failure. So only files
     above 100 kB count as networks.
@@ -168,7 +168,7 @@ def locate_size(images: str) -> str:
 
 
 def is_fast(flow: FlowSettings, finetuning: FinetuningSettings | None) -> bool:
-    """Tell whether the settings select the fast mode of finetuning the flow network RAFT.
+    """Tell whether the settings select the fast mode of finetuning RAFT.
 
     This mode trains on an image region around the person instead of on whole frames.
     """

@@ -18,7 +18,7 @@ NO_GPU_ON_CLUSTER = (
 
 
 def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> None:
-    """Raise an error if the planned finetunings of the flow network RAFT would take hours on a CPU.
+    """Raise an error if the planned finetunings of RAFT would take hours on a CPU.
 
     This is called before a run for which no GPU was found. It adds up the estimated times of the
     finetunings that are still to be done and have `mode: exact`. That setting selects the slow

@@ -1,4 +1,4 @@
-"""Estimate the memory that the flow network RAFT needs for inference and for training.
+"""Estimate the memory that RAFT needs for inference and for training.
 
 Snakemake calls these functions while it plans the jobs, so this module has no third-party imports.
 """

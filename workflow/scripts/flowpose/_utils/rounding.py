@@ -2,7 +2,7 @@
 
 The steps are far smaller than the estimation errors. Results are rounded when they are computed,
 not when they are saved, so later steps get the same numbers whether or not a file was written in
-between. Poses from the method of Arko et al. (2022) are not rounded.
+between. Poses from the paper's method are not rounded.
 """
 
 import numpy as np

@@ -10,8 +10,8 @@ These modules are for experiments on one person:
 
 * `clip` has the class `Clip`, which holds the person's frames and initial pose estimate.
 * `guided` has flowpose's default method, which improves pose and flow without any training.
-* `paper` has the method of Arko et al. (2022), which alternates between finetuning the flow network
-  and optimising the pose.
+* `paper` has the paper's method, which alternates between finetuning the flow network and
+  optimising the pose.
 * `evaluation` measures the errors of a pose and a flow against ground truth.
 
 Three modules prepare the arguments: `arrays` validates arrays and tensors, `settings` validates

@@ -46,7 +46,7 @@ def estimate_flow(
             `flow` specifies. Your network is not quantised.
         flow: The flow estimator: "dis" (OpenCV's dense inverse search, which needs no PyTorch),
             "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and faster on a CPU),
-            "raft-exact" (RAFT without flowpose's speed optimisations, as in Arko et al. 2022), or a
+            "raft-exact" (RAFT without flowpose's speed optimisations, as in the paper), or a
             dictionary or `FlowSettings`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 

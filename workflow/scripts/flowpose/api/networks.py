@@ -227,7 +227,7 @@ def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module
 
 
 def _get_cache(flow: FlowSettings, frames: Frames | None) -> Cache:
-    """Return the location of the temporary disk cache for the flow network RAFT.
+    """Return the location of the temporary disk cache for RAFT.
 
     The cache holds compiled versions of the network and the encoder features of `frames`. It is
     deleted when Python exits, so it cannot contain entries from an older version of the code.

@@ -1,4 +1,4 @@
-"""The method of the paper "Bootstrapping Human Optical Flow and Pose" for a `Clip`.
+"""The paper's method for a `Clip`.
 
 `bootstrap` runs the method's cycles in one call. Each cycle consists of `finetune`,
 `estimate_finetuned_flow` and `refine_pose_paper`. These functions need PyTorch, which is imported
@@ -75,10 +75,10 @@ def bootstrap(
         cycles: The number of cycles, at least 1.
         flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
             "raft-int8" is a quantised version, which is faster on a CPU. "raft-exact" runs RAFT
-            exactly as Arko et al. did. You can also pass a dictionary or `FlowSettings` with keys
+            exactly as the authors did. You can also pass a dictionary or `FlowSettings` with keys
             such as `model`, `weights` and `iterations`.
         finetuning: The training settings. "fast" briefly trains a part of the network, which is
-            feasible on a CPU. "exact" trains as Arko et al. did. You can also pass a dictionary or
+            feasible on a CPU. "exact" trains as the authors did. You can also pass a dictionary or
             `FinetuningSettings` with keys such as `epochs`.
         refinement: The settings of the pose optimisation: "paper" (as published),
             "paper-without-flow" (an ablation without the flow term), or a dictionary or
@@ -139,9 +139,9 @@ def finetune(
 ) -> Module:
     """Finetune a flow network on a clip, so that its flow on the person follows a given pose.
 
-    This is the first step of each cycle of the method of Arko et al. (2022). The training target is
-    the network's own flow, in which the pixels on the skeleton's limbs are replaced by the 2D
-    motion of these limbs. No ground truth is needed.
+    This is the first step of each cycle of the paper's method. The training target is the network's
+    own flow, in which the pixels on the skeleton's limbs are replaced by the 2D motion of these
+    limbs. No ground truth is needed.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
@@ -155,10 +155,10 @@ def finetune(
             the result of `estimate_flow`. If None, they are computed, which takes longer.
         flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
             "raft-int8" is a quantised version, which is faster on a CPU. "raft-exact" runs RAFT
-            exactly as Arko et al. did. You can also pass a dictionary or `FlowSettings` with keys
+            exactly as the authors did. You can also pass a dictionary or `FlowSettings` with keys
             such as `model`, `weights` and `iterations`.
         finetuning: The training settings. "fast" briefly trains a part of the network, which is
-            feasible on a CPU. "exact" trains as Arko et al. did. You can also pass a dictionary or
+            feasible on a CPU. "exact" trains as the authors did. You can also pass a dictionary or
             `FinetuningSettings` with keys such as `epochs`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
@@ -205,10 +205,9 @@ def estimate_finetuned_flow(
 ) -> OpticalFlow:
     """Estimate the optical flow of a clip with a network that was finetuned on this clip.
 
-    In the method of Arko et al. (2022), this step follows `finetune`. If the network was trained
-    with `finetuning="fast"`, RAFT starts from the given `flows` and updates them only near the
-    person. That is faster and more accurate than estimating the flow from scratch with
-    `estimate_flow`.
+    In the paper's method, this step follows `finetune`. If the network was trained with
+    `finetuning="fast"`, RAFT starts from the given `flows` and updates them only near the person.
+    That is faster and more accurate than estimating the flow from scratch with `estimate_flow`.
 
     Args:
         clip: The clip on which the network was finetuned.
@@ -257,10 +256,10 @@ def refine_pose_paper(
 ) -> Pose:
     """Optimise a clip's 3D pose so that the motion of its joints agrees with an optical flow.
 
-    This is the last step of each cycle of the method of Arko et al. (2022). Starting from the
-    clip's initial pose, the Adam optimiser minimises a loss whose terms keep the joints close to
-    the initial estimate, to the 2D keypoints and to the flow, and penalise fast motion and changes
-    of bone length.
+    This is the last step of each cycle of the paper's method. Starting from the clip's initial
+    pose, the Adam optimiser minimises a loss whose terms keep the joints close to the initial
+    estimate, to the 2D keypoints and to the flow, and penalise fast motion and changes of bone
+    length.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
@@ -289,7 +288,7 @@ def refine_pose_paper(
 
 
 def load_raft(path: File, model: str = "raft_large") -> Module:
-    """Load the optical flow network RAFT from a checkpoint, as a torchvision module.
+    """Load RAFT from a checkpoint, as a torchvision module.
 
     Args:
         path: A checkpoint from RAFT's authors, from torchvision or from flowpose. Only weights are

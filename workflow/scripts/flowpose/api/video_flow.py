@@ -87,7 +87,7 @@ def video_flow(
             the full size.
         flow: The estimator of the initial flow: "dis" (OpenCV's dense inverse search, which needs
             no PyTorch), "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and
-            faster on a CPU), "raft-exact" (RAFT in float32, exactly as in Arko et al. 2022), or a
+            faster on a CPU), "raft-exact" (RAFT in float32, exactly as in the paper), or a
             dictionary or `FlowSettings`. The flow of "dis" is then improved in the whole image. The
             flow of a network is improved only around people.
         network: Your own network for the initial flow, as a `torch.nn.Module` that takes two images

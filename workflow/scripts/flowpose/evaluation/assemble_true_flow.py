@@ -28,8 +28,8 @@ def assemble_true_flow(files: FlowFiles, header: FramesHeader) -> Iterator[Groun
         header: The frame numbers and the crop of the T frames selected for processing.
 
     Yields:
-        The T-1 flows in pixels of the cropped and scaled frames, each with its masks. A flow has
-        the shape (H, W, 2), and is NaN where the dataset has no value.
+        The T-1 flows in pixels of the frames, each with its masks. A flow has the shape (H, W, 2),
+        and is NaN where the dataset has no value.
 
     Raises:
         InputError: A file is missing or damaged, or the files belong to another video.
@@ -45,8 +45,8 @@ def check_true_flows(flows: Flows, frames: Frames, header: FramesHeader, where: 
     This catches, for example, a flow with the wrong sign or scale.
 
     Args:
-        flows: The T-1 ground-truth flows in pixels of the cropped and scaled frames, each of shape
-            (H, W, 2); NaN where unknown.
+        flows: The T-1 ground-truth flows in pixels of the frames, each of shape (H, W, 2); NaN
+            where unknown.
         frames: The T RGB frames, each of shape (H, W, 3).
         header: The metadata of the frames, with their crop. If the crop moves to follow a person,
             the check allows for the image motion that this causes.

@@ -41,7 +41,7 @@ def assemble_truth(
     Returns:
         The 3D and 2D joints in the T frames. The 3D joints are the 14 of the skeleton METRO_14, in
         metres in camera coordinates. The 2D joints are those of the dataset, in pixels of the
-        cropped and scaled frames. Frames outside the annotated time span are NaN.
+        frames. Frames outside the annotated time span are NaN.
 
     Raises:
         InputError: The length, time span or image size of the labels does not match the video, or

@@ -34,8 +34,8 @@ def score(
             that this estimate has are scored, so that all methods are comparable.
         truth: The ground-truth joints. They may all be missing, for a video without annotations.
             Metrics that compare with the ground truth then have no values.
-        flows: The method's T-1 final flows, each of shape (H, W, 2), in pixels of the cropped and
-            scaled frames. If None, no flow metric is computed.
+        flows: The method's T-1 final flows, each of shape (H, W, 2), in pixels of the frames. If
+            None, no flow metric is computed.
         frames: The T RGB frames, for the photometric error. Required if `flows` is given.
         true_flows: The T-1 dense ground-truth flows, or None. They may include masks of the person
             and of occluded pixels.

@@ -95,7 +95,7 @@ def export_flow(
 
     Args:
         path: The folder to create or replace.
-        flows: The T-1 flows, each of shape (H, W, 2), in pixels of the cropped and scaled frames.
+        flows: The T-1 flows, each of shape (H, W, 2), in pixels of the frames.
         header: The frame numbers, timestamps and crop of the T frames.
         file_format: "flo" for Middlebury's format, "kitti" for 16-bit PNGs rounded to 1/64 px, or
             "denseflow" for two JPEGs per pair (x and y), which are numbered from 0.

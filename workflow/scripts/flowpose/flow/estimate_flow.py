@@ -1,4 +1,4 @@
-"""Estimate the dense optical flow of a whole sequence, with a network or by dense inverse search.
+"""Estimate the dense optical flow of a whole sequence, with a network or by DIS.
 
 No poses are used here. Later steps improve this initial flow with the help of the people's poses.
 """
@@ -20,7 +20,7 @@ def estimate_flow(
 
     Args:
         frames: The T RGB frames, each of shape (H, W, 3).
-        estimator: A flow network or dense inverse search, ready to run.
+        estimator: A flow network or DIS, ready to run.
         backward: Whether to estimate the backward flow, too. It is used only to compute the
             forward-backward error, which shows where the flow is unreliable.
 

@@ -1,7 +1,7 @@
 """The interface that all estimators of dense optical flow implement.
 
-The rest of the library uses only this interface, so it works alike with dense inverse search, RAFT
-and a user's own network.
+The rest of the library uses only this interface, so it works alike with DIS, RAFT and a user's own
+network.
 """
 
 import math
@@ -35,8 +35,8 @@ class Estimator(ABC):
         threads: The number of CPU threads that the estimator may use.
         precision: The number format in which the network runs. It is empty if there is no network.
         device: The name of the GPU, or "cpu".
-        is_exact: For the network RAFT, whether early stopping is off. With early stopping, RAFT's
-            iterations end once the flow hardly changes.
+        is_exact: For RAFT, whether early stopping is off. With early stopping, RAFT's iterations
+            end once the flow hardly changes.
         activate: A function that returns a context manager, inside which PyTorch has the global
             settings that the network needs. You need it only for an estimator from
             `open_estimator(..., is_lazy=True)`: compute each of its flows inside `with

@@ -1,7 +1,6 @@
 """Import optical flow that another program has computed, to use it as the initial flow.
 
-The flow is read from files, converted to the pixels of the cropped and scaled frames, and checked
-against the images.
+The flow is read from files, converted to the pixels of the frames, and checked against the images.
 """
 
 import numpy as np
@@ -30,8 +29,8 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
         frames: The T RGB frames, against which the flow is checked.
 
     Returns:
-        The T-1 flows in pixels of the cropped and scaled frames, each of shape (H, W, 2). A file is
-        read only when its flow is accessed.
+        The T-1 flows in pixels of the frames, each of shape (H, W, 2). A file is read only when its
+        flow is accessed.
 
     Raises:
         InputError: The number or the size of the files is wrong, or a file is damaged or has
@@ -73,7 +72,7 @@ def check_flow_size(flow: Flow, header: FramesHeader, where: str) -> None:
 
 
 def convert_given_flows(flows: Flows, header: FramesHeader, frames: Frames, where: str) -> Flows:
-    """Convert a user's flows to pixels of the cropped and scaled frames, and check them.
+    """Convert a user's flows to pixels of the frames, and check them.
 
     A flow with the size of the original video is cropped and scaled like the frames. A flow of
     another size is returned unchanged. A warning is logged if the flows do not match the motion in

@@ -30,7 +30,7 @@ class PinholeCamera:
     """A pinhole camera without lens distortion, which projects 3D points into each of T frames.
 
     The camera looks along z, with x to the right and y down. The intrinsics are in pixels of the
-    cropped and scaled frames. They are given for each frame, because the crop may follow a person.
+    frames. They are given for each frame, because the crop may follow a person.
 
     Attributes:
         focal: The focal lengths (fx, fy) in pixels, shape (T, 2).
@@ -49,7 +49,7 @@ class PinholeCamera:
                 focal length is unknown, a typical phone camera is assumed.
 
         Returns:
-            The camera that projects to pixels of the cropped and scaled frames.
+            The camera that projects to pixels of the frames.
         """
         n_frames = len(header.index)
         principal_point = np.tile(get_principal_point(header.video), (n_frames, 1, 1))
@@ -72,7 +72,7 @@ class PinholeCamera:
                 m) is raised to that value, so that the projection stays finite.
 
         Returns:
-            Positions in pixels of the cropped and scaled frames, shape (T, J, 2).
+            Positions in pixels of the frames, shape (T, J, 2).
         """
         depth = np.maximum(points[..., 2:], MIN_DEPTH_M)
         return self.focal[:, None] * points[..., :2] / depth + self.centre[:, None]
@@ -96,7 +96,7 @@ class PinholeCamera:
         """Convert pixel positions to normalised image coordinates, the directions of their rays.
 
         Args:
-            pixels: Positions in pixels of the cropped and scaled frames, shape (T, J, 2).
+            pixels: Positions in pixels of the frames, shape (T, J, 2).
 
         Returns:
             (x / z, y / z) of the ray through each position, shape (T, J, 2).
@@ -108,7 +108,7 @@ class PinholeCamera:
         """Compute where image points would appear if the camera were rotated about its centre.
 
         Args:
-            pixels: Positions in pixels of the cropped and scaled frames, shape (T, J, 2).
+            pixels: Positions in pixels of the frames, shape (T, J, 2).
             rotation: For each frame, the rotation from its camera axes to those of the rotated
                 camera, shape (T, 3, 3).
 
@@ -192,8 +192,7 @@ def solve_translation(
     Args:
         joints: The 3D joints relative to the root, in camera axes in metres, shape (T, J, 3); NaN
             where missing.
-        pixels: The 2D positions in pixels of the cropped and scaled frames, shape (T, J, 2); NaN
-            where missing.
+        pixels: The 2D positions in pixels of the frames, shape (T, J, 2); NaN where missing.
         weights: The weight of each joint in the fit, shape (T, J).
         camera: The camera of the T frames.
 

@@ -27,8 +27,7 @@ def solve_rotation(joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCame
 
     Args:
         joints_3d: The pose in metres, in any fixed right-handed axes, shape (T, 14, 3).
-        joints_2d: The 2D positions in pixels of the cropped and scaled frames, shape (T, 14, 2);
-            NaN where unknown.
+        joints_2d: The 2D positions in pixels of the frames, shape (T, 14, 2); NaN where unknown.
         camera: The camera of the T frames.
 
     Returns:

@@ -148,8 +148,7 @@ def flow_to_frames(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Fl
         t: The index of the first frame of the pair.
 
     Returns:
-        The flow from frame t to frame t + 1 in pixels of the cropped and scaled frames, shape (H,
-        W, 2).
+        The flow from frame t to frame t + 1 in pixels of the frames, shape (H, W, 2).
     """
     scale = np.array(crop.at(t + 1).scale, np.float32)
     return np.asarray(flow * scale + _compute_crop_motion(flow, crop, t))
@@ -162,8 +161,7 @@ def flow_to_video(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flo
     motion that it causes is removed.
 
     Args:
-        flow: The flow from frame t to frame t + 1 in pixels of the cropped and scaled frames, shape
-            (H, W, 2).
+        flow: The flow from frame t to frame t + 1 in pixels of the frames, shape (H, W, 2).
         crop: How each frame was cropped and scaled from the original video.
         t: The index of the first frame of the pair.
 
@@ -176,8 +174,8 @@ def flow_to_video(flow: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flo
 def _compute_crop_motion(like: Flow, crop: CropTransform | TrackingCrop, t: int) -> Flow:
     """Compute the apparent flow from frame t to t + 1 that a moving crop window causes.
 
-    This is the flow that a static scene would have, in pixels of the cropped and scaled frames. It
-    is zero if the window does not move. The argument `like` only sets the shape of the result.
+    This is the flow that a static scene would have, in pixels of the frames. It is zero if the
+    window does not move. The argument `like` only sets the shape of the result.
     """
     grid = pixel_grid(like.shape[:2])
     return np.asarray(crop.to_next_frame(t, grid) - grid, np.float32)

@@ -2,7 +2,7 @@
 
 These estimators scale the image and cut out a square of 224 pixels around the person. Their camera
 (s, tx, ty) projects a joint (x, y, z) to s (x + tx, y + ty) in that square, whose edges are at -1
-and 1. The method of Arko et al. (2022) optimises this camera together with the pose.
+and 1. The paper's method optimises this camera together with the pose.
 """
 
 from collections.abc import Callable
@@ -57,8 +57,8 @@ class WeakCamera:
     def project(self, joints: Points3D) -> Points2D:
         """Project 3D joints into the uncropped image with the weak-perspective camera.
 
-        The arithmetic is in float32 and in the same order as in the code of Arko et al. (2022), so
-        that the results agree exactly (docs/paper.md, 4).
+        The arithmetic is in float32 and in the same order as in the authors' code, so that the
+        results agree exactly (docs/paper.md, 4).
 
         Args:
             joints: Positions in metres, shape (T, J, 3). The depth is ignored.
@@ -89,8 +89,8 @@ def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera
     """Fit a weak-perspective camera to the 3D and 2D joints of each frame by least squares.
 
     Such a camera ignores depth: it shifts the x and y of the joints by (tx, ty), and multiplies
-    them by a scale s. The pose refinement of Arko et al. (2022) needs initial values of these three
-    parameters, but most pose estimators do not provide them.
+    them by a scale s. The paper's pose refinement needs initial values of these three parameters,
+    but most pose estimators do not provide them.
 
     Args:
         joints_3d: The joints relative to the root in metres, shape (T, J, 3).

@@ -69,8 +69,8 @@ class GuidedFlow:
         fps: A frame rate in Hz that overrides the video's own.
         initial: The T-1 precomputed flows of the whole frames, in pixels. If None, `run` estimates
             them, and sets the flow to zero across scene cuts.
-        is_dis: Whether `initial` comes from OpenCV's dense inverse search (DIS). If so, and if
-            `poses` is not empty, the fusion network also corrects the flow of the background.
+        is_dis: Whether `initial` comes from DIS. If so, and if `poses` is not empty, the fusion
+            network also corrects the flow of the background.
 
     Attributes:
         has_pose: For each pair of frames, whether at least one person has a pose in both frames,
@@ -120,7 +120,7 @@ class GuidedFlow:
 
         Yields:
             For each pair, a list with the forward flow and, if requested, the backward flow. The
-            flows are in pixels of the cropped and scaled frames, shape (H, W, 2).
+            flows are in pixels of the frames, shape (H, W, 2).
 
         Raises:
             InputError: The video is damaged, or a flow has values that are not finite.

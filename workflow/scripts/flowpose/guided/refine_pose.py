@@ -76,11 +76,11 @@ def refine_pose(
         error_mm: The typical mean joint position error (MPJPE) of the pose estimator, in mm. The
             smaller the error, the less the pose changes. If None, 110 mm is assumed for a pose from
             MediaPipe or one lifted from 2D keypoints, and 60 mm for other poses.
-        flows: The T-1 dense flow fields, each of shape (H, W, 2), in pixels of the cropped and
-            scaled frames. If None, the sparse flow in `initial` is used.
-        fb_errors: T-1 maps of the forward-backward error of `flows`, in pixels of the cropped and
-            scaled frames. The maps may have a lower resolution than the flow. The flow counts less
-            where this error is large. If None, the dense flow has its full weight everywhere.
+        flows: The T-1 dense flow fields, each of shape (H, W, 2), in pixels of the frames. If None,
+            the sparse flow in `initial` is used.
+        fb_errors: T-1 maps of the forward-backward error of `flows`, in pixels of the frames. The
+            maps may have a lower resolution than the flow. The flow counts less where this error is
+            large. If None, the dense flow has its full weight everywhere.
         progress: Wraps the solver's loop over windows of frames to show progress, like `tqdm`.
 
     Returns:

@@ -1,8 +1,8 @@
 """The schedule for alternating between finetuning the flow network and refining the pose.
 
-This alternation is the method of the paper "Bootstrapping Human Optical Flow and Pose". The
-Snakemake workflow and the Python API both use this schedule. Snakemake imports this module while it
-plans its jobs, so it must not import NumPy or PyTorch.
+This alternation is the paper's method. The Snakemake workflow and the Python API both use this
+schedule. Snakemake imports this module while it plans its jobs, so it must not import NumPy or
+PyTorch.
 """
 
 from flowpose.settings import FinetuningSettings, FlowSettings

@@ -1,4 +1,4 @@
-"""The energy (objective function) of the pose refinement of Arko et al. (2022), in PyTorch.
+"""The energy (objective function) of the paper's pose refinement, in PyTorch.
 
 `PaperEnergy` is the energy of a 3D pose, and `PaperEnergy2D` is the variant for 2D keypoints alone
 (docs/paper.md, sections 4, 5 and 12). The module `optimisation` minimises them. Image positions are
@@ -194,7 +194,7 @@ class PaperEnergy:
 
 
 class PaperEnergy2D:
-    """The energy with which Arko et al. (2022) refine 2D joints when there is no 3D pose.
+    """The energy with which the authors refine 2D joints when there is no 3D pose.
 
     They use it on the Sintel data set. It has two smooth L1 terms, both computed in float64. The
     `prior` term keeps the joints near their detections, and the `flow` term makes them move as the
@@ -205,9 +205,8 @@ class PaperEnergy2D:
         keypoints: The detected keypoints in pixels of the original video, shape (T, J, 2).
         has_person: Whether each frame has any detected keypoint, shape (T,). The flow term uses
             only frame pairs in which both frames have one.
-        flows: The T-1 flow fields, each (H, W, 2), in pixels of the cropped and scaled frames.
-        pixels: Converts between pixels of the cropped and scaled frames and pixels of the original
-            video.
+        flows: The T-1 flow fields, each (H, W, 2), in pixels of the frames.
+        pixels: Converts between pixels of the frames and pixels of the original video.
         weights: The weights of the terms. Only `prior` and `flow` are used.
     """
 
@@ -298,7 +297,7 @@ def _sample_flow(
 ) -> Float[Tensor, "n J 2"]:
     """Look up the optical flow at 2D points. Points and flow are in pixels of the original video.
 
-    No gradient passes through the lookup, as in the code of Arko et al. (2022).
+    No gradient passes through the lookup, as in the authors' code.
     """
     return torch.from_numpy(pixels.sample_motion(sampler, points.detach().numpy(), start))
 

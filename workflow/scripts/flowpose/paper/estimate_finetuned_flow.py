@@ -1,7 +1,7 @@
 """Estimate the optical flow of a video again, after the flow network was finetuned on that video.
 
-This is the second of three steps that the method of Arko et al. (2022) repeats: finetune the
-network, estimate the flow again, and refine the pose against that flow. See docs/paper.md.
+This is the second of three steps that the paper's method repeats: finetune the network, estimate
+the flow again, and refine the pose against that flow. See docs/paper.md.
 """
 
 from collections.abc import Iterator

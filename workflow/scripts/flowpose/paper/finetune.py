@@ -1,6 +1,6 @@
-"""Finetune an optical flow network on the motion of a person's pose (Arko et al. 2022).
+"""Finetune an optical flow network on the motion of a person's pose.
 
-Arko et al. alternate between finetuning the flow network and refining the pose. This module does
+The authors alternate between finetuning the flow network and refining the pose. This module does
 the finetuning. It builds the target flows with the module `targets`, and runs the training loop of
 the package `training` (docs/paper.md, sections 7 and 8).
 

@@ -1,4 +1,4 @@
-"""Refine a pose with the Adam optimiser, as in "Bootstrapping Human Optical Flow and Pose".
+"""Refine a pose with the Adam optimiser, as in the paper.
 
 The module `energy` defines the objective of that paper, and this module minimises it.
 `refine_joints_3d` refines 3D joints together with their camera. `refine_joints_2d` refines 2D
@@ -37,14 +37,14 @@ def refine_joints_3d(
 ) -> Pose:
     """Refine a 3D pose sequence and its weak-perspective camera to agree with the optical flow.
 
-    This is the pose optimisation of the paper "Bootstrapping Human Optical Flow and Pose". Adam
-    minimises an energy over the joints and cameras of all frames at once. The energy also keeps the
-    joints smooth, near the initial estimate and near the detected keypoints. If the initial
-    estimate has no weak-perspective camera, one is first fitted to its 2D and 3D joints.
+    This is the pose optimisation of the paper. Adam minimises an energy over the joints and cameras
+    of all frames at once. The energy also keeps the joints smooth, near the initial estimate and
+    near the detected keypoints. If the initial estimate has no weak-perspective camera, one is
+    first fitted to its 2D and 3D joints.
 
     Args:
         initial: The initial pose and the detected 2D keypoints in T frames.
-        flows: The T-1 flow fields, each (H, W, 2), in pixels of the cropped and scaled frames.
+        flows: The T-1 flow fields, each (H, W, 2), in pixels of the frames.
         settings: The weights of the energy's terms, any terms added by the user, the learning rate
             and the maximum number of optimiser steps.
         progress: A function such as `tqdm` that wraps the loop over the optimiser steps.
@@ -89,14 +89,13 @@ def refine_joints_2d(
 ) -> Pose:
     """Refine 2D keypoints so that they follow the optical flow and stay near their detections.
 
-    The paper "Bootstrapping Human Optical Flow and Pose" uses this refinement for videos without a
-    3D pose, such as those of Sintel.
+    The paper uses this refinement for videos without a 3D pose, such as those of Sintel.
 
     Args:
         estimate: The initial estimate for T frames, made from 2D keypoints alone. Its attribute
             `paper.keypoints` holds the keypoints to refine.
         flows: The T-1 flow fields between consecutive frames, each (H, W, 2), in pixels of the
-            cropped and scaled frames.
+            frames.
         header: How the frames were cropped and scaled from the video.
         settings: The weights of the two loss terms (`prior` for staying near the detections, `flow`
             for following the flow), the learning rate and the maximum number of optimiser steps.
@@ -173,8 +172,7 @@ def _minimize(
 def _has_converged(losses: list[float]) -> bool:
     """Check whether the loss, rounded to four decimals, has not changed for ten optimiser steps.
 
-    This is the stopping rule of the authors of "Bootstrapping Human Optical Flow and Pose".
-    `losses` lists the loss of every step so far.
+    This is the stopping rule of the paper's authors. `losses` lists the loss of every step so far.
     """
     if len(losses) <= _STOP_PATIENCE:
         return False

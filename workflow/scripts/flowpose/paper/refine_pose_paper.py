@@ -1,4 +1,4 @@
-"""The pose refinement of "Bootstrapping Human Optical Flow and Pose" (Arko et al. 2022).
+"""The paper's pose refinement.
 
 That method alternates between finetuning an optical flow network and refining the pose to agree
 with the flow. This module is the entry point of the pose refinement. It refines either 3D joints or
@@ -27,7 +27,7 @@ def refine_pose_paper(
     Args:
         initial: The initial pose and the detected 2D keypoints of one person in T frames.
         flows: The T-1 flow fields between consecutive frames, each (H, W, 2), in pixels of the
-            cropped and scaled frames.
+            frames.
         settings: The weights of the energy's terms, any terms added by the user, the learning rate
             and the maximum number of optimiser steps.
         progress: A function such as `tqdm` that wraps the loop over the optimiser steps.

@@ -1,9 +1,9 @@
-"""Interpolate the optical flow at the joints, for the pose optimisation of Arko et al. (2022).
+"""Interpolate the optical flow at the joints, for the paper's pose optimisation.
 
 `FlowSampler` does the interpolation. To reproduce the authors' results, it copies the way their
 code treats points at and beyond the image border (see docs/paper.md). The flow is in pixels of the
-cropped and scaled frames, but the optimisation works in pixels of the original video. `VideoPixels`
-converts between the two.
+frames, but the optimisation works in pixels of the original video. `VideoPixels` converts between
+the two.
 """
 
 from typing import NamedTuple, Self
@@ -21,11 +21,11 @@ _MARGINS_PER_SIDE = 40
 
 
 class VideoPixels(NamedTuple):
-    """A conversion between pixels of the cropped and scaled frames and of the original video.
+    """A conversion between pixels of the frames and of the original video.
 
-    The pose optimisation of Arko et al. (2022) works in pixels of the video, so that the weights of
-    its terms do not depend on how the frames were cropped or scaled. Non-square video pixels are
-    stretched to square ones, as a video player does.
+    The paper's pose optimisation works in pixels of the video, so that the weights of its terms do
+    not depend on how the frames were cropped or scaled. Non-square video pixels are stretched to
+    square ones, as a video player does.
 
     Attributes:
         scale: Frame pixels per video pixel in x and y, for each frame, shape (T, 1, 2).
@@ -51,7 +51,7 @@ class VideoPixels(NamedTuple):
         return self._replace(scale=self.scale[frames], origin=self.origin[frames])
 
     def to_video(self, points: Points2D) -> Points2D:
-        """Convert points from pixels of the cropped and scaled frames to pixels of the video.
+        """Convert points from pixels of the frames to pixels of the video.
 
         Args:
             points: x and y in each of the T frames, shape (T, J, 2).
@@ -62,7 +62,7 @@ class VideoPixels(NamedTuple):
         return ((points - self.origin) / self.scale).astype(points.dtype)
 
     def to_frame(self, points: Points2D) -> Points2D:
-        """Convert points from pixels of the video to pixels of the cropped and scaled frames.
+        """Convert points from pixels of the video to pixels of the frames.
 
         Args:
             points: x and y in the first n frames of the sequence, shape (n, J, 2). n may be less
@@ -129,7 +129,7 @@ class FlowSampler:
     def __call__(self, points: Points2D, start: int = 0) -> Points2D:
         """Interpolate each flow field bilinearly at the given points.
 
-        Two quirks of the code of Arko et al. (2022) are reproduced on purpose:
+        Two quirks of the authors' code are reproduced on purpose:
 
         - A point with non-integer coordinates gets the flow 0 if it is outside the image, or in the
           image's last row or column.

@@ -1,8 +1,8 @@
 """Training targets for finetuning a flow network: a skeleton's motion drawn over a flow field.
 
 A target equals the network's own flow, except along the bones, where it is the motion of the pose.
-`finetune` trains the network on these targets. The drawing follows the code of Arko et al. (2022),
-including its quirks at the image border (docs/paper.md, section 8).
+`finetune` trains the network on these targets. The drawing follows the authors' code, including its
+quirks at the image border (docs/paper.md, section 8).
 """
 
 import numpy as np
@@ -58,7 +58,7 @@ def draw_skeleton_target(flow: Flow, joints: Pixels, next_joints: Pixels, radius
     """Draw the motion of a 14-joint skeleton over a flow field, as square blocks along its bones.
 
     Each bone is sampled at 22 points, and the block around each point is filled with that point's
-    displacement. The result is the target on which Arko et al. (2022) finetune the flow network.
+    displacement. The result is the target on which the authors finetune the flow network.
 
     Args:
         flow: The estimated flow between two frames in pixels, shape (H, W, 2). It is not modified.
@@ -101,8 +101,8 @@ def _sample_bones(
     """Sample 22 evenly spaced points along each bone, including both of its ends.
 
     Returns:
-        The points of all bones in pixels, one bone after another. The rounding matches the code of
-        Arko et al. (2022) under NumPy 1 bit for bit.
+        The points of all bones in pixels, one bone after another. The rounding matches the authors'
+        code under NumPy 1 bit for bit.
     """
     start, end = (joints[list(indices), None] for indices in zip(*bones, strict=True))
     step = (end - start).astype(np.float64) / (_POINTS_PER_BONE - 1)
@@ -118,9 +118,9 @@ def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -
     pixels. Later points overwrite earlier ones. A point is skipped if any of its coordinates in
     either frame is 0 or not finite.
 
-    The function deliberately reproduces a bug in the code of Arko et al. (2022): negative pixel
-    indices are not clipped. So a block that crosses the top or left image border is not drawn. A
-    block entirely above or left of the image appears on the opposite side.
+    The function deliberately reproduces a bug in the authors' code: negative pixel indices are not
+    clipped. So a block that crosses the top or left image border is not drawn. A block entirely
+    above or left of the image appears on the opposite side.
     """
     coordinates = np.concatenate([points, next_points], axis=1)
     is_valid = (coordinates != 0).all(1) & np.isfinite(coordinates).all(1)

@@ -91,7 +91,7 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
     """Check that 2D keypoints and a 3D pose show the same person, by their distance in the image.
 
     Args:
-        keypoints: The detected keypoints in px of the cropped and scaled frames.
+        keypoints: The detected keypoints in px of the frames.
         pose_2d: The pose's 2D joints in the same px, shape (T, 14, 2).
         where: The file or the model of the keypoints, for the message.
 
@@ -123,7 +123,7 @@ def check_pose_fits_keypoints(
     Args:
         joints: The 14 joints in metres in the axes of the camera, with any origin; NaN in frames
             without a pose. The shape is (T, 14, 3).
-        keypoints: The 2D joints in px of the cropped and scaled frames.
+        keypoints: The 2D joints in px of the frames.
         camera: The camera of these frames.
         where: The files or models of the pose and the 2D joints, for the messages.
 
@@ -161,8 +161,8 @@ def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, whe
     test is skipped if the keypoints hardly change their posture.
 
     Args:
-        pose_2d: The projected pose in px of the cropped and scaled frames, shape (T, 14, 2); NaN in
-            frames without a pose.
+        pose_2d: The projected pose in px of the frames, shape (T, 14, 2); NaN in frames without a
+            pose.
         keypoints: The detected keypoints in the same px.
         where: The file or the model of the pose, for the message.
     """
@@ -202,7 +202,7 @@ def check_keypoints(
     texture.
 
     Args:
-        keypoints: The detected keypoints in px of the cropped and scaled frames.
+        keypoints: The detected keypoints in px of the frames.
         flow: The optical flow that starts at the keypoints.
         header: The crop and the frame rate of the frames.
         where: The file or the model of the keypoints, for the messages.

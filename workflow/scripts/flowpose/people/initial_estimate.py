@@ -1,8 +1,8 @@
 """Compute one person's initial 3D pose and 2D keypoints in the frames selected for processing.
 
-The joints are converted to the 14 joints of METRO_14 and to px of the cropped and scaled frames,
-gaps are interpolated, and the pose is placed in front of the camera. `checks.check_estimates` then
-judges the result.
+The joints are converted to the 14 joints of METRO_14 and to px of the frames, gaps are
+interpolated, and the pose is placed in front of the camera. `checks.check_estimates` then judges
+the result.
 """
 
 from dataclasses import replace
@@ -42,7 +42,7 @@ class GivenPose(NamedTuple):
         joints_3d: flowpose's 14 joints in metres, in the estimator's coordinate system, shape (T,
             14, 3). Gaps are interpolated.
         joints_2d: The estimator's own 2D joints, or the projected pose if it has none, in px of the
-            cropped and scaled frames, shape (T, 14, 2).
+            frames, shape (T, 14, 2).
         jumps: The frames in which the pose changes its position or size impossibly fast.
     """
 
@@ -59,7 +59,7 @@ class PoseFit(NamedTuple):
 
     Attributes:
         pose: The 3D pose. `pose.missing` lists the frames that had no estimate.
-        keypoints: The detected 2D keypoints, in px of the cropped and scaled frames.
+        keypoints: The detected 2D keypoints, in px of the frames.
         placement: The fitted root translation, and the frames in which the fit has failed.
         given: The 3D pose as a pose estimator supplied it. None if the 3D pose was instead
             predicted from the 2D keypoints.
@@ -79,8 +79,8 @@ class Assembly(NamedTuple):
 
     Attributes:
         pose: The 3D pose of the 14 body joints. Outlier frames are listed in `pose.missing`.
-        keypoints: The 2D keypoints in px of the cropped and scaled frames. They have the confidence
-            0 in outlier frames.
+        keypoints: The 2D keypoints in px of the frames. They have the confidence 0 in outlier
+            frames.
         fit: The pose and the keypoints before the outlier frames were marked.
         jumps: The frames in which the keypoints change their position impossibly fast.
     """
@@ -106,8 +106,8 @@ def assemble_pose(person: People, poses: People | None, header: FramesHeader) ->
         header: The metadata of the processed frames: their numbers, crop and camera intrinsics.
 
     Returns:
-        The pose in m, the keypoints in px of the cropped and scaled frames, and intermediate
-        results for `check_estimates`.
+        The pose in m, the keypoints in px of the frames, and intermediate results for
+        `check_estimates`.
 
     Raises:
         InputError: None of the processed frames has keypoints, none has a 3D pose, or one of the 14

@@ -63,8 +63,8 @@ def assemble_estimates(
         progress: Shows the progress of measuring the optical flow.
 
     Returns:
-        The 3D pose in m, and the keypoints and their optical flow in px of the cropped and scaled
-        frames. If flowpose's tracker has found nobody, all frames of the pose are missing.
+        The 3D pose in m, and the keypoints and their optical flow in px of the frames. If
+        flowpose's tracker has found nobody, all frames of the pose are missing.
 
     Raises:
         InputError: The selected person does not exist, the keypoints and the poses do not match

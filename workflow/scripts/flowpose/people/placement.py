@@ -46,7 +46,7 @@ class Placement(NamedTuple):
     Attributes:
         translation: The position of the pose's root in camera coordinates, m, shape (T, 3). It is
             interpolated in frames without a solution, and NaN if no frame has one.
-        targets: The 2D joints to which the pose was fitted, in px of the cropped and scaled frames.
+        targets: The 2D joints to which the pose was fitted, in px of the frames.
         is_solved: The mask of the frames in which a position was found, shape (T,).
         source: The names of the files or models that the pose and the 2D joints came from, for
             error messages.
@@ -77,8 +77,7 @@ def turn_from_crop_camera(
 
     Args:
         joints_3d: The joints in the axes of the virtual camera, m, shape (T, 14, 3).
-        joints_2d: The joints in px of the cropped and scaled frames, shape (T, 14, 2). Gaps (NaN)
-            are interpolated.
+        joints_2d: The joints in px of the frames, shape (T, 14, 2). Gaps (NaN) are interpolated.
         camera: The real camera of the frames.
         time: The time of each frame in s, shape (T,).
 
@@ -100,8 +99,7 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
     Args:
         joints_3d: The 14 joints in metres, in the coordinate system in which the pose estimator
             gave them, shape (T, 14, 3).
-        pixels: The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2); NaN where
-            undetected.
+        pixels: The 2D joints in px of the frames, shape (T, 14, 2); NaN where undetected.
         header: The metadata of the processed frames, with the camera's intrinsics.
         poses: The estimator's output. `poses.axes` is the declared coordinate system, and
             `poses.source` is the name to show in messages.
@@ -172,8 +170,8 @@ def fit_root_translation(
 
     Args:
         joints_3d: The METRO_14 joints in the axes of the camera, m, shape (T, 14, 3).
-        targets: The 2D joints in px of the cropped and scaled frames. Their confidences are the
-            weights of the least-squares fit.
+        targets: The 2D joints in px of the frames. Their confidences are the weights of the
+            least-squares fit.
         header: The metadata of the T frames, with their timestamps and the camera's intrinsics.
         source: The names of the files or models that the inputs came from. They are stored in the
             result, for use in error messages.

@@ -166,7 +166,7 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
 
     Args:
         joints: The 14 body joints in the axes of the camera, supposedly in m, shape (T, 14, 3).
-        joints_2d: The same joints in px of the cropped and scaled frames, shape (T, 14, 2).
+        joints_2d: The same joints in px of the frames, shape (T, 14, 2).
         header: The crop of the frames and the size of the video.
         where: The name of the file or model that the pose comes from, for the messages.
 
@@ -190,8 +190,8 @@ def find_jumps(
     outliers, too. `report_jumps` turns the result into messages.
 
     Args:
-        joints_2d: The 14 body joints in px of the cropped and scaled frames, shape (T, 14, 2).
-            Frames without both hips are skipped.
+        joints_2d: The 14 body joints in px of the frames, shape (T, 14, 2). Frames without both
+            hips are skipped.
         header: The timestamps of the T frames.
         people: The table of detections that the joints come from. Outliers are marked only if its
             flag `may_have_bad_frames` is set.

@@ -5,8 +5,7 @@ conversion does three things:
 
 * It adds the frames in which the person was not detected.
 * It maps the pose estimator's joints to flowpose's standard skeleton.
-* It converts 2D positions from pixels of the original video to pixels of the cropped and scaled
-  frames.
+* It converts 2D positions from pixels of the original video to pixels of the frames.
 """
 
 import logging
@@ -75,7 +74,7 @@ def select_keypoints(person: People, header: FramesHeader) -> Keypoints:
 
     Returns:
         The 14 body keypoints (skeleton `METRO_14`), and the feet if any were detected, in px of the
-        cropped and scaled frames.
+        frames.
     """
     points, raw = select_points(person, header, WITH_FEET, person.confidence)
     inside = np.where(_is_at_edge(person), 0, person.confidence)
@@ -99,8 +98,8 @@ def select_points(
             `person.confidence`.
 
     Returns:
-        The joints in px of the cropped and scaled frames, shape (T, J, 2), and their confidences,
-        shape (T, J). In frames without a detection, the joints are NaN and the confidences are 0.
+        The joints in px of the frames, shape (T, J, 2), and their confidences, shape (T, J). In
+        frames without a detection, the joints are NaN and the confidences are 0.
     """
     converted = convert_confidence(scores, person.skeleton, skeleton)
     rows = np.isin(person.frames, header.index) & converted.any(1)
@@ -183,8 +182,8 @@ def resample_projection(
             (T, 14, 3).
 
     Returns:
-        The 2D joints in px of the cropped and scaled frames, shape (T, 14, 2), and the
-        weak-perspective camera of each frame. Each is None if the estimator does not provide it.
+        The 2D joints in px of the frames, shape (T, 14, 2), and the weak-perspective camera of each
+        frame. Each is None if the estimator does not provide it.
     """
     times = header.time[np.searchsorted(header.index, poses.frames)]
     resample = partial(resample_linear, sample_times=times, query_times=header.time)

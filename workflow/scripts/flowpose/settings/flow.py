@@ -198,8 +198,8 @@ class FinetuningSettings(Model):
 
     The training targets are flow fields derived from the motion of the person's estimated pose. The
     default values shown in this class are for a quick training (`mode: fast`). With `mode: exact`,
-    the defaults become the recipe of Arko et al. (2022): 8 epochs without a step limit, a learning
-    rate of 1e-5, and BatchNorm in training mode.
+    the defaults become the paper's recipe: 8 epochs without a step limit, a learning rate of 1e-5,
+    and BatchNorm in training mode.
     """
 
     mode: Mode = "fast"
@@ -242,9 +242,8 @@ class FinetuningSettings(Model):
     def _add_defaults_of_exact_mode(cls, values: Any) -> Any:
         """Fill in the default finetuning hyperparameters for `mode: exact`.
 
-        This mode reproduces the training recipe of Arko et al. (2022): 8 epochs without a step
-        limit, a learning rate of 1e-5, and BatchNorm in training mode. Values that the user has set
-        take precedence.
+        This mode reproduces the paper's training recipe: 8 epochs without a step limit, a learning
+        rate of 1e-5, and BatchNorm in training mode. Values that the user has set take precedence.
         """
         is_exact = isinstance(values, dict) and values.get("mode") == "exact"
         return _AUTHORS | values if is_exact else values

@@ -33,7 +33,7 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
 def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
     """Set `frames.step` to 5 in the settings, unless `frames.step` or `frames.rate` is given.
 
-    The default is thus to process every fifth frame of a video, as Arko et al. (2022) do.
+    The default is thus to process every fifth frame of a video, as the authors do.
 
     Args:
         values: Nested settings as the user wrote them, before validation.

@@ -2,7 +2,7 @@
 
 * `PoseSettings`: flowpose's own least-squares fit to keypoints and optical flow (the "guided
   method").
-* `PaperSettings`: the optimisation of the paper "Bootstrapping Human Optical Flow and Pose".
+* `PaperSettings`: the optimisation of the paper.
 * `FilterSettings`: plain temporal smoothing, for comparison.
 
 A config file holds named sets of these settings under the key `refinements`.
@@ -130,8 +130,7 @@ class FilterSettings(Model):
 class PaperWeights(Model):
     """The weights of the loss terms with which a pose is refined against the optical flow.
 
-    The terms and the default weights are those of the paper "Bootstrapping Human Optical Flow and
-    Pose".
+    The terms and the default weights are those of the paper.
     """
 
     prior: NonNegative = 400.0
@@ -159,7 +158,7 @@ class TermSettings(Model):
     """Settings of a loss term that the user adds to the objective of the pose refinement.
 
     The user writes a Python function that computes the term's residual; see docs/extend.md. Only
-    the refinement from the paper "Bootstrapping Human Optical Flow and Pose" takes such terms.
+    the refinement from the paper takes such terms.
     """
 
     function: Annotated[
@@ -198,7 +197,7 @@ TermName = Annotated[
 
 
 class PaperSettings(Model):
-    """Settings for refining a pose as in "Bootstrapping Human Optical Flow and Pose".
+    """Settings for refining a pose as in the paper.
 
     This refinement minimises an energy (a weighted sum of losses) with the Adam optimiser. The
     defaults are the values of the paper's authors.

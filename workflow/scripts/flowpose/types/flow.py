@@ -53,7 +53,7 @@ class JointFlow:
     """The optical flow at one person's keypoints, as short tracks that start in every frame.
 
     The pose refinement needs only these tracks, and no dense flow. All values are in pixels of the
-    cropped and scaled frames.
+    frames.
 
     Attributes:
         tracks: The tracked positions, shape (steps, T, 14, 2). Element [k, t] is where the
@@ -81,12 +81,11 @@ class JointFlow:
         """Create a `JointFlow` from keypoint displacements in pixels of the original video.
 
         A `JointFlow` stores where the optical flow moves each keypoint. It stores positions, in
-        pixels of the cropped and scaled frames. So this method adds the displacements to the
-        keypoints, and converts the coordinates.
+        pixels of the frames. So this method adds the displacements to the keypoints, and converts
+        the coordinates.
 
         Args:
-            keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames, shape
-                (T, 14, 2).
+            keypoints: The detected 2D keypoints, in pixels of the frames, shape (T, 14, 2).
             header: The frame numbers, timestamps and crop of the T frames selected for processing.
             flow: The displacement of each keypoint after 1, 2 and 3 frames, in pixels of the
                 original video, shape (T, 3, 14, 2).
@@ -97,7 +96,7 @@ class JointFlow:
                 original video, shape (T, 14, 2).
 
         Returns:
-            The tracked and the suggested positions, in pixels of the cropped and scaled frames.
+            The tracked and the suggested positions, in pixels of the frames.
         """
         transform = header.crop
         starts = transform.to_video(keypoints).astype(np.float32)

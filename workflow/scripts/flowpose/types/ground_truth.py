@@ -54,8 +54,7 @@ class GroundTruth:
     Attributes:
         joints_3d: The 14 joints of `METRO_14` in metres, in the camera coordinates of each frame,
             shape (T, 14, 3).
-        joints_2d: The joints of any skeleton in pixels of the cropped and scaled frames, shape (T,
-            K, 2).
+        joints_2d: The joints of any skeleton in pixels of the frames, shape (T, K, 2).
         names_2d: The names of the K joints of `joints_2d`.
         time: The time of each frame in seconds after the first frame of the video, shape (T,).
     """
@@ -84,8 +83,8 @@ class GroundTruth:
         """Convert the true 2D joints to flowpose's skeleton of 14 joints, `METRO_14`.
 
         Returns:
-            Positions in pixels of the cropped and scaled frames, shape (T, 14, 2). Joints that the
-            labels lack are NaN.
+            Positions in pixels of the frames, shape (T, 14, 2). Joints that the labels lack are
+            NaN.
         """
         return convert_joints(self.joints_2d.astype(float), Skeleton(self.names_2d), METRO_14)
 
@@ -95,8 +94,7 @@ class GroundTruthFlow:
     """The ground-truth optical flow between two frames, with the masks that the data set provides.
 
     Attributes:
-        flow: The flow in pixels of the cropped and scaled frames, shape (H, W, 2); NaN where
-            invalid.
+        flow: The flow in pixels of the frames, shape (H, W, 2); NaN where invalid.
         person: The mask of the person in the first frame, shape (H, W). None if unknown.
         occluded: The mask of the pixels that are not visible in the second frame, shape (H, W).
             None if unknown.

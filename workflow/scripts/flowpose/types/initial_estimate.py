@@ -51,7 +51,7 @@ class InitialEstimate:
     Attributes:
         header: The frame numbers, timestamps and crop of the T frames selected for processing.
         pose: The 3D pose as the pose estimator has given it.
-        keypoints: The detected 2D joints, in pixels of the cropped and scaled frames.
+        keypoints: The detected 2D joints, in pixels of the frames.
         joint_flow: The optical flow at the keypoints. None if it was not measured.
         background: The motion of the background. If None, the camera is assumed to be static.
         track: Which of the video's people this is, and how reliably they were tracked.
@@ -66,5 +66,5 @@ class InitialEstimate:
 
     @property
     def camera(self) -> PinholeCamera:
-        """The pinhole camera that projects 3D points to pixels of the cropped and scaled frames."""
+        """The pinhole camera that projects 3D points to pixels of the frames."""
         return PinholeCamera.from_header(self.header)

@@ -230,14 +230,14 @@ class People:
         call `select_person` first.
 
         Args:
-            keypoints: The person's 2D joints in px of the cropped and scaled frames, shape (T, 14,
-                2). The flow starts at these points.
+            keypoints: The person's 2D joints in px of the frames, shape (T, 14, 2). The flow starts
+                at these points.
             header: The T frames for which the flow is needed, with their crop.
 
         Returns:
-            The flow at the keypoints, in px of the cropped and scaled frames, and the flow of the
-            background. The result is None if no flow is stored for these frames, for example
-            because the tracker ran at another frame rate.
+            The flow at the keypoints, in px of the frames, and the flow of the background. The
+            result is None if no flow is stored for these frames, for example because the tracker
+            ran at another frame rate.
         """
         if self.flow is None or self.background is None:
             return None

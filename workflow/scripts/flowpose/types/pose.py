@@ -49,10 +49,10 @@ class EstimateTraits:
 
 @dataclass(frozen=True)
 class PaperVariables:
-    """The extra variables that the pose refinement of Arko et al. (2022) stores with a pose.
+    """The extra variables that the paper's pose refinement stores with a pose.
 
-    For a 3D pose, their method ("Bootstrapping Human Optical Flow and Pose") optimises a camera
-    together with the joints. If there is no 3D pose, it optimises the 2D keypoints instead.
+    For a 3D pose, that refinement optimises a camera together with the joints. If there is no 3D
+    pose, it optimises the 2D keypoints instead.
 
     Attributes:
         weak_camera: The weak-perspective camera of each frame, as in the pose estimator METRO. It
@@ -157,7 +157,7 @@ class Pose:
         repairs: The left/right swaps and bad keypoints that the refinement has corrected. None if
             the refinement has not looked for such errors.
         traits: The shortcomings of an initial estimate that the refinement has yet to correct.
-        paper: Extra variables for the method of "Bootstrapping Human Optical Flow and Pose".
+        paper: Extra variables for the paper's method.
         loss: The energy that the refinement minimises, at the start and after each iteration. None
             in an initial estimate.
         terms: For each term of that energy, by name, its weighted value at the first and at the

@@ -1,4 +1,4 @@
-"""The figure cycles.png, which shows how the method of Arko et al. (2022) changes the flow.
+"""The figure cycles.png, which shows how the paper's method changes the flow.
 
 That method alternates between finetuning the flow network and refining the pose; one such round is
 a *cycle*. The figure shows one flow field before the first cycle and after the last. It also plots

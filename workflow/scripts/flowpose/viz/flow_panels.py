@@ -42,9 +42,8 @@ class FlowPanels:
     Args:
         header: The frame numbers, cuts and crop of the frames between which the flow was computed.
         versions: The sequences of flow fields to show side by side, such as before and after an
-            improvement, keyed by the panel's title. The flows are in pixels of the cropped and
-            scaled frames. The camera's motion is estimated from the last sequence, which should be
-            the most accurate.
+            improvement, keyed by the panel's title. The flows are in pixels of the frames. The
+            camera's motion is estimated from the last sequence, which should be the most accurate.
         step: Use a value above 1 if the flow was computed only for every `step`-th pair of frames.
             The other frames then show an approximation, made from the nearest computed flow.
 
@@ -141,8 +140,7 @@ class FlowPanels:
 
         Returns:
             A pair. The first item lists the corrected flow of each panel, in pixels of the original
-            video. The second is the uncorrected flow of the last panel, in pixels of the cropped
-            and scaled frames.
+            video. The second is the uncorrected flow of the last panel, in pixels of the frames.
         """
         flows = [version[t // self.step] for version in self._versions]
         camera = estimate_camera_flow(flows[-1], perspective=True)
@@ -173,7 +171,7 @@ def write_flow_video(path: File, flows: Flows, header: FramesHeader) -> None:
 
     Args:
         path: The video file to create or replace.
-        flows: The T-1 flows, each of shape (H, W, 2), in pixels of the cropped and scaled frames.
+        flows: The T-1 flows, each of shape (H, W, 2), in pixels of the frames.
         header: The size, timestamps and cuts of the T frames.
     """
     magnitudes_px = _choose_magnitudes(header, lambda t: [flows[t]], _N_LAZY_SAMPLES)

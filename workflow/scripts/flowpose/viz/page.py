@@ -170,7 +170,7 @@ def _link_video(path: Path) -> str:
 
 
 def _collect_shot(rows: range, header: FramesHeader, flows: "FlowPanels | None") -> dict:
-    """Collect the data that the HTML results page needs for one shot (an uninterrupted take).
+    """Collect the data that the HTML results page needs for one shot.
 
     `rows` are the indices of the shot's frames on the page's timeline. The result has the shot's
     number, its first and last index, and the scale of its flow colour coding: the magnitude that is

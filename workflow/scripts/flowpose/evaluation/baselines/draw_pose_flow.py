@@ -22,7 +22,7 @@ def draw_pose_flow(flows: Flows, pose: Pose) -> Iterator[FlowResult]:
 
     Args:
         flows: The T-1 flow fields between consecutive frames, each of shape (H, W, 2), in pixels of
-            the cropped and scaled frames.
+            the frames.
         pose: The person's estimated pose in the T frames. A flow field is not overwritten if the
             pose in either of its two frames is only interpolated.
 

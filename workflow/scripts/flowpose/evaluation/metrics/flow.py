@@ -53,7 +53,7 @@ Scale = Float[np.ndarray, "*T 2"] | tuple[float, float]
 class FlowCase:
     """The input of every flow metric: an estimated flow, and the references to compare it with.
 
-    All positions and flows are in pixels of the cropped and scaled frames. Missing joints are NaN.
+    All positions and flows are in pixels of the frames. Missing joints are NaN.
 
     Attributes:
         flows: The T-1 estimated flows, each of shape (H, W, 2).
@@ -289,8 +289,7 @@ def score_flow(
     """Compute all optical flow metrics, such as the end-point error, for one method in one video.
 
     Args:
-        flows: The T-1 flows to evaluate, each of shape (H, W, 2), in pixels of the cropped and
-            scaled frames.
+        flows: The T-1 flows to evaluate, each of shape (H, W, 2), in pixels of the frames.
         pose: The pose that the same method estimated. Some metrics compare the motion of its joints
             with the flow.
         truth: The ground-truth joints in the T frames. Any or all of them may be missing.

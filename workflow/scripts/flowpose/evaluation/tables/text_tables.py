@@ -165,9 +165,9 @@ def _tabulate_means(
 
     The errors are averaged within each video, and then over the videos.
 
-    If `metrics` includes `epe_reference` (the flow's end-point error as defined in the code of Arko
-    et al., 2022), the list has a second table for comparison with their results. In that table, the
-    errors are averaged over the frames of all videos at once.
+    If `metrics` includes `epe_reference` (the flow's end-point error as defined in the authors'
+    code), the list has a second table for comparison with their results. In that table, the errors
+    are averaged over the frames of all videos at once.
     """
     texts = _name_rows(study, [study.methods[name] for name in summary["method"]])
     if len(set(summary["precision"]) - {""}) > 1:
@@ -359,10 +359,10 @@ def _describe_frames(
 def _explain_cycles(summary: pd.DataFrame) -> Iterator[str]:
     """Yield a sentence for a table's caption that explains why two rows have equal pose errors.
 
-    The method of Arko et al. (2022) runs in cycles. Its first cycle finetunes the flow network and
-    refines the pose. If the second cycle is the last, it only finetunes the network. So the results
-    after one and after two cycles have the same pose errors. The sentence is yielded only if
-    `summary` has both results.
+    The paper's method runs in cycles. Its first cycle finetunes the flow network and refines the
+    pose. If the second cycle is the last, it only finetunes the network. So the results after one
+    and after two cycles have the same pose errors. The sentence is yielded only if `summary` has
+    both results.
     """
     rows = summary[(summary["algorithm"] == "paper") & summary["cycles"].isin([1, 2])]
     alike = rows.groupby([part for part in PARTS if part != "cycles"], dropna=False)

@@ -208,7 +208,7 @@ class CustomEstimator(Estimator):
         The backward flow is needed only for a forward-backward consistency check, so it is
         approximated cheaply by refining the negated forward flow. If the network is recurrent and
         accepts an initial flow, it does this refinement in two iterations. For any other network,
-        OpenCV's dense inverse search (DIS) does it.
+        DIS does it.
 
         Args:
             image: The first RGB image, shape (H, W, 3).

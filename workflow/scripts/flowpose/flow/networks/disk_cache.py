@@ -1,9 +1,9 @@
 """A disk cache for the outputs of RAFT's encoders, shared between processes.
 
-The encoders of the optical flow network RAFT turn each video frame into feature maps. The same
-feature maps are needed for the first flow estimate, and again for each finetuning that keeps the
-encoders frozen. So they are stored and reused. The cache only saves time, and never changes a
-result. It may take gigabytes, and may be deleted at any time.
+The encoders of RAFT turn each video frame into feature maps. The same feature maps are needed for
+the first flow estimate, and again for each finetuning that keeps the encoders frozen. So they are
+stored and reused. The cache only saves time, and never changes a result. It may take gigabytes, and
+may be deleted at any time.
 """
 
 import hashlib
@@ -31,7 +31,7 @@ _UNUSABLE = OSError, EOFError, KeyError, ValueError, RuntimeError, zipfile.BadZi
 
 
 class Cache(NamedTuple):
-    """The location of the disk cache that speeds up the optical flow network RAFT.
+    """The location of the disk cache that speeds up RAFT.
 
     The cache holds int8-quantised copies of the network, and the feature maps that its encoders
     have computed for video frames.

@@ -92,8 +92,8 @@ class Network(ABC):
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
         """Create the forward pass for finetuning the whole network on the frames of one video.
 
-        "Exact" means that all weights are trained, as in Arko et al. (2022). `make_fast_pass` is
-        the cheaper alternative.
+        "Exact" means that all weights are trained, as in the paper. `make_fast_pass` is the cheaper
+        alternative.
 
         Args:
             frames: The T RGB frames of the sequence, each of shape (H, W, 3).
@@ -122,8 +122,8 @@ class Network(ABC):
     def estimate_exactly(self, frames: Frames) -> Iterator[Flow]:
         """Estimate the optical flow between consecutive frames, without any shortcuts for speed.
 
-        The whole network runs on every frame pair, with all of its iterations, as in the code of
-        Arko et al. (2022).
+        The whole network runs on every frame pair, with all of its iterations, as in the authors'
+        code.
 
         Args:
             frames: The T RGB frames of the sequence, each of shape (H, W, 3).

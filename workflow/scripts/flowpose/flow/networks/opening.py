@@ -1,7 +1,7 @@
 """Loading of the optical flow estimator that the setting `flow.model` names.
 
-Only the code of the chosen estimator is imported. Dense inverse search (DIS) and an already
-compiled RAFT in int8 therefore start without the slow import of PyTorch.
+Only the code of the chosen estimator is imported. DIS and an already compiled RAFT in int8
+therefore start without the slow import of PyTorch.
 """
 
 import logging
@@ -38,9 +38,9 @@ def open_estimator(
 ) -> Iterator[Estimator]:
     """Load the optical flow estimator that the settings describe, as a context manager.
 
-    The estimator is OpenCV's dense inverse search, RAFT in int8 with OpenVINO, or a network in
-    PyTorch. int8 requires a checkpoint file, a CPU and a successful quantisation. If any of these
-    is missing, RAFT runs in PyTorch instead.
+    The estimator is DIS, RAFT in int8 with OpenVINO, or a network in PyTorch. int8 requires a
+    checkpoint file, a CPU and a successful quantisation. If any of these is missing, RAFT runs in
+    PyTorch instead.
 
     Args:
         settings: The flow settings, such as the model, its number of iterations and its precision.

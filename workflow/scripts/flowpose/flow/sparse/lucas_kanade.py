@@ -1,7 +1,7 @@
 """Track points on a person with the pyramidal optical flow of Lucas and Kanade (1981).
 
 The resolution and the window size are adapted to the size of the person. At the joints, this is as
-accurate as dense inverse search, and takes a tenth of the time.
+accurate as DIS, and takes a tenth of the time.
 """
 
 import cv2

@@ -34,15 +34,14 @@ def track_sparse_flow(
 
     Args:
         video: A video file, a folder of images, or images in memory.
-        keypoints: The person's 2D keypoints in T frames, in pixels of the cropped and scaled
-            frames.
+        keypoints: The person's 2D keypoints in T frames, in pixels of the frames.
         header: The frame numbers, timestamps and crop of the T frames selected for processing.
         fps: A frame rate in Hz that overrides the video's own.
         progress: Wraps the loop over the frames to show its progress, like `tqdm`.
 
     Returns:
-        The tracks of the keypoints in pixels of the cropped and scaled frames, and the homographies
-        of the background in pixels of the original video.
+        The tracks of the keypoints in pixels of the frames, and the homographies of the background
+        in pixels of the original video.
 
     Raises:
         InputError: The video is damaged, or is not the video that the header describes.

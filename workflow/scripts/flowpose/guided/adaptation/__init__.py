@@ -10,7 +10,7 @@ The steps are these modules, in order:
 2. `person_fusion`: improve the flow on a zoomed crop of each person, and paste it into the frame.
 3. `edges`: align the edges of the flow with those of the image.
 
-Steps 1 and 3 run only if the initial flow comes from dense inverse search (DIS).
+Steps 1 and 3 run only if the initial flow comes from DIS.
 
 The modules that they use:
 

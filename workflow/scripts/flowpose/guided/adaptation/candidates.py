@@ -36,8 +36,8 @@ def search_near(
 ) -> Flow:
     """Refine an optical flow by a local search at full resolution.
 
-    The second image is warped by the given flow, and the remaining motion is found by dense inverse
-    search. The search uses no coarse scales, because thin limbs would be lost there.
+    The second image is warped by the given flow, and the remaining motion is found by DIS. The
+    search uses no coarse scales, because thin limbs would be lost there.
 
     Args:
         images: The two grey images, each of shape (H, W).
@@ -70,7 +70,7 @@ def find_box(mask: Mask) -> Float[np.ndarray, "2 2"]:
 
     Returns:
         [[top, left], [bottom, right]] as fractions of the height and width. If a side of the box is
-        below 24 pixels, which is too small for dense inverse search, the whole image is returned.
+        below 24 pixels, which is too small for DIS, the whole image is returned.
     """
     left, top, width, height = cv2.boundingRect(mask.astype(np.uint8))
     if min(width, height) < _MIN_BOX_SIDE_PX:

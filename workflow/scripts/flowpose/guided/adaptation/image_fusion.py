@@ -1,8 +1,8 @@
 """Estimate the optical flow of a whole image by fusing several classical flow estimates.
 
-Dense inverse search, block matching and other simple methods each give a candidate flow. A small
-neural network weights the candidates at each pixel, from coarse to fine. This step needs no pose. A
-later step uses the poses to improve the flow around each person.
+DIS, block matching and other simple methods each give a candidate flow. A small neural network
+weights the candidates at each pixel, from coarse to fine. This step needs no pose. A later step
+uses the poses to improve the flow around each person.
 """
 
 import cv2
@@ -39,9 +39,8 @@ _MAX_RESTING_PX = 0.2
 def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
     """Estimate the optical flow of two frames, combining several classical estimates by a network.
 
-    Dense inverse search (DIS), block matching and a fit of the camera's motion each give a
-    candidate flow. A small neural network weights the candidates at each pixel, first at 1/8 and
-    then at 1/4 of the image size.
+    DIS, block matching and a fit of the camera's motion each give a candidate flow. A small neural
+    network weights the candidates at each pixel, first at 1/8 and then at 1/4 of the image size.
 
     Args:
         images: The two RGB frames, each of any shape (H, W, 3).
@@ -73,7 +72,7 @@ def fuse_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
 def preview_image(images: tuple[Frame, Frame], choose: Chooser) -> Flow:
     """Estimate the optical flow of two frames quickly, well enough for display.
 
-    The flow is first computed by dense inverse search (DIS). What follows depends on the camera:
+    The flow is first computed by DIS. What follows depends on the camera:
 
     * If the camera moves, the result comes from the slower function `fuse_image`, which improves
       the flow with a small neural network.

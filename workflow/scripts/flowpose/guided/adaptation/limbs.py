@@ -62,7 +62,7 @@ class Body:
     the capsules is always the motion of the projected joints. Frames without a pose estimate of
     their own stay empty.
 
-    The model follows section 3.2 of the paper "Bootstrapping Human Optical Flow and Pose".
+    The model follows section 3.2 of the paper.
 
     Args:
         pose: The pose in T frames, with its 2D joints in pixels of the images to be drawn.
@@ -104,7 +104,7 @@ def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) 
     Args:
         pose: The estimated 3D pose in T frames. It determines which limb is in front and how wide
             the limbs are in the image. It also supplies the joints that were not detected.
-        keypoints: The detected 2D keypoints, in pixels of the cropped and scaled frames.
+        keypoints: The detected 2D keypoints, in pixels of the frames.
         shape: The height and the width of the frames in pixels.
 
     Returns:

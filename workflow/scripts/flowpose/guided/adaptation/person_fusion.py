@@ -55,7 +55,7 @@ class PersonFusion:
         still_flow: The flow that the movement of the crop alone causes, in pixels, shape (H, W, 2).
         choose: The network that weights the candidates, usually a `FusionNetwork`.
         is_network: True if the flow estimator of step 2 is a neural network, and False if it is
-            dense inverse search (DIS). A network's flow is trusted more.
+            DIS. A network's flow is trusted more.
         use_pose_motion: If False, the pose only locates the limbs, and their motion is taken from
             the old flow. This ablation measures the benefit of the pose's motion.
 

@@ -47,8 +47,7 @@ def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Time
 
     Args:
         pose: The 3D pose in T frames, in the axes of each frame's camera.
-        keypoints: The detected 2D joints in pixels of the cropped and scaled frames, with or
-            without heels and toes.
+        keypoints: The detected 2D joints in pixels of the frames, with or without heels and toes.
         camera: The intrinsics of each frame.
         time: The time of each frame in seconds, shape (T,).
 

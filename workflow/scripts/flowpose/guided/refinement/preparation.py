@@ -55,7 +55,7 @@ def repair_estimate(
 
     Args:
         estimate: The estimated 3D pose in T frames, in metres and camera coordinates.
-        keypoints: The detected 2D joints, in pixels of the cropped and scaled frames.
+        keypoints: The detected 2D joints, in pixels of the frames.
         flow: The optical flow at these keypoints, in the same pixels.
         camera: The intrinsics of each frame.
         time: The time of each frame in seconds, shape (T,).

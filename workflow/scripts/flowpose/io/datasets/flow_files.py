@@ -229,7 +229,7 @@ def convert_true_flow(
         where: The file or argument that the flow came from, for the error message.
 
     Returns:
-        The flow in pixels of the cropped and scaled frames, shape (H, W, 2).
+        The flow in pixels of the frames, shape (H, W, 2).
 
     Raises:
         InputError: The flow does not have the size of the video.

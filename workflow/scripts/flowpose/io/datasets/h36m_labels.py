@@ -119,8 +119,7 @@ def read_h36m_labels(
 def _check_camera(
     matching: H36mCamera | None, camera: str, coordinates: CoordinateFrame, where: str
 ) -> None:
-    """Raise an InputError if Human3.6M's 2D labels belong to another camera than the requested one.
-    """
+    """Raise an InputError if Human3.6M's 2D labels belong to another camera than the requested one."""
     if matching is None:
         problem = f"neither camera {camera} nor another one projects the 3D labels to the 2D labels"
         remedy = "use 2D labels of the same subject, in px of the original resolution"

@@ -32,8 +32,8 @@ class FlowReader:
 
     Attributes:
         precision: The lowest numerical precision in which any layer of the flow network has run:
-            "float32", "tf32", "bfloat16" or "int8". Empty if no network was used, as with dense
-            inverse search or flows imported from a folder.
+            "float32", "tf32", "bfloat16" or "int8". Empty if no network was used, as with DIS or
+            flows imported from a folder.
         device: The name of the device that computed the flow.
         fb_errors: A lazy sequence with the forward-backward error map of each frame pair, in
             pixels. None if the file has no such maps.

@@ -29,9 +29,8 @@ def write_pose(path: File, pose: Pose, provenance: Provenance) -> None:
 
     Args:
         path: The file to write, such as pose_1.h5.
-        pose: The 3D joints in metres and their 2D projections in pixels of the cropped and scaled
-            frames. Optional fields, such as the feet or the optimiser's loss, are stored if they
-            are present.
+        pose: The 3D joints in metres and their 2D projections in pixels of the frames. Optional
+            fields, such as the feet or the optimiser's loss, are stored if they are present.
         provenance: The record of how the file was made (Snakemake rule, settings, hashes of the
             inputs), which is stored in the file's attributes.
     """
@@ -83,7 +82,7 @@ def read_pose(path: File) -> Pose:
         path: A pose file, such as pose_0.h5 or pose_1.h5.
 
     Returns:
-        The pose, with 3D joints in metres and 2D joints in pixels of the cropped and scaled frames.
+        The pose, with 3D joints in metres and 2D joints in pixels of the frames.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -135,7 +134,7 @@ def read_keypoints(path: File) -> Keypoints:
         path: The file keypoints.h5 of the sequence.
 
     Returns:
-        The keypoints in pixels of the cropped and scaled frames, with their confidences.
+        The keypoints in pixels of the frames, with their confidences.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -277,7 +276,7 @@ def _read_traits(h5: h5py.Group) -> EstimateTraits:
 
 
 def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
-    """Write the extra variables of the pose optimisation of Arko et al. (2022) to an HDF5 file.
+    """Write the extra variables of the paper's pose optimisation to an HDF5 file.
 
     The method can optimise two things besides the 3D joints, and both are optional:
 
@@ -294,7 +293,7 @@ def _add_paper_variables(h5: h5py.Group, variables: PaperVariables) -> None:
 
 
 def _read_paper_variables(h5: h5py.Group) -> PaperVariables:
-    """Read the extra variables of the pose optimisation of Arko et al. (2022) from an HDF5 file.
+    """Read the extra variables of the paper's pose optimisation from an HDF5 file.
 
     The method can optimise two things besides the 3D joints, and both are optional:
 

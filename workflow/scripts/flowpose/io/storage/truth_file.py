@@ -16,7 +16,7 @@ def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
     Args:
         path: The file to write, usually truth.h5.
         truth: The 3D joints in metres in camera coordinates, and the 2D joints in pixels of the
-            cropped and scaled frames. Joints without a label are NaN.
+            frames. Joints without a label are NaN.
         provenance: The record of how the file was made (rule, parameters, input hashes), which is
             stored in the file's attributes.
     """
@@ -34,8 +34,8 @@ def read_truth(path: File) -> GroundTruth:
         path: The file that `write_truth` wrote, usually truth.h5.
 
     Returns:
-        The 3D joints in metres in camera coordinates, the 2D joints in pixels of the cropped and
-        scaled frames, and the timestamps. Joints without a label are NaN.
+        The 3D joints in metres in camera coordinates, the 2D joints in pixels of the frames, and
+        the timestamps. Joints without a label are NaN.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.

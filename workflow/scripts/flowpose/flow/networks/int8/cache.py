@@ -1,4 +1,4 @@
-"""A disk cache for the flow network RAFT quantised to int8, so that it is converted only once.
+"""A disk cache for RAFT quantised to int8, so that it is converted only once.
 
 The first job that needs the int8 network converts it and stores it here. Only jobs on a CPU need
 it. If it were an input file of the Snakemake jobs instead, switching between CPU and GPU would
@@ -60,7 +60,7 @@ def get_int8_raft(weights: Any, model: str, cache: Cache, encoders: str = "") ->
 
 
 def _read_or_compile(weights: Any, digest: str, model: str, cache: Cache) -> Int8Raft:
-    """Read the int8 version of the flow network RAFT from the disk cache, or create and cache it.
+    """Read the int8 version of RAFT from the disk cache, or create and cache it.
 
     `digest` is the hash under which the network is looked up. A newly converted network is stored
     under `digest`, and also under a hash of its encoders' weights. The second key lets finetuned

@@ -1,4 +1,4 @@
-"""Conversion of the flow network RAFT to int8, with a test of its accuracy and speed on this CPU.
+"""Conversion of RAFT to int8, with a test of its accuracy and speed on this CPU.
 
 This module runs the conversion and the test. The quantisation itself is in the module
 `quantization`, and the module `cache` saves the converted network for later runs. See
@@ -62,7 +62,7 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
 
 
 def _compile_and_test(raft: Network) -> Int8Raft:
-    """Quantise the flow network RAFT to int8, and compare it with the float32 original.
+    """Quantise RAFT to int8, and compare it with the float32 original.
 
     Returns:
         An object that holds the int8 network. If int8 turns out to be too inaccurate, or slower

@@ -1,4 +1,4 @@
-"""Data classes and file I/O for the flow network RAFT after its quantisation to int8.
+"""Data classes and file I/O for RAFT after its quantisation to int8.
 
 The quantised network runs in OpenVINO. It is cached in a zip file, so that the quantisation need
 not be repeated.
@@ -28,7 +28,7 @@ class OpenVinoModel(NamedTuple):
 
 @dataclass(frozen=True)
 class Int8Raft:
-    """The flow network RAFT quantised to int8 for OpenVINO, or the reason why that failed.
+    """RAFT quantised to int8 for OpenVINO, or the reason why that failed.
 
     The quantised network is tested before it is used. If it is rejected, this object holds no
     network.
@@ -47,7 +47,7 @@ class Int8Raft:
 
 
 def write_int8_raft(path: File, raft: Int8Raft) -> None:
-    """Save the int8-quantised flow network RAFT in a zip file, atomically.
+    """Save the int8-quantised RAFT in a zip file, atomically.
 
     Args:
         path: The file to create or replace.
@@ -66,7 +66,7 @@ def write_int8_raft(path: File, raft: Int8Raft) -> None:
 
 
 def read_int8_raft(path: File) -> Int8Raft:
-    """Load the int8-quantised flow network RAFT from a zip file.
+    """Load the int8-quantised RAFT from a zip file.
 
     Args:
         path: A file that `write_int8_raft` has written.

@@ -1,4 +1,4 @@
-"""The flow network RAFT with its frozen encoders in int8 and its other layers in floating point.
+"""RAFT with its frozen encoders in int8 and its other layers in floating point.
 
 With the setting `precision: int8`, this version of RAFT is used to finetune the layers after the
 encoders, and to estimate the flow with the finetuned weights.
@@ -20,7 +20,7 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 
 
 class Int8Network(RaftNetwork):
-    """The flow network RAFT with its frozen encoders in 8-bit integers, for `precision: int8`.
+    """RAFT with its frozen encoders in 8-bit integers, for `precision: int8`.
 
     The layers after the encoders stay in floating point, so that they can be finetuned. The encoder
     outputs are cached on disk, so the finetuning can reuse those that were computed for the initial

@@ -36,7 +36,7 @@ Part = Callable[..., Sequence[Any]]
 
 
 class RaftParts(NamedTuple):
-    """The six stages of the optical flow network RAFT, each as a callable.
+    """The six stages of RAFT, each as a callable.
 
     Every stage returns its outputs as a sequence of arrays or tensors.
 

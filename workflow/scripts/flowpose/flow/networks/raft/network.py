@@ -1,4 +1,4 @@
-"""Wrap torchvision's optical flow network RAFT in flowpose's interface `Network`.
+"""Wrap torchvision's RAFT in flowpose's interface `Network`.
 
 The wrapper creates the objects that run RAFT for inference and for finetuning.
 """
@@ -15,7 +15,7 @@ from flowpose.flow.networks.raft.weights import load_raft
 
 
 class RaftNetwork(Network):
-    """The optical flow network RAFT in PyTorch, ready for inference or finetuning.
+    """RAFT in PyTorch, ready for inference or finetuning.
 
     RAFT has two speed-ups that flowpose's other flow networks lack: it can run in bfloat16, and it
     can be finetuned with its encoders frozen.
@@ -53,7 +53,7 @@ class RaftNetwork(Network):
         return TorchEstimator(self, threads, self.make_encoders())
 
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
-        """Create a forward pass for finetuning all layers of RAFT, as Arko et al. (2022) do.
+        """Create a forward pass for finetuning all layers of RAFT, as the authors do.
 
         Args:
             frames: The T RGB frames of the video to finetune on, each of shape (H, W, 3).

@@ -1,8 +1,8 @@
-"""Two forward passes for finetuning the optical flow network RAFT: a full and a fast one.
+"""Two forward passes for finetuning RAFT: a full and a fast one.
 
-`ExactPass` trains the whole network, as Arko et al. (2022) do. `FastPass` freezes the encoders and
-runs a few recurrent iterations in a window around the person. In this module, a "cell" is one
-position of RAFT's coarse grid, and covers 8 x 8 pixels.
+`ExactPass` trains the whole network, as the authors do. `FastPass` freezes the encoders and runs a
+few recurrent iterations in a window around the person. In this module, a "cell" is one position of
+RAFT's coarse grid, and covers 8 x 8 pixels.
 
 Changing the code of this module makes the Snakemake workflow repeat all finetunings of RAFT.
 """
@@ -35,7 +35,7 @@ Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the nex
 
 
 class ExactPass(ForwardPass):
-    """The forward pass for finetuning all layers of RAFT, as Arko et al. (2022) do.
+    """The forward pass for finetuning all layers of RAFT, as the authors do.
 
     If the activations do not fit into memory, gradient checkpointing is used, which gives the same
     gradients.
@@ -97,7 +97,7 @@ class FastInputs(NamedTuple):
 
 
 class FastPass(ForwardPass):
-    """A cheap forward pass for finetuning the flow network RAFT, which trains only its last layers.
+    """A cheap forward pass for finetuning RAFT, which trains only its last layers.
 
     Each training step starts from the flow that RAFT estimated before the training, and runs at
     most three recurrent iterations. It computes only a window around the pixels where the training
