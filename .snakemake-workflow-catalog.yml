@@ -1,4 +1,4 @@
-# How the Snakemake workflow catalog shows this workflow: docs/module.md.
+# How the Snakemake workflow catalog shows this workflow: docs/how-to/module.md.
 usage:
   mandatory-flags:
     desc: >

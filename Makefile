@@ -49,7 +49,7 @@ pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 
 detectors: .venv/detectors ## Add the person detectors of Hugging Face.
 
-ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/own-network.md).
+ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/how-to/own-network.md).
 
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev ## Check flowpose on a GPU. DEVICE=cpu tries it without one.

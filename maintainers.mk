@@ -145,7 +145,7 @@ results/h36m-full-size/table.csv: | .venv/workflow
 scenes: .venv/scenes/installed
 	$(ONE_THREAD) -m benchmarks.scenes.render
 
-# Render pairs to data/fusion, and train the fusion network on them (docs/fusion.md).
+# Render pairs to data/fusion, and train the fusion network on them (docs/explanations/fusion.md).
 fusion-pairs: .venv/scenes/installed
 	$(ONE_THREAD) -m training.fusion.render_pairs data/fusion
 
@@ -156,7 +156,7 @@ train-fusion: .venv/dev fusion-pairs
 results-fusion: fusion-pairs
 	$(ONE_THREAD) -m training.fusion.validate_fusion data/fusion
 
-# Write what follows from the code: the schema, the tables of keys, formats and metrics, API.md, and the pictures of the rules.
+# Write what follows from the code: the schema, the tables of keys, formats and metrics, docs/reference/api.md, and the pictures of the rules.
 docs: .venv/dev
 	$(BIN)/python -m tools.generate
 
@@ -176,10 +176,10 @@ else
 endif
 
 results-demo: table
-	$(SNAKEMAKE) results/demo-cycles/cycles.png --configfile benchmarks/configs/demo_cycles.yaml
 	$(WRITE_TABLES) demo
-	cp results/demo-cycles/cycles.png docs/cycles.png
-	cp results/demo/figure.png docs/demo.png
+	$(BIN)/python -m tools.cycle_figure
+	cp results/demo/cycles.png docs/images/cycles.png
+	cp results/demo/figure.png docs/images/demo.png
 
 animation: .venv/pose
 	$(BIN)/python -m tools.animation
@@ -194,8 +194,8 @@ results-clips: .venv/pose
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/evidence.yaml
 	$(WRITE_TABLES) clips
 
-# C2F is a checkout of the repository that docs/benchmarks.md names.
-CONVERT_C2F = $(if $(C2F),,$(error name the checkout: make $(MAKECMDGOALS) C2F=<folder>; see docs/benchmarks.md)) \
+# C2F is a checkout of the repository that docs/explanations/benchmarks.md names.
+CONVERT_C2F = $(if $(C2F),,$(error name the checkout: make $(MAKECMDGOALS) C2F=<folder>; see docs/explanations/benchmarks.md)) \
   $(BIN)/python -m benchmarks.h36m_sample "$(C2F)" data/h36m-sample
 
 results-good-poses: .venv/pose
@@ -222,9 +222,9 @@ results-h36m-poses: .venv/workflow
 
 results-train-pose: .venv/workflow
 	$(CONVERT_C2F)
-	PYTHONPATH=docs/train_pose $(BIN)/python -m benchmarks.train_pose data/h36m-sample
+	PYTHONPATH=docs/examples/train_pose $(BIN)/python -m benchmarks.train_pose data/h36m-sample
 
-# SA_GCN and CAMERAS are clones of the repositories that docs/benchmarks.md names.
+# SA_GCN and CAMERAS are clones of the repositories that docs/explanations/benchmarks.md names.
 results-actions: .venv/workflow
 	$(ONE_THREAD) -m benchmarks.h36m_actions \
 	  "$(SA_GCN)" "$(CAMERAS)" results/h36m-actions.csv

@@ -12,36 +12,39 @@ hooks: [tools/site_files.py]
 
 nav:
   - flowpose: README.md
-  - Install: docs/install.md
-  - Tutorial: docs/tutorial.md
-  - Reproduce the paper: docs/reproduce.md
-  - Extend the paper: docs/extend.md
-  - Train a pose network: docs/train-pose.md
-  - How-to:
-      - Your own video: docs/own-video.md
-      - A whole data set: docs/data-set.md
-      - The flow of a video: docs/flow.md
-      - Person detectors: docs/detectors.md
-      - Your own pose model: docs/own-model.md
-      - Your own estimates and labels: docs/own-estimates.md
-      - Your own flow network: docs/own-network.md
-      - Arrays in Python: docs/example.md
-      - Benchmarks: docs/benchmarks.md
-      - Clusters and GPUs: docs/cluster.md
-      - As a module: docs/module.md
-  - Method:
-      - The paper: docs/paper.md
-      - The guided method: docs/method.md
-      - The fusion network: docs/fusion.md
-      - The lifting network: docs/lifter.md
+  - Tutorials:
+      - The demo: docs/tutorials/tutorial.md
+      - Extend the paper: docs/tutorials/extend.md
+      - Train a pose network: docs/tutorials/train-pose.md
+      - flowpose in Python: docs/tutorials/example.md
+  - How-to guides:
+      - Install: docs/how-to/install.md
+      - Reproduce the paper: docs/how-to/reproduce.md
+      - Your own video: docs/how-to/own-video.md
+      - A whole data set: docs/how-to/data-set.md
+      - The flow of a video: docs/how-to/flow.md
+      - Person detectors: docs/how-to/detectors.md
+      - Your own pose model: docs/how-to/own-model.md
+      - Your own estimates and labels: docs/how-to/own-estimates.md
+      - Your own flow network: docs/how-to/own-network.md
+      - Clusters and GPUs: docs/how-to/cluster.md
+      - As a module: docs/how-to/module.md
+  - Explanations:
+      - The paper's method: docs/explanations/paper.md
+      - The guided method: docs/explanations/method.md
+      - The fusion network: docs/explanations/fusion.md
+      - The lifting network: docs/explanations/lifter.md
+      - Benchmarks: docs/explanations/benchmarks.md
       - The rendered scenes: benchmarks/scenes/README.md
   - Reference:
+      - Glossary: docs/reference/glossary.md
       - The config: config/README.md
       - The files of a run: results/README.md
-      - Tables and metrics: docs/results.md
-      - Exports: docs/exports.md
+      - Tables and metrics: docs/reference/results.md
+      - Exports: docs/reference/exports.md
       - The rules: workflow/rules/README.md
-      - The Python API: API.md
+      - The Python API: docs/reference/api.md
+      - The authors' code: docs/reference/authors-code.md
       - Contributing: CONTRIBUTING.md
       - Changelog: CHANGELOG.md
       - Notices: NOTICE.md

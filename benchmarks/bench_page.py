@@ -3,7 +3,7 @@
 The video is downloaded. The working tree runs alternately with a fixed baseline: the last commit
 that computed the full guided flow of every frame for the video's web page. The median times are
 printed and written to results/bench_page.csv. With `--write`, which `make results-page` passes,
-they also go into a sentence of docs/own-video.md.
+they also go into a sentence of docs/how-to/own-video.md.
 """
 
 import argparse

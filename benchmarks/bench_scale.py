@@ -7,7 +7,7 @@ There are three rows, which are also written to results/bench-scale.csv:
 * Snakemake's share of a core while it waits for the training of the tenth video.
 * The processor time of a rehearsal with twelve tiny videos (rehearsal.py), without that wait.
 
-The sizes of those flows at each step are written into docs/results.md.
+The sizes of those flows at each step are written into docs/reference/results.md.
 """
 
 import os

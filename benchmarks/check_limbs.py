@@ -8,7 +8,8 @@ motion is projected into a random camera and gets simulated detector errors. The
 lifts it to 3D and refines it.
 
 The program prints a table with the errors of the angles that flowpose marks as certain and as
-uncertain. `--write`, which `make results-limbs` passes, also puts the table into docs/exports.md.
+uncertain. `--write`, which `make results-limbs` passes, also puts the table into
+docs/reference/exports.md.
 """
 
 import argparse

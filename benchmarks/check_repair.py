@@ -6,7 +6,8 @@ FOLDER contains motion capture, laid out like resources/mocap/feet. Each motion 
 camera on a random side, and gets noise like MediaPipe's and one kind of fault. The guided method's
 `detect_swaps` then searches for the swaps.
 
-The program prints a table with a row for each kind of fault. docs/method.md quotes the results.
+The program prints a table with a row for each kind of fault. docs/explanations/method.md quotes the
+results.
 """
 
 import argparse

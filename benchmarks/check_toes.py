@@ -5,7 +5,7 @@
 DOWNLOADS is the folder to which benchmarks/configs/evidence.yaml has fetched two clips of OpenCap.
 Each clip has a video, the joints from the markers, and the joints that WHAM and OpenCap Monocular
 found in that video. flowpose runs with the defaults of its command, and the independent library
-bvhio reads its BVH file. `--write` also puts the table into docs/method.md.
+bvhio reads its BVH file. `--write` also puts the table into docs/explanations/method.md.
 """
 
 import argparse
@@ -54,7 +54,8 @@ _Joints = Float[np.ndarray, "T 14 3"]  # the joints of `_JOINTS`, in metres with
 
 
 def score(joints: _Joints, truth: _Joints, time: Times) -> dict[str, float]:
-    """Score the toes, the path and the knees of one clip. docs/method.md defines the columns.
+    """Score the toes, the path and the knees of one clip. docs/explanations/method.md defines the
+    columns.
 
     Args:
         joints: The estimated joints in metres with y up, in any place and facing any way.

@@ -112,7 +112,7 @@ def read_recordings(data: str, cameras: str) -> Iterator[Recording]:
     files = git(data, "ls-tree", "-r", "--name-only", SA_GCN_COMMIT).decode()
     parameters = git(cameras, "show", f"{CAMERAS_COMMIT}:camera-parameters.json")
     if not (files and parameters):
-        sys.exit(f"{cameras if files else data}: not the clone that docs/benchmarks.md names")
+        sys.exit(f"{cameras if files else data}: not the clone of docs/explanations/benchmarks.md")
     calibration = json.loads(parameters)
     for subject, action in re.findall(r"data/h36m/(S\d+)/MyPoses/3D_positions/(.*)\.h5", files):
         labels = read(f"{subject}/MyPoses/3D_positions/{action}.h5", "3D_positions")

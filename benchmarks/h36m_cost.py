@@ -2,7 +2,7 @@
 
 The program counts RAFT's floating-point operations with the settings of config/h36m.yaml, and
 converts them to GPU hours at an assumed speed. It needs neither a GPU nor the data set. The table
-is written into docs/reproduce.md.
+is written into docs/how-to/reproduce.md.
 """
 
 import numpy as np
@@ -56,7 +56,8 @@ def count_tflop(iterations: int, *, trains: bool, memory_mb: float | None = None
 
 
 def main() -> None:
-    """Count the operations of the whole experiment, and write the table into docs/reproduce.md."""
+    """Count the operations of the whole experiment, and write the table into
+    docs/how-to/reproduce.md."""
     flow, finetuning = read_experiment()
     # After the initial flow, each cycle estimates one flow for its targets, and one as its result.
     n_flows = (1 + 2 * N_CYCLES) * N_PAIRS

@@ -1,10 +1,10 @@
 """Score the ways to finetune a pose network on one real recording: `make results-train-pose`.
 
-    PYTHONPATH=docs/train_pose python -m benchmarks.train_pose FOLDER
+    PYTHONPATH=docs/examples/train_pose python -m benchmarks.train_pose FOLDER
 
 FOLDER is the output of `benchmarks.h36m_sample`. This runs one cycle of the example in
-docs/train_pose on the first half of the recording, once for each loss. It then scores the network's
-single frames in both halves, and writes the table of docs/train-pose.md.
+docs/examples/train_pose on the first half of the recording, once for each loss. It then scores the
+network's single frames in both halves, and writes the table of docs/tutorials/train-pose.md.
 """
 
 import sys

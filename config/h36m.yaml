@@ -1,5 +1,5 @@
 # The paper's experiment: its method on the subjects S9 and S11 of Human3.6M, seen by the camera 60457274.
-# It needs a GPU, and the licensed files that docs/reproduce.md lists. It has not yet run on those files, or on a GPU.
+# It needs a GPU, and the licensed files that docs/how-to/reproduce.md lists. It has not yet run on those files, or on a GPU.
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
 # Before this long run, use the target `check` in place of results/table.csv. That only scores the initial estimates, to
 # test your files, and prints how much disk space the run will need.
@@ -31,7 +31,7 @@ frames: {jpeg: true}
 # The authors take METRO's poses as they are, also the impossible ones. So does the filter, then.
 interpolate_bad_poses: false
 # The flows are nearly all of the disk space. This rounding makes them 50 times smaller than float32, and hardly changes
-# an error (docs/results.md). `0` keeps float32, as the authors do.
+# an error (docs/reference/results.md). `0` keeps float32, as the authors do.
 flow_step_px: 1/16
 
 human36m:
@@ -46,7 +46,7 @@ human36m:
 #   mine: {pose: {format: npz, file: "my_poses/{subject}/{action}.{camera}.npz"}}
 
 # The columns of the tables. `epe_px` is the flow's end-point error at the joints, and `epe_reference` is that error as
-# the authors' code computes it. docs/results.md defines both.
+# the authors' code computes it. docs/reference/results.md defines both.
 metrics: [mpjpe_mm, pa_mpjpe_mm, epe_px, epe_reference]
 
 downloads:

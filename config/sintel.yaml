@@ -2,7 +2,7 @@
 # Unzip MPI-Sintel-complete.zip (http://sintel.is.tue.mpg.de) in data/sintel, and run
 #     snakemake --cores 2 --configfile config/sintel.yaml
 # To run the paper's method on these scenes, see sintel_paper.yaml.
-# config/README.md explains all keys, and docs/results.md defines the errors.
+# config/README.md explains all keys, and docs/reference/results.md defines the errors.
 dataset: sintel
 
 # MediaPipe provides the poses. Each scene is trimmed to run from the first to the last frame in which MediaPipe finds

@@ -3,9 +3,8 @@
 Run a program from the root of the repository, as in `python -m tools.generate`.
 
 * `generate` writes everything that follows from the code (`make docs`). It uses `api_reference` for
-  API.md, and `rule_graphs` for the graphs of the rules.
+  docs/reference/api.md, and `rule_graphs` for the graphs of the rules.
 * `result_tables` writes the results of an experiment into the docs (`make results-*`).
-* `results_page` describes the result files of the demo.
 * `animation` draws the README's animation (`make animation`).
 * `flow_figure` draws the README's comparison of two flows (`make flow-figure`).
 * `h36m_demo` builds a miniature of Human3.6M (`make h36m-demo`).

@@ -1,7 +1,8 @@
 """Draw the README's animation of a video with its 3D pose and optical flow: `make animation`.
 
-The program runs the guided method on the demo's first camera view, and writes docs/animation.gif.
-The animation shows the whole video, so that no favourable moment is picked.
+The program runs the guided method on the demo's first camera view, and writes
+docs/images/animation.gif. The animation shows the whole video, so that no favourable moment is
+picked.
 """
 
 import numpy as np
@@ -80,7 +81,7 @@ def draw_frame(image: np.ndarray, person: flowpose.Person, t: int, flow: np.ndar
 
 
 def main() -> None:
-    """Estimate the poses and the flow of the demo's video, and write docs/animation.gif."""
+    """Estimate the poses and the flow of the demo's video, and write docs/images/animation.gif."""
     view = yaml.safe_load((ROOT / "config/config.yaml").read_text())["sequences"]["cam01"]
     whole = list(VideoFrames(flowpose.steps.fetch_demo_video(), FRAMES, None))
     crop = CropTransform.from_video_size(whole[0].shape[1::-1], view["crop"], SIDE_PX)
@@ -89,7 +90,7 @@ def main() -> None:
     flows = np.asarray(flowpose.video_flow(video, people=people))
     flows /= estimate_max_magnitude(flows)
     images = [draw_frame(video[t], people[1], t, flow) for t, flow in enumerate(flows)]
-    path = ROOT / "docs/animation.gif"
+    path = ROOT / "docs/images/animation.gif"
     images[0].save(path, append_images=images[1:], duration=FRAME_DURATION_MS, loop=0)
 
 

@@ -1,4 +1,5 @@
-"""Generate API.md, the reference of the Python API, from the docstrings of the public names.
+"""Generate docs/reference/api.md, the reference of the Python API, from the docstrings of the
+public names.
 
 `make docs` calls `describe_api`. The docstrings are parsed with griffe, in Google's style.
 """
@@ -19,8 +20,8 @@ _INTRODUCTION = """\
 <!-- `make docs` writes this page from the docstrings. -->
 
 After `pip install .`, `import flowpose` provides these names. For a flow network, install
-`.[torch]`. [The example](docs/example.md) shows how they work together. The examples below use
-the following variables. Some also need `weights`, the path of a checkpoint of `raft_small`.
+`.[torch]`. [The example](../tutorials/example.md) shows how they work together. The examples below
+use the following variables. Some also need `weights`, the path of a checkpoint of `raft_small`.
 
 ```python
 import flowpose
@@ -31,13 +32,13 @@ flows = flowpose.steps.estimate_flow(clip)
 pose = flowpose.refine_pose(clip, flows)
 ```
 
-The API does not change the thread settings of your process. If other programs use the same cores,
-set [four environment variables](docs/cluster.md#a-busy-machine) first, or PyTorch becomes very
-slow.
+If other programs use the same cores, set [four environment
+variables](../how-to/cluster.md#a-busy-machine) first.
 
-The classes in `flowpose.settings` have the keys of [a config](config/README.md): `FrameSettings`
-(`frames`), `EstimateSettings` (`estimators`), `FlowSettings` (`flows`), `FinetuningSettings`
-(`finetunings`), and `PoseSettings`, `PaperSettings` and `FilterSettings` (`refinements`)."""
+The classes in `flowpose.settings` have the keys of [a config](../../config/README.md):
+`FrameSettings` (`frames`), `EstimateSettings` (`estimators`), `FlowSettings` (`flows`),
+`FinetuningSettings` (`finetunings`), and `PoseSettings`, `PaperSettings` and `FilterSettings`
+(`refinements`)."""
 _STEPS = """estimate_flow adapt_flow filter_pose finetune estimate_finetuned_flow refine_pose_paper
 load_raft mpjpe pa_mpjpe extract_video extract_videos list_videos read_first_frames
 fetch_demo_video fetch_landmark_network"""
@@ -68,7 +69,8 @@ _TITLES = {"parameters": "Arguments", "returns": "Returns", "yields": "Yields"}
 
 
 def describe_api() -> str:
-    """Return the text of API.md in Markdown, with a section for each public function and class."""
+    """Return the text of docs/reference/api.md in Markdown, with a section for each public function
+    and class."""
     package = griffe.load("flowpose", search_paths=[ROOT / "workflow/scripts"])
     contents = (
         f"* **{title}:** "

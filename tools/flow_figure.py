@@ -1,4 +1,5 @@
-"""Draw the README's comparison of the guided flow with RAFT, docs/flows.jpg: `make flow-figure`.
+"""Draw the README's comparison of the guided flow with RAFT, docs/images/flows.jpg: `make
+flow-figure`.
 
 Both methods estimate the flow of a runner on a treadmill, at 360 x 640 px. The pair of frames was
 chosen to show a weakness of the guided method: the far leg swings fast just behind the near leg.
@@ -32,7 +33,7 @@ def main() -> None:
         "RAFT": flowpose.video_flow(video, fps=RATE_HZ, flow="raft", people=0)[t],
     }
     max_magnitude = estimate_max_magnitude(flows.values())
-    with create_figure([ROOT / "docs/flows.jpg"], "", (10, 4.1)) as figure:
+    with create_figure([ROOT / "docs/images/flows.jpg"], "", (10, 4.1)) as figure:
         first, *others = figure.subplots(1, 3)
         draw_image(first, "the first frame of the pair", video[t][RUNNER])
         for axes, (name, flow) in zip(others, flows.items(), strict=True):

@@ -187,7 +187,9 @@ def make_notebook(page: str) -> str:
     """Turn a page into a notebook, whose code cells are the page's blocks of Python."""
     # The notebook draws its own pictures, and Jupyter starts it in its folder.
     parts = re.split(r"```python\n(.*?)```", re.sub(r"!\[.*\n", "", page), flags=re.DOTALL)
-    parts[1] = f'import os\n\nif os.path.exists("example.ipynb"):\n    os.chdir("..")\n\n{parts[1]}'
+    parts[1] = (
+        f'import os\n\nif os.path.exists("example.ipynb"):\n    os.chdir("../..")\n\n{parts[1]}'
+    )
     cells = [
         (notebook.new_code_cell if n % 2 else notebook.new_markdown_cell)(text.strip(), id=str(n))
         for n, text in enumerate(parts)
@@ -203,14 +205,18 @@ def make_files() -> dict[Path, str]:
     """Make the text of all files that follow from the code, except the pictures."""
     parts = {
         "config/README.md": describe_config(),
-        "docs/own-estimates.md": {"formats": describe_formats()},
-        "docs/own-model.md": {"keys": make_table(_KEY_HEADING, list_keys(PoseModelSettings))},
-        "docs/extend.md": {"keys": make_table(_KEY_HEADING, list_keys(TermSettings))},
-        "docs/results.md": {"metrics": describe_metrics()},
+        "docs/how-to/own-estimates.md": {"formats": describe_formats()},
+        "docs/how-to/own-model.md": {
+            "keys": make_table(_KEY_HEADING, list_keys(PoseModelSettings))
+        },
+        "docs/tutorials/extend.md": {"keys": make_table(_KEY_HEADING, list_keys(TermSettings))},
+        "docs/reference/results.md": {"metrics": describe_metrics()},
     }
     files = {ROOT / "workflow/schemas/config.schema.yaml": make_schema()}
-    files[ROOT / "API.md"] = describe_api()
-    files[ROOT / "docs/example.ipynb"] = make_notebook((ROOT / "docs/example.md").read_text())
+    files[ROOT / "docs/reference/api.md"] = describe_api()
+    files[ROOT / "docs/tutorials/example.ipynb"] = make_notebook(
+        (ROOT / "docs/tutorials/example.md").read_text()
+    )
     for name, texts in parts.items():
         page = (ROOT / name).read_text()
         for part, text in texts.items():

@@ -29,7 +29,6 @@ from flowpose.settings import PaperWeights
 from flowpose.types.bad_frames import choose_starting_pose
 from tools import ROOT
 from tools.pages import make_table, write_results
-from tools.results_page import write_results_page
 
 # The name of a part of the docs, and its table.
 Part = tuple[str, str]
@@ -125,50 +124,11 @@ def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
     return make_table(heading, cells)
 
 
-def quote_demo_csv(file: str, methods: Sequence[str], columns: str) -> str:
-    """Make a table of some methods' rows in a CSV file of the demo, with the cells as written.
-
-    `columns` has the names of the columns to show, separated by spaces.
-    """
-    table = pd.read_csv(ROOT / "results/demo" / file, dtype=str, keep_default_na=False)
-    rows = table.set_index("method", drop=False).loc[list(methods), columns.split()]
-    return make_table([f"`{name}`" for name in rows], rows.to_numpy().tolist())
-
-
-def describe_demo_files() -> Iterator[Part]:
-    """Yield the excerpts of the demo's table.csv and sequences.csv that docs/results.md shows."""
-    finetuned = f"{_FAST}, 2 cycles"
-    methods = "initial estimate", "Gaussian filter", finetuned, _UNTRAINED, _GUIDED
-    intervals = "mpjpe_mm_difference mpjpe_mm_difference_low mpjpe_mm_difference_high"
-    for part, columns in {
-        "errors": "method mpjpe_mm pa_mpjpe_mm accel_mm epe_px",
-        "methods": "method cycles estimator flow dataset n_sequences partial missing",
-        "differences": f"method compared_with {intervals} epe_px_difference",
-    }.items():
-        table = quote_demo_csv("table.csv", methods, columns)
-        yield f"{part} in table.csv", table
-
-    methods = "initial estimate", finetuned, _GUIDED
-    choices = "algorithm estimator flow crop_flow finetuning refinement cycles"
-    for part, columns in {
-        "methods": f"dataset method {choices} finetuning.max_steps",
-        "errors": "method sequence precision n_frames n_scored mpjpe_mm pa_mpjpe_mm epe_px",
-    }.items():
-        table = quote_demo_csv("sequences.csv", methods, columns)
-        yield f"{part} in sequences.csv", table
-
-
 def describe_demo() -> Iterator[Part]:
-    """Write results/README.md, and yield the demo's tables for the other pages."""
+    """The demo's table, and the terms of the energy in its first video."""
     table = pd.read_csv(ROOT / "results/demo/table.csv", index_col="method")
     names = *_POSE_METRICS, "accel_mm", "epe_px"
-    all_rows = tabulate_metrics(dict(table.iterrows()), names)
-    write_results_page(all_rows)
-    yield "errors", all_rows
-    yield from describe_demo_files()
-    is_main = table.compared_with.isna() | (table.compared_with == "initial estimate")
-    main = table[is_main | (table.index == _UNTRAINED)]
-    yield "summary", tabulate_metrics(dict(main.iterrows()), names)
+    yield "errors", tabulate_metrics(dict(table.iterrows()), names)
 
     pose = ROOT / "results/demo/cam01/paper/mediapipe.quick-raft.fast/paper/pose_1.h5"
     with open_file(pose) as h5:

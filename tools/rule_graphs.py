@@ -1,8 +1,8 @@
 """Describe the graphs of the workflow's rules for Graphviz, as a part of `make docs`.
 
 There is one graph for the guided method, and one for the paper's method. Each is derived from a dry
-run of Snakemake on a single sequence. `tools.generate` writes them to docs/rules.dot and
-docs/rules_paper.dot.
+run of Snakemake on a single sequence. `tools.generate` writes them to docs/images/rules.dot and
+docs/images/rules_paper.dot.
 """
 
 import re
@@ -16,7 +16,7 @@ import yaml
 from tools import ROOT
 
 # The Graphviz file of each algorithm.
-PICTURES = {"guided": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
+PICTURES = {"guided": ROOT / "docs/images/rules.dot", "paper": ROOT / "docs/images/rules_paper.dot"}
 # These rules are left out of the graphs, because they only download, copy or collect files.
 _HIDDEN_RULES = (
     "fetch_download",

@@ -4,7 +4,7 @@
 
 The program prints its loss and its error on a held-out subject. By default, it trains on the CMU
 clips in resources/mocap, and replaces the weights of flowpose.guided.lifting.network.
-docs/lifter.md describes the network and its accuracy.
+docs/explanations/lifter.md describes the network and its accuracy.
 
 Each training example is synthetic. A *window* of a clip, which is 9 moments within 1.6 s, gets a
 random body and posture, and is projected by a random camera. Then the typical errors of keypoint
@@ -81,8 +81,8 @@ _R_SHOULDER, _L_SHOULDER = SHOULDERS
 _LEGS = ((2, 1, 0), (3, 4, 5))
 _ARMS = ((8, 7, 6), (9, 10, 11))
 # The mean lengths of shank, thigh, hips, trunk, shoulders, upper arm and forearm, in leg lengths.
-# They are near those of the true bodies in docs/lifter.md. The skeletons of the clips have short
-# forearms and trunks.
+# They are near those of the true bodies in docs/explanations/lifter.md. The skeletons of the clips
+# have short forearms and trunks.
 _PROPORTIONS = np.array([0.5, 0.5, 0.24, 0.62, 0.46, 0.345, 0.32], np.float32)
 # The leg length of an average adult.
 _LEG_M = 0.86

@@ -1,6 +1,6 @@
 # Pose accuracy with the defaults for own videos: six clips of three people, with ground truth.
 #     snakemake --cores 2 results/table.csv --configfile benchmarks/configs/evidence.yaml
-# `make results-clips` also writes the results into docs/method.md and docs/exports.md.
+# `make results-clips` also writes the results into docs/explanations/method.md and docs/reference/exports.md.
 # "walk" and "stool" come from OpenCap's visualizer (Apache License 2.0). They show participants of a study: use
 # them to measure, and do not publish the videos or pictures of them.
 dataset: evidence

@@ -1,6 +1,6 @@
 # One real recording of Human3.6M: S9, Posing 1, camera 55011271, 394 frames at 10 Hz.
 #     make results-h36m-poses C2F=<folder>
-# docs/benchmarks.md says where the files are from. The workflow does not download them.
+# docs/explanations/benchmarks.md says where the files are from. The workflow does not download them.
 dataset: h36m-sample
 
 sequences:

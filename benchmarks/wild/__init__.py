@@ -1,7 +1,7 @@
 """Score flowpose on real videos with labels from public data sets: `make results-wild`.
 
-docs/benchmarks.md shows and explains the results. There are two programs: `run` computes all
-tables, and `own_network` scores a user's flow network. They use these modules:
+docs/explanations/benchmarks.md shows and explains the results. There are two programs: `run`
+computes all tables, and `own_network` scores a user's flow network. They use these modules:
 
 * `prepare` extracts the data sets to data/wild, and `clips` lists and reads their clips.
 * `flows` runs the optical flow methods that are compared.

@@ -2,7 +2,7 @@
 
 Edited videos with labelled hard cuts and dissolves show how many transitions are found. Clips that
 have a single shot show how many false cuts are reported. `run` writes the table into
-docs/benchmarks.md.
+docs/explanations/benchmarks.md.
 """
 
 from collections import Counter

@@ -30,7 +30,7 @@ from planning.networks import digest_library_code
 DIS, RAFT = "DIS", "RAFT"
 PAPER, BEFORE_FINETUNING = "the paper's method, fast mode", "control: its RAFT without finetuning"
 GUIDED, WITHOUT_POSE = "the guided method", "control: the guided without a pose"
-# The rows of the table in docs/flow.md.
+# The rows of the table in docs/how-to/flow.md.
 MAX_SIDES = {f"`max_side={side}`": side for side in (640, 427, 320)}
 # The default of torchvision.
 _RAFT_ITERATIONS = 12

@@ -72,7 +72,7 @@ def main() -> None:
         print(score_network(**vars(parser.parse_args())))
     except FlowposeError as error:
         sys.exit(str(error))
-    print("\nBrackets are paired 95 % intervals. docs/benchmarks.md explains the columns.")
+    print("\nBrackets are paired 95 % intervals. See docs/explanations/benchmarks.md.")
 
 
 if __name__ == "__main__":

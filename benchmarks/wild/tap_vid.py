@@ -133,7 +133,7 @@ def summarise_flow(rows: pd.DataFrame) -> str:
 
 
 def tabulate_flow(rows: pd.DataFrame) -> str:
-    """Make the two Markdown tables of flow errors for docs/benchmarks.md.
+    """Make the two Markdown tables of flow errors for docs/explanations/benchmarks.md.
 
     Args:
         rows: The scores on TAP-Vid, with one row for each clip and method.

@@ -11,7 +11,7 @@ __definitions__:
   - installed = psutil.virtual_memory().total
   - memory = min(installed, int(limit)) if limit.isdecimal() else installed
 
-# Settings and code become files, whose dates stand for the other triggers (docs/results.md).
+# Settings and code become files, whose dates stand for the other triggers (docs/reference/results.md).
 rerun-triggers: [mtime]
 # Snakemake would trust the checksums of a failed job: see findings/snakemake-failed-job.sh.
 max-checksum-file-size: 0

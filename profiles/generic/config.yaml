@@ -1,4 +1,4 @@
-# Settings for any cluster, see docs/cluster.md. Adapt the two scripts and the command that cancels.
+# Settings for any cluster, see docs/how-to/cluster.md. Adapt the two scripts and the command that cancels.
 executor: cluster-generic
 cluster-generic-submit-cmd: submit.py
 cluster-generic-status-cmd: status.sh

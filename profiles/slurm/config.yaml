@@ -1,4 +1,4 @@
-# Settings for a SLURM cluster, see docs/cluster.md.
+# Settings for a SLURM cluster, see docs/how-to/cluster.md.
 executor: slurm
 # Write your own partitions into this file. If your cluster requires an account, add
 # `slurm_account: NAME` to the default resources.

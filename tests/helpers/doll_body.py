@@ -7,7 +7,8 @@ from jaxtyping import Float
 
 FPS = 50
 # Joints of Human3.6M, by name where the renderer and the files refer to them. Coincident:
-# 0 and 11, 13, 16 and 24, 19 and 20, 22 and 23, 27 and 28, 30 and 31 (docs/paper.md, 10).
+# 0 and 11, 13, 16 and 24, 19 and 20, 22 and 23, 27 and 28, 30 and 31
+# (docs/reference/authors-code.md, 10).
 PELVIS, R_HIP, R_KNEE, R_ANKLE, R_TOE_BASE = 0, 1, 2, 3, 4
 L_HIP, L_KNEE, L_ANKLE, L_TOE_BASE = 6, 7, 8, 9
 NECK, NOSE, HEAD = 13, 14, 15
@@ -104,7 +105,8 @@ def _bone(
 
 @dataclass(frozen=True)
 class Camera:
-    """Camera 60457274 of Human3.6M, whose position differs by subject (docs/paper.md, 11).
+    """Camera 60457274 of Human3.6M, whose position differs by subject
+    (docs/reference/authors-code.md, 11).
 
     Attributes:
         orientation: rotation from camera to world coordinates, as a unit quaternion w, x, y, z.

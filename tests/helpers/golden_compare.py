@@ -124,7 +124,8 @@ def draw_targets(flow: np.ndarray, pixels: np.ndarray) -> np.ndarray:
 
 
 def subsample(labels: np.ndarray, n: int) -> np.ndarray:
-    """Labels of the n frames that are used; 0 where they are missing (docs/paper.md, B15)."""
+    """Labels of the n frames that are used; 0 where they are missing
+    (docs/reference/authors-code.md, B15)."""
     used = labels[FIRST::STEP][:n].astype(np.float64)
     return np.concatenate([used, np.zeros((n - len(used), *used.shape[1:]))])
 

@@ -97,5 +97,5 @@ def test_a_job_gets_the_variables_and_a_users_own_value(project, monkeypatch):
 
 
 def test_the_docs_give_callers_of_the_api_the_same_variables():
-    page = (ROOT / "docs/cluster.md").read_text()
+    page = (ROOT / "docs/how-to/cluster.md").read_text()
     assert dict(re.findall(r'os\.environ\.setdefault\("(\w+)", "(\w+)"\)', page)) == DEFAULTS

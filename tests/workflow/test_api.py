@@ -67,12 +67,12 @@ def test_the_examples_run(demo, name):
 @pytest.mark.release
 def test_the_notebook_of_examples_runs(demo):
     """`make test-pythons` also runs it after `pip install .`."""
-    notebook = nbformat.read(ROOT / "docs/example.ipynb", as_version=4)
+    notebook = nbformat.read(ROOT / "docs/tutorials/example.ipynb", as_version=4)
     nbformat.validate(notebook)
-    Path("docs").mkdir(exist_ok=True)
-    shutil.copy(ROOT / "docs/example.ipynb", "docs")
+    Path("docs/tutorials").mkdir(parents=True, exist_ok=True)
+    shutil.copy(ROOT / "docs/tutorials/example.ipynb", "docs/tutorials")
     code = "\n".join(cell.source for cell in notebook.cells if cell.cell_type == "code")
-    with chdir("docs"):
+    with chdir("docs/tutorials"):
         exec(code, names := {})
     # The page states these numbers.
     errors = names["table"][["mpjpe_mm", "pa_mpjpe_mm"]]

@@ -94,7 +94,7 @@ def test_mediapipes_package_runs_in_its_own_environment(folder, downloads):
     demo = yaml.safe_load((ROOT / "config/config.yaml").read_text())
     sequence = demo["sequences"]["cam01"]
     sequence["video"] = str(downloads(sequence["video"]))
-    example = ROOT / "docs/estimators/with_mediapipe"
+    example = ROOT / "docs/examples/estimators/with_mediapipe"
     model = {"model": f"{example}.py:build", "skeleton": "mediapipe33", "conda": f"{example}.yaml"}
     method = {"algorithm": "guided", "flow": "dis", "crop_flow": "none"}
     project = Project(folder / "mediapipe")

@@ -89,7 +89,7 @@ def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_p
 
 
 def test_a_mean_video_asks_for_two_to_four_times_its_expected_gpu_hours():
-    """docs/reproduce.md expects 100 hours for 59 videos."""
+    """docs/how-to/reproduce.md expects 100 hours for 59 videos."""
     flow, exact = FlowSettings(inference="exact"), FinetuningSettings(mode="exact")
     control = FinetuningSettings(mode="exact", max_steps=0)
 

@@ -1,4 +1,4 @@
-"""The examples of docs/extend.md, on a real clip with the real networks."""
+"""The examples of docs/tutorials/extend.md, on a real clip with the real networks."""
 
 import re
 import runpy
@@ -14,7 +14,7 @@ from toy import ROOT, new_project
 from flowpose.settings import DETECTOR, LANDMARKS, FlowSettings, merge
 from flowpose.settings.downloads import DEMO_VIDEO
 
-PAGE = (ROOT / "docs/extend.md").read_text()
+PAGE = (ROOT / "docs/tutorials/extend.md").read_text()
 FIRST, *REFINEMENTS, NEW_ROWS = map(yaml.safe_load, re.findall("(?s)```yaml\n(.*?)```", PAGE))
 TERM, READ_DIFFERENCES = re.findall("(?s)```python\n(.*?)```", PAGE)
 # Few small frames and short trainings save time. Everything else is as on the page.

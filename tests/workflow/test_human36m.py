@@ -29,7 +29,7 @@ pytestmark = pytest.mark.slow
 RECORDINGS = [
     Recording("S9", "Walking 1", "cam01", range(30)),
     Recording("S9", "TakingPhoto 1", "cam04", range(30)),
-    # The label files that VideoPose3D makes lack this one (docs/paper.md, B17).
+    # The label files that VideoPose3D makes lack this one (docs/reference/authors-code.md, B17).
     Recording("S11", "Directions", "cam01", range(30, 37)),
     Recording("S11", "TakingPhoto", "cam04", range(30, 60)),
 ]

@@ -116,7 +116,7 @@ def serve_random_weights(server) -> str:
 
 
 def test_these_are_the_documented_commands():
-    page = " ".join((ROOT / "docs/reproduce.md").read_text().replace("\\\n", "").split())
+    page = " ".join((ROOT / "docs/how-to/reproduce.md").read_text().replace("\\\n", "").split())
     assert all(f"snakemake --cores 2 {command} " in page for command in (CHECK, TRIAL, PAPER))
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
     commands = [f"\t$(SNAKEMAKE) {target} {FAST} $(SET_KEYS)" for target in ("check", TABLE)]
@@ -142,7 +142,7 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder):
         "data/h36m/data_3d_h36m.npz",
         "data/h36m/data_2d_h36m_gt.npz",
     }
-    assert "docs/reproduce.md" in failed.text
+    assert "docs/how-to/reproduce.md" in failed.text
     # Downloads alone need no licensed files.
     assert run(folder, FETCH, "-n").jobs().keys() >= {
         "fetch_download",
@@ -159,7 +159,8 @@ def test_the_demo_lists_the_rules_of_the_paper_and_says_what_they_need(folder):
 
 
 def run_the_papers_experiment(folder, server, downloads) -> list[float]:
-    """Follow docs/reproduce.md, and check each step. Returns METRO's MPJPE by subject, mm."""
+    """Follow docs/how-to/reproduce.md, and check each step. Returns METRO's MPJPE by subject,
+    mm."""
     # Nothing is downloaded while the licensed files are missing.
     assert not run(folder, PAPER).ok and not server.requests
     errors = write_licensed_files(folder, downloads)
@@ -184,7 +185,9 @@ def run_the_papers_experiment(folder, server, downloads) -> list[float]:
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
     # The page's estimate of the hours adds the times of the seven jobs with RAFT.
     seconds = [pd.read_table(file).s[0] for file in folder.glob("results/h36m/*/logs/*.tsv")]
-    awk = re.search("awk .*", (ROOT / "docs/reproduce.md").read_text())[0].replace("trial/", "")
+    awk = re.search("awk .*", (ROOT / "docs/how-to/reproduce.md").read_text())[0].replace(
+        "trial/", ""
+    )
     hours = float(subprocess.check_output(awk, shell=True, cwd=folder).split()[0])
     assert len(seconds) == 7 and hours == pytest.approx(0.3 * sum(seconds), rel=0.01)
     trained = torch.load(results / "paper/weights_2.pt")

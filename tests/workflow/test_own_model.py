@@ -1,4 +1,5 @@
-"""docs/own-model.md: a user's pose model as a job, its examples, and a rule that makes a file."""
+"""docs/how-to/own-model.md: a user's pose model as a job, its examples, and a rule that makes a
+file."""
 
 import re
 import subprocess
@@ -224,7 +225,7 @@ def test_an_example_finds_keypoints_in_the_box_with_random_weights(boxed, packag
     subprocess.run(
         [sys.executable, "-c", start + RANDOM_WEIGHTS[tool]], cwd=project.folder, check=True
     )
-    example = (ROOT / f"docs/estimators/with_{tool}.py").read_text()
+    example = (ROOT / f"docs/examples/estimators/with_{tool}.py").read_text()
     (project.folder / "example.py").write_text(start + example)
     keys = {"model": "example.py:build", "skeleton": "coco17", "boxes": True, "weights": "weights"}
     project.set("estimators.mine.keypoints", keys)

@@ -1,4 +1,4 @@
-"""docs/own-network.md: a user's module, a model of ptlflow, and a folder of flows."""
+"""docs/how-to/own-network.md: a user's module, a model of ptlflow, and a folder of flows."""
 
 import re
 import shlex
@@ -15,7 +15,7 @@ from toy_jobs import without_settings
 
 from flowpose.io.storage.flow_file import open_flows, read_pairs
 
-PAGE = (ROOT / "docs" / "own-network.md").read_text()
+PAGE = (ROOT / "docs/how-to/own-network.md").read_text()
 NETWORK, COMPARISON = (
     re.search(f"```{kind}\n(.*?)```", PAGE, re.S)[1] for kind in ("python", "yaml")
 )

@@ -53,7 +53,7 @@ def test_the_library_alone_finds_the_same_as_the_command(clone):
     run(clone, "../python/bin/python", "-m", "pip", "install", ".")
     readme, example = (
         re.findall(r"```python\n(.*?)```", (clone / name).read_text(), re.DOTALL)
-        for name in ("README.md", "docs/example.md")
+        for name in ("README.md", "docs/tutorials/example.md")
     )
     save = "import numpy; numpy.save('joints.npy', people[1].joints_camera)"
     run(clone, "../python/bin/python", "-c", readme[-1] + save)
@@ -62,10 +62,10 @@ def test_the_library_alone_finds_the_same_as_the_command(clone):
     assert joints.shape == (50, 18, 3) and np.isfinite(joints).all()
     np.testing.assert_allclose(np.load(clone / "joints.npy"), joints, atol=1e-4)
 
-    shutil.rmtree(clone / "docs/example")
+    shutil.rmtree(clone / "docs/images/example")
     shutil.rmtree(clone / "resources/downloads/pose2sim")
     run(clone, "../python/bin/python", "-c", "".join(example))
-    drawn, shown = (sorted(os.listdir(root / "docs/example")) for root in (clone, ROOT))  # noqa: PTH208
+    drawn, shown = (sorted(os.listdir(root / "docs/images/example")) for root in (clone, ROOT))  # noqa: PTH208
     assert drawn == shown
 
 

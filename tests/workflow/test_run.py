@@ -186,8 +186,8 @@ def test_finetuned_weights_can_be_used_again(finished):
 
 
 def test_the_example_of_the_documents_runs(project):
-    """The Python code in docs/results.md runs on the results of this project."""
-    text = (ROOT / "docs" / "results.md").read_text()
+    """The Python code in docs/reference/results.md runs on the results of this project."""
+    text = (ROOT / "docs/reference/results.md").read_text()
     (code,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     (project.folder / "example.py").write_text(code.replace("demo/cam04", "toy/right"))
     environment = os.environ | {"MPLBACKEND": "agg"}
@@ -196,8 +196,8 @@ def test_the_example_of_the_documents_runs(project):
 
 
 def test_the_documents_name_what_the_files_hold(finished):
-    """docs/results.md has a row for every dataset in the HDF5 files."""
-    table = (ROOT / "docs" / "results.md").read_text()
+    """docs/reference/results.md has a row for every dataset in the HDF5 files."""
+    table = (ROOT / "docs/reference/results.md").read_text()
     metrics = {metric.name for metric in METRICS}
     folder = finished.folder / "results" / "toy" / "right"
     paths = sorted(folder.rglob("*.h5"))

@@ -1,4 +1,4 @@
-"""A short form of docs/train-pose.md, with the real networks on the demo's footage."""
+"""A short form of docs/tutorials/train-pose.md, with the real networks on the demo's footage."""
 
 import re
 import runpy
@@ -17,8 +17,8 @@ from flowpose.io.storage.pose_file import read_pose
 from flowpose.settings import DETECTOR, LANDMARKS, FlowSettings
 from flowpose.settings.downloads import DEMO_VIDEO
 
-EXAMPLE = ROOT / "docs/train_pose"
-(STUDY,) = re.findall("(?s)```yaml\n(.*?)```", (ROOT / "docs/train-pose.md").read_text())
+EXAMPLE = ROOT / "docs/examples/train_pose"
+(STUDY,) = re.findall("(?s)```yaml\n(.*?)```", (ROOT / "docs/tutorials/train-pose.md").read_text())
 FRAMES = {"rate": 10, "end": 0.4, "max_side": 256}
 
 pytestmark = pytest.mark.slow
@@ -31,7 +31,7 @@ def project(tmp_path, downloads, monkeypatch):
     project = new_project(tmp_path / "project", config)
     project.copy_downloads(downloads, DETECTOR, LANDMARKS, FlowSettings().weights)
     shutil.copy(downloads(DEMO_VIDEO), project.folder / "my.mp4")
-    shutil.copytree(EXAMPLE, project.folder / "docs/train_pose", dirs_exist_ok=True)
+    shutil.copytree(EXAMPLE, project.folder / "docs/examples/train_pose", dirs_exist_ok=True)
     monkeypatch.chdir(project.folder)
     monkeypatch.syspath_prepend(EXAMPLE)
     return project

@@ -1,4 +1,4 @@
-"""Render the data for the fusion network, train it, and validate it (docs/fusion.md).
+"""Render the data for the fusion network, train it, and validate it (docs/explanations/fusion.md).
 
 The fusion network is the part of the guided method that combines several candidate optical flows
 into one, by weighting them at each pixel. One such choice is called a *round*. The programs, in

@@ -3,9 +3,10 @@
     python -m training.fusion.render_pairs FOLDER
 
 Each pair shows a synthetic person, moved by motion capture, among flat moving objects and in front
-of a random background (docs/fusion.md). FOLDER gets the subfolders training and validation, with
-one folder per body and one npz file per pair. A file has the two images, their true optical flow,
-the person's mask and the joints. An interrupted run continues with the bodies that are unfinished.
+of a random background (docs/explanations/fusion.md). FOLDER gets the subfolders training and
+validation, with one folder per body and one npz file per pair. A file has the two images, their
+true optical flow, the person's mask and the joints. An interrupted run continues with the bodies
+that are unfinished.
 
 The unnamed numbers in this module are the ranges of random choices.
 """

@@ -7,7 +7,7 @@ flowpose/guided/adaptation. An interrupted training continues from its checkpoin
 
 The network runs several times on each pair, and each such *round* starts from the result of the
 previous one. Its inputs therefore depend on its own weights. So the examples are made during the
-training, with the latest weights, and are held in a replay buffer (docs/fusion.md).
+training, with the latest weights, and are held in a replay buffer (docs/explanations/fusion.md).
 """
 
 import argparse

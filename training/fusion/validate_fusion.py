@@ -4,7 +4,7 @@
 
 FOLDER has the pairs of render_pairs.py. The program measures the endpoint error (EPE) before and
 after the fusion on the person's crop, with ordinary and with grossly wrong poses. It prints one
-table for DIS and one for RAFT, and writes both into docs/fusion.md.
+table for DIS and one for RAFT, and writes both into docs/explanations/fusion.md.
 """
 
 import argparse

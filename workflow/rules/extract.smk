@@ -1,5 +1,5 @@
 # Extraction of poses and flow for a whole data set of videos, like the command `flowpose`, but
-# divided into parallel jobs called shards (docs/data-set.md). The results are not declared as
+# divided into parallel jobs called shards (docs/how-to/data-set.md). The results are not declared as
 # outputs, because Snakemake would delete them before each attempt.
 from flowpose.settings.parts import WORKER_MB
 from planning.shards import Shards

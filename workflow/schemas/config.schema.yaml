@@ -363,7 +363,7 @@ $defs:
               The user writes a Python function that builds the model, and flowpose runs the model on
               the
 
-              frames of the video. docs/own-model.md describes the function and these keys.'
+              frames of the video. docs/how-to/own-model.md describes the function and these keys.'
             properties:
               model:
                 description: The function that builds the model, such as `my_model.py:build`.
@@ -830,7 +830,7 @@ $defs:
               The user writes a Python function that builds the model, and flowpose runs the model on
               the
 
-              frames of the video. docs/own-model.md describes the function and these keys.'
+              frames of the video. docs/how-to/own-model.md describes the function and these keys.'
             properties:
               model:
                 description: The function that builds the model, such as `my_model.py:build`.
@@ -1847,7 +1847,7 @@ $defs:
     description: 'Settings of a loss term that the user adds to the objective of the pose refinement.
 
 
-      The user writes a Python function that computes the term''s residual; see docs/extend.md. Only
+      The user writes a Python function that computes the term''s residual; see docs/tutorials/extend.md. Only
 
       the refinement from the paper "Bootstrapping Human Optical Flow and Pose" takes such terms.'
     properties:

@@ -163,7 +163,7 @@ def test_a_pose_that_fails_is_a_warning_and_spares_the_other_person(caplog):
 
 @pytest.mark.slow
 def test_the_page_carries_a_mask_and_saves_all_formats(tmp_path, monkeypatch):
-    page = (Path(__file__).parents[3] / "docs/flow.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/how-to/flow.md").read_text()
     monkeypatch.chdir(tmp_path)
     write_video(tmp_path / "my.mp4", pan(4, 200, 272), "libx264")
     exec("\n".join(re.findall(r"```python\n(.*?)```", page, re.S)), names := {})

@@ -19,7 +19,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.npz import read_npz
 from flowpose.people.person import read_person
 
-PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
+PAGE = Path(__file__).parents[3] / "docs/reference/exports.md"
 # Exports have single precision.
 EXACT_M, EXACT_PX, EXACT_DEG = 1e-6, 1e-4, 1e-3
 # Half of the last decimal in a CSV file, and that.

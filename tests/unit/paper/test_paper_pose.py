@@ -40,7 +40,7 @@ def bilinear(flow, x, y):
 
 
 class NaiveEnergy:
-    """docs/paper.md, 5 in float64: joint by joint and frame by frame."""
+    """docs/reference/authors-code.md, 5 in float64: joint by joint and frame by frame."""
 
     def __init__(self, joints, camera, keypoints, keypoint_weights, flow, weights):
         self.prior = torch.tensor(joints, dtype=torch.float64)

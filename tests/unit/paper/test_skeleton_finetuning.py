@@ -41,7 +41,8 @@ def drawn(point, radius):
 
 
 def covered(center, radius, length):
-    """docs/paper.md, 8, B11: what [center - radius, center + radius) covers of an axis."""
+    """docs/reference/authors-code.md, 8, B11: what [center - radius, center + radius) covers of an
+    axis."""
     start, stop = center - radius, center + radius
     if start < 0:
         start = max(start + length, 0)
@@ -51,7 +52,8 @@ def covered(center, radius, length):
 
 
 def draw_naively(flow, joints, next_joints, radius):
-    """The target point by point and pixel by pixel, as docs/paper.md, 8 words it."""
+    """The target point by point and pixel by pixel, as docs/reference/authors-code.md, 8 words
+    it."""
     target = flow.copy()
     for a, b in FLOW_BONES:
         for i in range(22):

@@ -26,7 +26,7 @@ ROOT = Path(__file__).parents[3]
 PATTERNS = (
     "*.md",
     "config/*.md",
-    "docs/*.md",
+    "docs/*/*.md",
     "results/README.md",
     "resources/*/README.md",
     "tests/*/README.md",
@@ -62,11 +62,11 @@ def test_the_pages_that_code_and_configs_name_exist():
     configs = "config/*.yaml", "benchmarks/configs/*.yaml"
     for pattern in ("workflow/**/*.py", "workflow/*/*.smk", "workflow/*/*.rst", *configs):
         for file in ROOT.glob(pattern):
-            assert set(re.findall(r"docs/[\w-]+\.md", file.read_text())) <= set(PAGES), file
+            assert set(re.findall(r"docs/[\w/-]+\.md", file.read_text())) <= set(PAGES), file
 
 
 def test_the_method_names_the_sigmas_of_the_energy():
-    named = re.findall(r"\bsigma_\w+", (ROOT / "docs/method.md").read_text())
+    named = re.findall(r"\bsigma_\w+", (ROOT / "docs/explanations/method.md").read_text())
     assert set(named) == set(EnergySettings.model_fields)
 
 
@@ -131,10 +131,10 @@ def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     touch("data/h36m/S9/Videos/Walking 1.60457274.mp4")
     touch("clips/jump.mp4", "labels/jump.npz", "my_model.py", "my.mp4")
-    touch("docs/train_pose/pose_network.py", "results/joint/pose_network.pt")
+    touch("docs/examples/train_pose/pose_network.py", "results/joint/pose_network.pt")
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/test/flat_guitar_01.pkl"), {})
     # The examples of this page build on each other. tests/workflow/test_extend.py runs them.
-    page = "" if name == "docs/extend.md" else (ROOT / name).read_text()
+    page = "" if name == "docs/tutorials/extend.md" else (ROOT / name).read_text()
     for files, keys in list_configs(page):
         if "estimator" in keys:
             assert plan_poses(ExtractionSettings.parse(keys)) and parse_video_flow(keys["flow"])

@@ -96,7 +96,7 @@ def test_each_clip_counts_once_in_the_errors_of_the_flow():
 def test_the_documents_show_the_stored_baselines():
     rows = pd.read_csv(tap_vid.BASELINES)
     assert tap_vid.summarise_flow(rows) in (ROOT / "README.md").read_text()
-    assert tap_vid.tabulate_flow(rows) in (ROOT / "docs/benchmarks.md").read_text()
+    assert tap_vid.tabulate_flow(rows) in (ROOT / "docs/explanations/benchmarks.md").read_text()
     with np.load(tap_vid.BACKGROUNDS) as backgrounds:
         assert set(backgrounds) == {f"{clip}.{t}" for clip in TAP_VID for t in PAIRS}
 

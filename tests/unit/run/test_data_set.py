@@ -141,8 +141,9 @@ def test_mmaction2_reads_the_flows(out):
 
 
 def run_example(first_line):
-    """Run the example of docs/data-set.md that begins with this line, and return its variables."""
-    text = (Path(__file__).parents[3] / "docs/data-set.md").read_text()
+    """Run the example of docs/how-to/data-set.md that begins with this line, and return its
+    variables."""
+    text = (Path(__file__).parents[3] / "docs/how-to/data-set.md").read_text()
     (code,) = re.findall(f"```python\n({first_line}\n.*?)```", text, re.S)
     exec(code, variables := {})
     return variables

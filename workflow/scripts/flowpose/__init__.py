@@ -14,8 +14,8 @@ frames and flows stay in memory, which takes about 2 GB per minute of video.
 * `evaluate` compares the results with ground truth.
 
 `flowpose.steps` offers the single processing steps of both methods, `flowpose.losses` the paper's
-energy as a PyTorch loss, and `flowpose.settings` the classes of the settings. API.md is the
-reference.
+energy as a PyTorch loss, and `flowpose.settings` the classes of the settings. docs/reference/api.md
+is the reference.
 """
 
 from importlib import import_module

@@ -11,7 +11,7 @@ from pkgutil import resolve_name
 from typing import Any, Literal
 
 # The coordinate axes of a 3D pose: those of the camera, those of a virtual camera that looks at the
-# person's crop, or any fixed axes of the world (docs/own-estimates.md).
+# person's crop, or any fixed axes of the world (docs/how-to/own-estimates.md).
 PoseAxes = Literal["camera", "crop", "world"]
 # The names of `geometry.skeletons.SKELETONS`.
 SkeletonName = Literal["coco17", "h36m17", "smpl24", "metro14", "mediapipe33"]

@@ -7,7 +7,7 @@ which that work could continue. Each training step has hundreds of such waits.
 
 The variables of this module shorten the spinning. PyTorch and NumPy read them only once, on import.
 So the Snakemake workflow and the command `flowpose` set them at their start. The Python API does
-not set them, so its users have to do that themselves (docs/cluster.md).
+not set them, so its users have to do that themselves (docs/how-to/cluster.md).
 """
 
 from collections.abc import Mapping

@@ -105,7 +105,8 @@ ExportedFile = Literal[
     "flow/kitti",
 ]
 MetricName = _matching(
-    f"^({'|'.join(METRIC_NAMES)})$", "the name of a metric in docs/results.md, such as mpjpe_mm"
+    f"^({'|'.join(METRIC_NAMES)})$",
+    "the name of a metric in docs/reference/results.md, such as mpjpe_mm",
 )
 
 
@@ -153,7 +154,7 @@ class Human36m(Model):
     """The config section `human36m`: the paths of Human3.6M, and the recordings to use."""
 
     folder: FilePath = "data/h36m"
-    """Folder of [Human3.6M](../docs/reproduce.md)'s videos."""
+    """Folder of [Human3.6M](../docs/how-to/reproduce.md)'s videos."""
 
     labels_3d: FilePath = "data/h36m/data_3d_h36m.npz"
     """The 3D ground truth, in the npz format of the project VideoPose3D."""
@@ -198,7 +199,8 @@ class ThreeDpw(Model):
     """The config section `threedpw`: the folder of the 3DPW data set, and the videos to use."""
 
     folder: FolderPath = "data/3dpw"
-    """The folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw)."""
+    """The folder with `imageFiles` and `sequenceFiles` of
+    [3DPW](../docs/explanations/benchmarks.md#3dpw)."""
 
     split: Literal["train", "validation", "test"] = "test"
     """`train`, `validation` or `test`."""
@@ -236,7 +238,7 @@ class SequenceEntry(SequenceSettings):
     """A video, or a folder of numbered images."""
 
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = None
-    """Ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)."""
+    """Ground-truth joints, in one of [these formats](../docs/how-to/own-estimates.md#formats)."""
 
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files")] | None = None
     """Ground-truth optical flow. Like `truth`, it names a format and the path of the data."""
@@ -376,19 +378,20 @@ class Config(SequenceSettings):
     """Folder for all results."""
 
     flow_step_px: Literal[*FLOW_STEPS_PX] = _DEFAULT_FLOW_STEP
-    """[The step](../docs/results.md#the-size-of-the-flows) to which every stored flow is rounded,
-    in pixels of the processed frames: `1/128`, `1/64`, `1/32`, `1/16` or `1/8`. A coarser step
-    takes less disk space. `0` stores float32.
+    """[The step](../docs/reference/results.md#the-size-of-the-flows) to which every stored flow is
+    rounded, in pixels of the processed frames: `1/128`, `1/64`, `1/32`, `1/16` or `1/8`. A coarser
+    step takes less disk space. `0` stores float32.
     """
 
     exports: list[ExportedFile] = ["table.csv"]
-    """The [files](../docs/exports.md) to make if Snakemake is given no target."""
+    """The [files](../docs/reference/exports.md) to make if Snakemake is given no target."""
 
     allow_missing: bool = False
     """`true` skips sequences whose files are missing."""
 
     metrics: Annotated[list[MetricName], Field(min_length=1)] | None = None
-    """The [metrics](../docs/results.md#metrics) of the tables, such as `[mpjpe_mm, epe_px]`."""
+    """The [metrics](../docs/reference/results.md#metrics) of the tables, such as `[mpjpe_mm,
+    epe_px]`."""
 
     note: Text | None = None
     """A sentence that the tables add to their captions."""
@@ -398,7 +401,7 @@ class Config(SequenceSettings):
 
     extract: dict[str, Any] | None = None
     """Settings of the Snakemake rule `extract`, which computes poses and flow for [a whole data
-    set](../docs/data-set.md#on-a-cluster) instead of comparing methods.
+    set](../docs/how-to/data-set.md#on-a-cluster) instead of comparing methods.
     """
 
     custom: dict[str, Any] = {}

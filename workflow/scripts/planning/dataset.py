@@ -252,7 +252,7 @@ class Dataset:
             listing = "".join(f"    {path}\n" for path in missing)
             raise InputError(
                 f"human36m: these files are missing in {Path.cwd()}:\n{listing}"
-                "docs/reproduce.md says how to get them. To use only a part of the dataset, "
+                "docs/how-to/reproduce.md says how to get them. To use only a part of the dataset, "
                 "set human36m.subjects, human36m.actions, human36m.cameras or allow_missing."
             )
         found = [sequence.entry["action"] for sequence in self._all.values()]

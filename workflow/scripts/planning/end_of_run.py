@@ -30,7 +30,10 @@ def describe_results(dataset: Dataset, since: float, needs_table: bool = False) 
         return path.exists() and path.stat().st_mtime >= since
 
     folder, results = Path(dataset.folder, next(iter(dataset.sequences), "")), Path(dataset.folder)
-    lines = [*dataset.describe_labels(), f"Results: {_show(results)} (see docs/results.md)"]
+    lines = [
+        *dataset.describe_labels(),
+        f"Results: {_show(results)} (see docs/reference/results.md)",
+    ]
     exports, study = list(map(Path, dataset.list_exports())), dataset.study
     if len(study.list_main() + study.list_own()) > 2 and any(map(is_new, exports)):
         advice = advise_key("show", "NAME")

@@ -40,7 +40,12 @@ class Shards:
         Raises:
             InputError: The section is missing or invalid.
         """
-        check(self._section, "config", "the section `extract` is missing", "see docs/data-set.md")
+        check(
+            self._section,
+            "config",
+            "the section `extract` is missing",
+            "see docs/how-to/data-set.md",
+        )
         return ShardSettings.parse(self._section, "extract.")
 
     @cached_property

@@ -31,7 +31,7 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
     # List the videos by their label files, because `imageFiles` has one folder without labels.
     folder = Path(threedpw["folder"], "sequenceFiles", threedpw["split"])
     files = {path.stem: path for path in sorted(folder.glob("[!.]*.pkl"))}
-    remedy = "docs/benchmarks.md says how to get 3DPW's labels"
+    remedy = "docs/explanations/benchmarks.md says how to get 3DPW's labels"
     problem = f"no .pkl files in this folder; the working directory is {Path.cwd()}"
     check(files, f"threedpw: {folder}", problem, remedy)
     unknown = [name for name in threedpw["videos"] or () if name not in files]

@@ -151,7 +151,7 @@ def test_a_wrong_pose_does_little_harm(fault, wall_contrast, estimator):
     else:
         joints_2d[..., 0] += int(fault[:2])
     scene.pose = replace(scene.pose, joints_3d=joints_3d, joints_2d=joints_2d)
-    # DIS must not get worse at all. RAFT does: docs/fusion.md says by how much.
+    # DIS must not get worse at all. RAFT does: docs/explanations/fusion.md says by how much.
     allowed_px = 0 if estimator is DIS else 0.6
     for before, after in compare_with_initial_flow(scene, true_flows, estimator):
         assert after <= before + allowed_px

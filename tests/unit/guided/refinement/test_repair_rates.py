@@ -65,7 +65,8 @@ def test_sequences_without_faults_are_never_repaired(counted):
 @pytest.mark.parametrize("name", NOISES)
 @pytest.mark.parametrize("kind", ["keypoints", "pose"])
 def test_the_repair_is_as_good_as_the_documents_say(counted, name, kind):
-    """A wrong repair harms a good estimate, so the precision matters most (docs/method.md)."""
+    """A wrong repair harms a good estimate, so the precision matters most
+    (docs/explanations/method.md)."""
     true, reported, correct = (
         counted[0][name, kind, key] for key in ("true", "reported", "correct")
     )

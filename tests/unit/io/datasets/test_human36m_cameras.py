@@ -36,7 +36,8 @@ def test_to_world_inverts_from_world(point, ids):
 
 @given(st.tuples(coordinates, coordinates, st.floats(2, 8, width=32)), st.sampled_from(CAMERAS))
 def test_projection_agrees_with_the_formula_in_px_and_double_precision(point, name):
-    """docs/paper.md, 11, with the calibration as published instead of in half widths."""
+    """docs/reference/authors-code.md, 11, with the calibration as published instead of in half
+    widths."""
     camera = H36mCamera("S9", name)
     half_width = camera.size[0] / 2
     x = np.clip(np.array(point[:2]) / point[2], -1, 1)

@@ -20,7 +20,7 @@ from flowpose.io.datasets.h36m_raw import write_labels
 
 F = 9
 SIZE = (1000, 1002)
-# docs/paper.md, 10.
+# docs/reference/authors-code.md, 10.
 METRO_OF_32 = [3, 2, 1, 6, 7, 8, 27, 26, 25, 17, 18, 19, 13, 15]
 JOINTS_CAMERA = GOLDEN["cam3d_32/S9/Walking/3"]
 VIEWS = [GOLDEN[f"pos2d/S9/Walking/{i}"] for i in range(4)]

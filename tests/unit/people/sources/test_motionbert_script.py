@@ -1,4 +1,5 @@
-"""docs/estimators/from_motionbert.py makes a file of the format npz from poses without metres."""
+"""docs/examples/estimators/from_motionbert.py makes a file of the format npz from poses without
+metres."""
 
 import runpy
 from pathlib import Path
@@ -11,7 +12,7 @@ from flowpose.evaluation.metrics.pose import pa_mpjpe
 from flowpose.geometry.skeletons import HUMAN36M_17, METRO_14, convert_joints
 from flowpose.people.plausibility import ADULT_LIMB_M, measure_limb_length
 
-SCRIPT = Path(__file__).parents[4] / "docs/estimators/from_motionbert.py"
+SCRIPT = Path(__file__).parents[4] / "docs/examples/estimators/from_motionbert.py"
 
 
 def test_a_pose_in_px_gets_the_size_of_an_adult_and_keeps_its_shape(tmp_path, monkeypatch):

@@ -151,14 +151,14 @@ class Clip(InitialEstimate):
                 either these or `focal_length`.
             detector: The person detector: "mediapipe", the name of a model on Hugging Face, a
                 function in a file such as "my.py:build", or a callable that maps an image to
-                bounding boxes (docs/detectors.md).
+                bounding boxes (docs/how-to/detectors.md).
             landmarks: The file of the MediaPipe network that estimates the joints, such as
                 pose_landmark_heavy.tflite. The default is the network of medium size,
                 pose_landmark_full.tflite.
             estimator: The source of the initial 2D keypoints and 3D poses. "mediapipe" runs
                 MediaPipe Pose. A dictionary or `EstimateSettings` names the files of another tool
-                (docs/own-estimates.md) or your own pose model (docs/own-model.md). The model can be
-                given by its name or as a callable.
+                (docs/how-to/own-estimates.md) or your own pose model (docs/how-to/own-model.md).
+                The model can be given by its name or as a callable.
             interpolate_bad_poses: Whether the filter and the paper's method first replace
                 impossible poses by interpolation. The paper's authors do not.
             device: The device for a pose model or a detector that flowpose loads by its name:

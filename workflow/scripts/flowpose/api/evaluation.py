@@ -42,7 +42,7 @@ def evaluate(
 
     All ground truth is optional, and each metric is computed if its inputs are there. For example,
     the mean per-joint position error (MPJPE) needs `truth`, and the flow's endpoint error (EPE) at
-    the joints needs `truth_2d` and `flows`. docs/results.md defines all metrics.
+    the joints needs `truth_2d` and `flows`. docs/reference/results.md defines all metrics.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from

@@ -1,9 +1,9 @@
 """The Python functions of flowpose's default method, "guided", for a clip of one person.
 
-The method improves the 3D pose and the optical flow without training a network (docs/method.md).
-`estimate_flow` computes an initial flow, `refine_pose` fits the pose to the 2D keypoints and the
-flow, and `adapt_flow` uses that pose to improve the flow on the person. `filter_pose` only smooths
-the pose over time, for comparison.
+The method improves the 3D pose and the optical flow without training a network
+(docs/explanations/method.md). `estimate_flow` computes an initial flow, `refine_pose` fits the pose
+to the 2D keypoints and the flow, and `adapt_flow` uses that pose to improve the flow on the person.
+`filter_pose` only smooths the pose over time, for comparison.
 """
 
 from numpy.typing import ArrayLike
@@ -42,8 +42,8 @@ def estimate_flow(
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/own-network.md). It is used instead of the model and the weights that
-            `flow` specifies. Your network is not quantised.
+            their flow (docs/how-to/own-network.md). It is used instead of the model and the weights
+            that `flow` specifies. Your network is not quantised.
         flow: The flow estimator: "dis" (OpenCV's dense inverse search, which needs no PyTorch),
             "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and faster on a CPU),
             "raft-exact" (RAFT without flowpose's speed optimisations, as in the paper), or a
@@ -116,7 +116,7 @@ def refine_pose(
     The function first repairs gross errors: left/right swaps, limbs that the keypoint detector has
     lost, and outliers. It then minimises an energy that keeps the joints close to the initial
     estimate, to the keypoints and to the flow, with smooth motion and constant bone lengths
-    (docs/method.md). If the clip has a `height`, the pose is scaled to that height.
+    (docs/explanations/method.md). If the clip has a `height`, the pose is scaled to that height.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
@@ -168,8 +168,8 @@ def adapt_flow(
     """Improve the optical flow on a person, with the person's pose as a guide.
 
     The flow is estimated again on enlarged crops of the person, and is then fused with the given
-    flow and with the motion of the pose's limbs (docs/method.md). The crops are cut from the
-    original video, which is therefore read again.
+    flow and with the motion of the pose's limbs (docs/explanations/method.md). The crops are cut
+    from the original video, which is therefore read again.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
@@ -179,8 +179,8 @@ def adapt_flow(
             frames.
         pose: The pose that guides the flow, such as the result of `refine_pose`.
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/own-network.md). It is used instead of the model and the weights that
-            `crop_flow` specifies.
+            their flow (docs/how-to/own-network.md). It is used instead of the model and the weights
+            that `crop_flow` specifies.
         crop_flow: The flow estimator for the crops: "dis" (OpenCV's dense inverse search), "raft",
             "raft-int8", "raft-exact", or a dictionary or `FlowSettings`. In a dictionary,
             `crop_area_px` sets the number of pixels of each crop, and `use_pose_motion: False`

@@ -2,7 +2,7 @@
 
 `bootstrap` runs the method's cycles in one call. Each cycle consists of `finetune`,
 `estimate_finetuned_flow` and `refine_pose_paper`. These functions need PyTorch, which is imported
-only when they are called. docs/paper.md explains the method.
+only when they are called. docs/explanations/paper.md explains the method.
 """
 
 from typing import NamedTuple
@@ -64,14 +64,14 @@ def bootstrap(
     Each cycle finetunes the flow network so that its flow on the person agrees with the motion of
     the pose, and then optimises the pose against the new flow. If there are two or more cycles, the
     last one skips the pose optimisation, as in the published method. This function needs PyTorch.
-    docs/paper.md explains the method.
+    docs/explanations/paper.md explains the method.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/own-network.md). If given, it is used instead of the network that the
-            argument `flow` selects. A copy is trained, so your module does not change.
+            their flow (docs/how-to/own-network.md). If given, it is used instead of the network
+            that the argument `flow` selects. A copy is trained, so your module does not change.
         cycles: The number of cycles, at least 1.
         flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
             "raft-int8" is a quantised version, which is faster on a CPU. "raft-exact" runs RAFT
@@ -149,8 +149,8 @@ def finetune(
         pose: The pose that provides the limbs' motion for the training target: `clip.pose`, or a
             refined pose.
         network: The network to start from, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/own-network.md). A copy is trained, so your module does not change.
-            With None, the network is chosen by the argument `flow`.
+            their flow (docs/how-to/own-network.md). A copy is trained, so your module does not
+            change. With None, the network is chosen by the argument `flow`.
         flows: The flow fields that the network estimates for the clip before the training, such as
             the result of `estimate_flow`. If None, they are computed, which takes longer.
         flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.

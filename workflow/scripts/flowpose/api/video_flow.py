@@ -58,9 +58,9 @@ def video_flow(
     """Estimate the dense optical flow from each frame of a video to the next.
 
     The function first estimates the poses of the people, and uses them to improve the flow on their
-    bodies (docs/flow.md). The flows themselves are computed only when you read them, so a long
-    video needs little memory. If you pass an array of frames or a `network`, they are copied, so
-    you may modify them afterwards. If the video file changes later, reading a flow raises an
+    bodies (docs/how-to/flow.md). The flows themselves are computed only when you read them, so a
+    long video needs little memory. If you pass an array of frames or a `network`, they are copied,
+    so you may modify them afterwards. If the video file changes later, reading a flow raises an
     InputError.
 
     Args:
@@ -91,8 +91,8 @@ def video_flow(
             dictionary or `FlowSettings`. The flow of "dis" is then improved in the whole image. The
             flow of a network is improved only around people.
         network: Your own network for the initial flow, as a `torch.nn.Module` that takes two images
-            and returns their flow (docs/own-network.md). It is used instead of the estimator that
-            `flow` names.
+            and returns their flow (docs/how-to/own-network.md). It is used instead of the estimator
+            that `flow` names.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
         jobs: The number of pairs of frames that "dis" computes in parallel. The default depends on
             the cores and the free memory. Do not set this for a flow network, which uses all cores

@@ -42,8 +42,9 @@ def video_poses(
     """Detect and track the people in a video, and estimate each person's 3D pose over time.
 
     The initial poses come from MediaPipe Pose, or from another tool if you set `estimator`. Each
-    pose is then refined against the 2D keypoints and the optical flow (docs/method.md). No result
-    is written to disk. The first call downloads MediaPipe's networks.
+    pose is then refined against the 2D keypoints and the optical flow
+    (docs/explanations/method.md). No result is written to disk. The first call downloads
+    MediaPipe's networks.
 
     Args:
         video: The path of a video file or of a folder of images, or the frames as an array or a
@@ -78,14 +79,14 @@ def video_poses(
             these or `focal_length`.
         detector: The person detector: "mediapipe", the name of a model on Hugging Face, a function
             in a file such as "my.py:build", or a callable that maps an image to bounding boxes
-            (docs/detectors.md).
+            (docs/how-to/detectors.md).
         landmarks: The model file of MediaPipe's pose landmark network, such as
             pose_landmark_heavy.tflite. The default is the network of medium size,
             pose_landmark_full.tflite.
         estimator: The source of the initial 2D keypoints and 3D poses. "mediapipe" runs MediaPipe
             Pose. A dictionary or `EstimateSettings` specifies the files of another tool
-            (docs/own-estimates.md), or your own pose model (docs/own-model.md). An already loaded
-            model can be passed as a callable under the key `model`.
+            (docs/how-to/own-estimates.md), or your own pose model (docs/how-to/own-model.md). An
+            already loaded model can be passed as a callable under the key `model`.
         refinement: The settings of the pose refinement: a dictionary, `PoseSettings`, or the name
             of built-in settings. "guided-sparse" uses the optical flow at the keypoints.
             "guided-without-flow" is for comparison: it ignores the flow, and does not repair errors

@@ -1,7 +1,7 @@
 """Compute all pose and optical flow metrics for the result of one method on one video.
 
 Both the Snakemake rule `score` and the Python API call this module's function `score`. The metrics
-are defined in `metrics.pose` and `metrics.flow`, and are listed in docs/results.md.
+are defined in `metrics.pose` and `metrics.flow`, and are listed in docs/reference/results.md.
 """
 
 from dataclasses import replace

@@ -6,6 +6,6 @@
 * `mmaction`: skeleton data for action recognition with MMAction2 and pyskl.
 * `flow_formats`: optical flow as Middlebury's .flo, KITTI's PNG and denseflow's JPEG files.
 
-`trajectories` and `coco_keypoints` prepare the joints for several of these writers. docs/exports.md
-describes the files.
+`trajectories` and `coco_keypoints` prepare the joints for several of these writers.
+docs/reference/exports.md describes the files.
 """

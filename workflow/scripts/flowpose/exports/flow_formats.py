@@ -1,7 +1,7 @@
 """Export of optical flow in the file formats of Middlebury, KITTI and denseflow.
 
 Each export is a folder with one or two files per pair of frames, and a table `pixels.csv` that maps
-their pixels to those of the video. docs/exports.md describes the files.
+their pixels to those of the video. docs/reference/exports.md describes the files.
 """
 
 import csv

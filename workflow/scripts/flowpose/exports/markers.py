@@ -1,7 +1,7 @@
 """Export of 3D joints as motion capture markers, in the formats TRC and C3D.
 
 Biomechanics software such as OpenSim reads these files. Each joint becomes one marker, in world
-coordinates with y up and at a constant frame rate. docs/exports.md describes the files.
+coordinates with y up and at a constant frame rate. docs/reference/exports.md describes the files.
 """
 
 import warnings

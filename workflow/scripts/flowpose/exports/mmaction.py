@@ -1,7 +1,7 @@
 """Export of 2D skeletons and class labels for action recognition with MMAction2 and pyskl.
 
 `write_skeletons` saves the keypoints of one video, and `write_annotations` gathers the files of all
-videos into the single pickle that these libraries train on. See docs/data-set.md.
+videos into the single pickle that these libraries train on. See docs/how-to/data-set.md.
 """
 
 import pickle

@@ -1,8 +1,8 @@
 """Export of a person's pose as NPZ, as CSV, and in the JSON formats of OpenPose and COCO.
 
 NPZ and CSV hold flowpose's complete result, with 3D joints and joint angles. The two JSON formats
-hold the 2D joints, for tools that expect a keypoint detector's output. docs/exports.md lists the
-fields.
+hold the 2D joints, for tools that expect a keypoint detector's output. docs/reference/exports.md
+lists the fields.
 """
 
 import json
@@ -66,7 +66,7 @@ def write_npz(path: File, person: Person) -> None:
     """Write a person's 2D and 3D joints, joint angles and camera to a compressed NumPy file.
 
     The file has the pose both before and after the refinement, as plain arrays that load without
-    pickle. docs/exports.md lists their names, shapes and units.
+    pickle. docs/reference/exports.md lists their names, shapes and units.
 
     Args:
         path: The npz file to create or replace.
@@ -198,7 +198,7 @@ def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> 
     yourself.
 
     Positions are in pixels of the original video. Keypoints that are not visible are marked as not
-    labelled. docs/exports.md describes the fields that flowpose adds to the COCO format.
+    labelled. docs/reference/exports.md describes the fields that flowpose adds to the COCO format.
 
     Args:
         path: The JSON file to create or replace.

@@ -1,4 +1,4 @@
-"""Detect the cuts between the shots of an edited video (docs/own-video.md, "Shots").
+"""Detect the cuts between the shots of an edited video (docs/how-to/own-video.md, "Shots").
 
 People are tracked, and flow is computed, only within a shot. Two kinds of transition are found:
 

@@ -2,7 +2,7 @@
 
 The angles follow the recommendations of the International Society of Biomechanics (ISB) as far as
 joint centres allow: Wu et al., J. Biomech. 2002 (hip, spine) and 2005 (shoulder, elbow).
-docs/exports.md lists all angles with their signs.
+docs/reference/exports.md lists all angles with their signs.
 """
 
 from collections.abc import Mapping

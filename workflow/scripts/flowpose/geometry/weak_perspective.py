@@ -58,7 +58,7 @@ class WeakCamera:
         """Project 3D joints into the uncropped image with the weak-perspective camera.
 
         The arithmetic is in float32 and in the same order as in the authors' code, so that the
-        results agree exactly (docs/paper.md, 4).
+        results agree exactly (docs/reference/authors-code.md, 4).
 
         Args:
             joints: Positions in metres, shape (T, J, 3). The depth is ignored.

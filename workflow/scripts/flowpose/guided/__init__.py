@@ -30,5 +30,5 @@ The steps, in their order:
 
 There are two entry points: `refine_pose.refine_pose` runs steps 2 to 4, and `adapt_flow.GuidedFlow`
 runs step 6. One run of both is a *cycle*, and the adapted flow can be the input of another cycle.
-docs/method.md describes the method and its accuracy.
+docs/explanations/method.md describes the method and its accuracy.
 """

@@ -1,8 +1,8 @@
 """Improve the optical flow on the people in a video, using their 3D poses as a guide.
 
-This step runs after the poses have been refined (docs/method.md). The module reads the video, cuts
-out a zoomed crop of each person, and distributes the frame pairs over threads. The flow of a single
-pair is computed in the package `adaptation`.
+This step runs after the poses have been refined (docs/explanations/method.md). The module reads the
+video, cuts out a zoomed crop of each person, and distributes the frame pairs over threads. The flow
+of a single pair is computed in the package `adaptation`.
 """
 
 import math

@@ -2,7 +2,7 @@
 
 This is flowpose's default pose refinement. Its entry point `refine_pose` calls the packages
 `refinement`, `lifting` and `world`. The Snakemake workflow, the Python API and the command line all
-use it. docs/method.md describes the method.
+use it. docs/explanations/method.md describes the method.
 """
 
 from dataclasses import replace

@@ -1,9 +1,9 @@
 """The energy (objective function) of the paper's pose refinement, in PyTorch.
 
 `PaperEnergy` is the energy of a 3D pose, and `PaperEnergy2D` is the variant for 2D keypoints alone
-(docs/paper.md, sections 4, 5 and 12). The module `optimisation` minimises them. Image positions are
-measured in pixels of the original video, so the weights of the terms mean the same however the
-frames were cropped or scaled.
+(docs/reference/authors-code.md, sections 4, 5 and 12). The module `optimisation` minimises them.
+Image positions are measured in pixels of the original video, so the weights of the terms mean the
+same however the frames were cropped or scaled.
 """
 
 from collections.abc import Mapping
@@ -35,8 +35,9 @@ class PaperEnergy:
     """The energy of the paper's pose refinement, as a PyTorch loss on 3D joints and cameras.
 
     `steps.refine_pose_paper` minimises this energy over the joints themselves. To train a pose
-    network, pass the network's output instead (docs/train-pose.md). Each term is a weighted smooth
-    L1 loss, divided by the number of frames (Arko et al. 2022; docs/paper.md, step 4):
+    network, pass the network's output instead (docs/tutorials/train-pose.md). Each term is a
+    weighted smooth L1 loss, divided by the number of frames (Arko et al. 2022;
+    docs/explanations/paper.md, step 4):
 
     * `keypoints`: the projected joints should lie on the detected 2D keypoints.
     * `prior`: the 3D joints should stay near the initial estimate.
@@ -51,7 +52,7 @@ class PaperEnergy:
             the result of `steps.estimate_flow`.
         weights: The weights that differ from the authors', such as `{"flow": 0.1}`.
         terms: Further terms by name, such as `{"mine": {"function": f, "weight": 1}}`
-            (docs/extend.md).
+            (docs/tutorials/extend.md).
 
     Attributes:
         initial_joints: The clip's initial pose in m, shape (T, 14, 3).

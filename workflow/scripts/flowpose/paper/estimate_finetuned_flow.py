@@ -1,7 +1,7 @@
 """Estimate the optical flow of a video again, after the flow network was finetuned on that video.
 
 This is the second of three steps that the paper's method repeats: finetune the network, estimate
-the flow again, and refine the pose against that flow. See docs/paper.md.
+the flow again, and refine the pose against that flow. See docs/explanations/paper.md.
 """
 
 from collections.abc import Iterator

@@ -2,7 +2,7 @@
 
 The authors alternate between finetuning the flow network and refining the pose. This module does
 the finetuning. It builds the target flows with the module `targets`, and runs the training loop of
-the package `training` (docs/paper.md, sections 7 and 8).
+the package `training` (docs/reference/authors-code.md, sections 7 and 8).
 
 Changing the code of this module makes the Snakemake workflow repeat all finetunings. Editing only
 docstrings, comments or messages does not.

@@ -2,7 +2,8 @@
 
 The module `energy` defines the objective of that paper, and this module minimises it.
 `refine_joints_3d` refines 3D joints together with their camera. `refine_joints_2d` refines 2D
-keypoints that have no 3D pose, as the authors did on Sintel (docs/paper.md, sections 5 and 12).
+keypoints that have no 3D pose, as the authors did on Sintel (docs/reference/authors-code.md,
+sections 5 and 12).
 """
 
 import math

@@ -2,7 +2,7 @@
 
 That method alternates between finetuning an optical flow network and refining the pose to agree
 with the flow. This module is the entry point of the pose refinement. It refines either 3D joints or
-2D keypoints, with the code in `optimisation` (docs/paper.md, sections 5 and 12).
+2D keypoints, with the code in `optimisation` (docs/reference/authors-code.md, sections 5 and 12).
 """
 
 from flowpose._utils.devices import default_torch_settings
@@ -18,7 +18,7 @@ from flowpose.types.pose import Pose
 def refine_pose_paper(
     initial: InitialEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> Pose:
-    """Refine a pose sequence so that its motion agrees with the optical flow (see docs/paper.md).
+    """Refine a pose sequence so that its motion agrees with the optical flow.
 
     Adam minimises an energy (cost function) that makes the projected joints follow the flow. Other
     terms keep the pose smooth, and close to both the initial estimate and the detected keypoints.

@@ -2,7 +2,7 @@
 
 A target equals the network's own flow, except along the bones, where it is the motion of the pose.
 `finetune` trains the network on these targets. The drawing follows the authors' code, including its
-quirks at the image border (docs/paper.md, section 8).
+quirks at the image border (docs/reference/authors-code.md, section 8).
 """
 
 import numpy as np

@@ -1,4 +1,4 @@
-"""User-defined terms for the paper's energy (docs/extend.md).
+"""User-defined terms for the paper's energy (docs/tutorials/extend.md).
 
 This module imports a term's function, passes the arguments that the function asks for, and checks
 the residual that the function returns.

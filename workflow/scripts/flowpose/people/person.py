@@ -201,7 +201,7 @@ class Person:
         """The tracker's confidence in the pose of each frame, from 0 to 1, shape (T,).
 
         The score is 0 in frames without a pose, and NaN if another tool has found the person.
-        docs/detectors.md explains how it is computed.
+        docs/how-to/detectors.md explains how it is computed.
         """
         scores = self.track.scores
         return np.full(len(self.estimated), np.nan, np.float32) if scores is None else scores
@@ -236,7 +236,7 @@ class Person:
     def save(self, path: File) -> None:
         """Export the person's motion to a file, in the format that the end of its name indicates.
 
-        docs/exports.md describes the formats.
+        docs/reference/exports.md describes the formats.
 
         Args:
             path: The file to write. A name that ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or

@@ -2,7 +2,7 @@
 
 `extract_videos` is the public function. The Snakemake workflow instead divides the videos among
 several jobs, each of which calls `extract_clips`. Each worker processes one video at a time with
-`run/video.py`. docs/data-set.md is the user's guide.
+`run/video.py`. docs/how-to/data-set.md is the user's guide.
 """
 
 import logging
@@ -80,8 +80,8 @@ def extract_videos(
     """Estimate the poses and the optical flow of many videos in parallel, and write the results.
 
     This is the Python equivalent of running the command `flowpose` on a data set
-    (docs/data-set.md). Each video gets the files that `extract_video` writes. Only videos that are
-    new, changed or unfinished are processed.
+    (docs/how-to/data-set.md). Each video gets the files that `extract_video` writes. Only videos
+    that are new, changed or unfinished are processed.
 
     A video that fails does not stop the others. But if a pose model or a flow network fails for the
     first five videos, the run stops.

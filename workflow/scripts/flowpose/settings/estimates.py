@@ -62,7 +62,7 @@ class PoseModelSettings(Model):
     """Settings of a user's own model that estimates 3D poses, 2D keypoints or both.
 
     The user writes a Python function that builds the model, and flowpose runs the model on the
-    frames of the video. docs/own-model.md describes the function and these keys.
+    frames of the video. docs/how-to/own-model.md describes the function and these keys.
     """
 
     model: Annotated[
@@ -184,8 +184,8 @@ class EstimateSettings(Model):
     """
 
     pose: Annotated[dict[str, Any], SourceOf("pose")] | None = None
-    """The source of the 3D pose: [your own model](../docs/own-model.md), or a file in one of [these
-    formats](../docs/own-estimates.md#formats). Paths may have
+    """The source of the 3D pose: [your own model](../docs/how-to/own-model.md), or a file in one of
+    [these formats](../docs/how-to/own-estimates.md#formats). Paths may have
     [placeholders](#estimates-of-many-sequences), such as `{sequence}`.
     """
 
@@ -195,10 +195,10 @@ class EstimateSettings(Model):
     """
 
     error_mm: PoseError | None = None
-    """The estimator's [typical error](../docs/own-estimates.md#the-error-of-your-pose) in mm, as
-    the mean per-joint position error (MPJPE). The smaller the value, the less the guided method
-    changes the pose. The default is 60 for another tool's 3D pose. It is 110 for MediaPipe's pose,
-    and for a pose that flowpose predicts from 2D keypoints alone.
+    """The estimator's [typical error](../docs/how-to/own-estimates.md#the-error-of-your-pose) in
+    mm, as the mean per-joint position error (MPJPE). The smaller the value, the less the guided
+    method changes the pose. The default is 60 for another tool's 3D pose. It is 110 for MediaPipe's
+    pose, and for a pose that flowpose predicts from 2D keypoints alone.
     """
 
     @model_validator(mode="before")

@@ -117,7 +117,8 @@ class ExtractionSettings(PeopleSettings):
 class ShardSettings(ExtractionSettings):
     """The config section `extract`, which processes a data set of videos in parallel jobs.
 
-    The section takes the options of the command `flowpose`, and the keys below (docs/data-set.md).
+    The section takes the options of the command `flowpose`, and the keys below
+    (docs/how-to/data-set.md).
 
     Attributes:
         videos: The folder with the videos.

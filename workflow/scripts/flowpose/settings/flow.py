@@ -38,8 +38,8 @@ class FlowSettings(Model):
     model: FlowModel = "raft_large"
     """The flow estimator: `raft_large`, `raft_small`, or `dis`. `dis` is dense inverse search,
     which is much faster than RAFT, and gives nearly as good a refined pose. For [other
-    sources](../docs/own-network.md), write `ptlflow:MODEL` (a network of the library ptlflow),
-    `FILE.py:FUNCTION` (your own network) or `folder:PATH` (saved flow files).
+    sources](../docs/how-to/own-network.md), write `ptlflow:MODEL` (a network of the library
+    ptlflow), `FILE.py:FUNCTION` (your own network) or `folder:PATH` (saved flow files).
     """
 
     weights: FilePath | None = f"{DOWNLOADS}/raft-sintel/raft-sintel.pth"
@@ -60,24 +60,24 @@ class FlowSettings(Model):
 
     inference: Mode = "fast"
     """How the network is run, in the [fast or the exact
-    mode](../docs/paper.md#the-fast-finetuning). `exact` runs the network as the paper's authors do.
-    With `fast`, RAFT stops iterating once the flow has converged.
+    mode](../docs/explanations/paper.md#the-fast-finetuning). `exact` runs the network as the
+    paper's authors do. With `fast`, RAFT stops iterating once the flow has converged.
     """
 
     precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = "auto"
     """The network's number format: `auto`, `float32`, `tf32`, or for RAFT also `bfloat16` or
     `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
-    float32. `tf32` is [faster than float32 on a GPU](../docs/cluster.md#gpus), and means float32 on
-    a CPU. [`int8`](../docs/method.md#raft-in-int8) applies only on a CPU, and only to the
-    pretrained network and to the encoders that a fast finetuning does not train. Everything else
-    runs as with `auto`.
+    float32. `tf32` is [faster than float32 on a GPU](../docs/how-to/cluster.md#gpus), and means
+    float32 on a CPU. [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU,
+    and only to the pretrained network and to the encoders that a fast finetuning does not train.
+    Everything else runs as with `auto`.
     """
 
     crop_area_px: Count | None = None
     """Only for the guided method's `crop_flow`: the area in pixels to which [the crop around the
-    person](../docs/method.md#adapting-the-flow) is scaled. A larger area takes longer. By default,
-    the area is 36 % of a processed frame, or 100 % if the key `crop` has already cropped the
-    frames. The default never exceeds 110,000.
+    person](../docs/explanations/method.md#adapting-the-flow) is scaled. A larger area takes longer.
+    By default, the area is 36 % of a processed frame, or 100 % if the key `crop` has already
+    cropped the frames. The default never exceeds 110,000.
     """
 
     use_pose_motion: bool = True
@@ -87,8 +87,8 @@ class FlowSettings(Model):
 
     fusion: Literal["full", "preview"] = "full"
     """Only for the guided method's `crop_flow`, which [merges several candidate
-    flows](../docs/fusion.md) in rounds. `full` runs all rounds. `preview` is faster, because it
-    skips the rounds that make hardly any visible difference.
+    flows](../docs/explanations/fusion.md) in rounds. `full` runs all rounds. `preview` is faster,
+    because it skips the rounds that make hardly any visible difference.
     """
 
     @model_validator(mode="before")
@@ -203,8 +203,9 @@ class FinetuningSettings(Model):
     """
 
     mode: Mode = "fast"
-    """`exact` trains as the paper's authors do. [`fast`](../docs/paper.md#the-fast-finetuning)
-    freezes BatchNorm and RAFT's encoders, and takes fewer optimiser steps.
+    """`exact` trains as the paper's authors do.
+    [`fast`](../docs/explanations/paper.md#the-fast-finetuning) freezes BatchNorm and RAFT's
+    encoders, and takes fewer optimiser steps.
     """
 
     epochs: Count = 3
@@ -226,7 +227,8 @@ class FinetuningSettings(Model):
     batch_norm: Literal["frozen", "train"] = "frozen"
     """The statistics that the BatchNorm layers use in training. `frozen` keeps the pretrained
     statistics. `train` computes them from each single image, which [can raise the
-    error](../docs/paper.md#against-the-exact-mode). In exact mode, the default is `train`.
+    error](../docs/explanations/paper.md#against-the-exact-mode). In exact mode, the default is
+    `train`.
     """
 
     loss: Literal["smooth_l1", "l1", "l2"] = "smooth_l1"

@@ -28,13 +28,13 @@ class EnergySettings(Model):
     Each weight is given as a standard deviation (sigma), by which the term's residuals are divided.
     So a smaller sigma makes a term stronger. All lengths are in metres; distances in the image are
     converted to metres at the person's depth. The unit of time is 0.1 s, so a speed of 1 m/s is
-    written as 0.1. docs/method.md describes the terms.
+    written as 0.1. docs/explanations/method.md describes the terms.
     """
 
     sigma_prior_m: Positive = 0.05
     """Expected distance in m of a joint from its initial estimate. Like every sigma, it divides one
-    term of [the energy](../docs/method.md#refining-the-pose). If the estimator's `error_mm` differs
-    from its default, this sigma is scaled in proportion.
+    term of [the energy](../docs/explanations/method.md#refining-the-pose). If the estimator's
+    `error_mm` differs from its default, this sigma is scaled in proportion.
     """
 
     sigma_keypoint_m: Positive = 0.03
@@ -97,8 +97,9 @@ class PoseSettings(EnergySettings):
     """
 
     network: Annotated[bool | FilePath, expects("true, false, or the path of weights")] = True
-    """Whether flowpose's [2D-to-3D lifting network](../docs/lifter.md) corrects the depth of the
-    joints. To run that network with other weights, give the path of their file instead of `true`.
+    """Whether flowpose's [2D-to-3D lifting network](../docs/explanations/lifter.md) corrects the
+    depth of the joints. To run that network with other weights, give the path of their file instead
+    of `true`.
     """
 
     repair: bool = True
@@ -112,8 +113,9 @@ class PoseSettings(EnergySettings):
     """
 
     plant_feet: bool = True
-    """Whether resting heels and toes are [held in place](../docs/method.md#planting-the-feet), with
-    legs of constant length. With `false`, the contacts are still found, but the feet slide.
+    """Whether resting heels and toes are [held in
+    place](../docs/explanations/method.md#planting-the-feet), with legs of constant length. With
+    `false`, the contacts are still found, but the feet slide.
     """
 
 
@@ -135,7 +137,7 @@ class PaperWeights(Model):
 
     prior: NonNegative = 400.0
     """Weight of the distance from the initial pose, in [the paper's
-    energy](../docs/paper.md#5-pose-optimisation).
+    energy](../docs/explanations/paper.md#step-4-refine-the-pose).
     """
 
     temporal: NonNegative = 300.0
@@ -157,8 +159,8 @@ class PaperWeights(Model):
 class TermSettings(Model):
     """Settings of a loss term that the user adds to the objective of the pose refinement.
 
-    The user writes a Python function that computes the term's residual; see docs/extend.md. Only
-    the refinement from the paper takes such terms.
+    The user writes a Python function that computes the term's residual; see
+    docs/tutorials/extend.md. Only the refinement from the paper takes such terms.
     """
 
     function: Annotated[
@@ -211,7 +213,7 @@ class PaperSettings(Model):
 
     weights: PaperWeights = Field(default_factory=PaperWeights)
     terms: dict[TermName, TermSettings] = {}
-    """[Additional energy terms](../docs/extend.md#a-new-term) of your own, by name."""
+    """[Additional energy terms](../docs/tutorials/extend.md#a-new-term) of your own, by name."""
 
     @model_validator(mode="after")
     def _check_names_of_terms(self) -> Self:

@@ -117,8 +117,8 @@ class VideoSettings(Model):
     """
 
     rotate: Rotation = 0
-    """[Rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or 270
-    degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.
+    """[Rotate the video](../docs/how-to/own-video.md#a-video-on-its-side) clockwise by 90, 180 or
+    270 degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.
     """
 
     focal_length: FocalLength | None = None
@@ -150,26 +150,27 @@ class VideoSettings(Model):
     """
 
     detector: DetectorField = "mediapipe"
-    """The [person detector](../docs/detectors.md) with which flowpose finds the people to track:
-    `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging Face.
+    """The [person detector](../docs/how-to/detectors.md) with which flowpose finds the people to
+    track: `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging
+    Face.
     """
 
     landmarks: FilePath | None = None
-    """The file of [another landmark network](../docs/detectors.md#the-landmark-network), such as
-    `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints of a
-    detected person.
+    """The file of [another landmark network](../docs/how-to/detectors.md#the-landmark-network),
+    such as `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints
+    of a detected person.
     """
 
     cuts: Cuts = "auto"
     """A list of the frames at which an edited video cuts to a new
-    [shot](../docs/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]` treats the
-    video as one continuous shot.
+    [shot](../docs/how-to/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]`
+    treats the video as one continuous shot.
     """
 
     interpolate_bad_poses: bool = True
     """Whether the filter and the paper's method first replace [impossible
-    poses](../docs/paper.md#impossible-poses) by interpolation. The paper's authors do not, and the
-    guided method always does.
+    poses](../docs/explanations/paper.md#impossible-poses) by interpolation. The paper's authors do
+    not, and the guided method always does.
     """
 
     frames: FrameSettings = Field(default_factory=FrameSettings)

@@ -252,7 +252,7 @@ class Skeletons:
 
 
 class _PeoplePainter:
-    """Draws the people's skeletons, ID numbers and joint angles onto the frames of an output video."""
+    """Draws the people's skeletons, ID numbers and joint angles onto the frames of a video."""
 
     def __init__(
         self,

@@ -5,8 +5,8 @@ so other metrics compare the flow at the joints with the motion of these joints.
 in pixels of the original video, whatever the size of the processed frames.
 
 Each metric is a function with the decorator `FLOW_METRICS.define`, and becomes a column of the
-result tables. Its docstring is copied into docs/results.md. `score_flow` computes all metrics for
-one video.
+result tables. Its docstring is copied into docs/reference/results.md. `score_flow` computes all
+metrics for one video.
 """
 
 from collections import defaultdict
@@ -346,7 +346,8 @@ def end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> M
 def paper_end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:
     """Compute the flow's end-point error at the joints as the code of Arko et al. (BMVC 2022) does.
 
-    That code differs from the standard definition in these ways (docs/paper.md, section 9):
+    That code differs from the standard definition in these ways (docs/reference/authors-code.md,
+    section 9):
 
     * The flow is read at the nearest pixel, without interpolation.
     * If several joints fall on one pixel, only the last one counts.

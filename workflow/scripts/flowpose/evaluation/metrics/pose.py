@@ -4,8 +4,8 @@
 computes all pose metrics for one video.
 
 To add a metric, write a function that takes a `PoseCase` (the estimated and the true joints), and
-decorate it with `POSE_METRICS.define`. The function's docstring is copied to docs/results.md as the
-metric's definition.
+decorate it with `POSE_METRICS.define`. The function's docstring is copied to
+docs/reference/results.md as the metric's definition.
 """
 
 from dataclasses import dataclass

@@ -27,7 +27,7 @@ _METRICS = (*METRO_PUBLISHED, "error_2d_px")
 _SEQUENCES_HEADING = "# Sequences"
 _SHIFTED = (
     "Keypoints seem shifted in time, which would harm the refined poses. Correct `frames` beside "
-    "the keypoints' format, as docs/reproduce.md shows."
+    "the keypoints' format, as docs/how-to/reproduce.md shows."
 )
 # The names of the first two rows. The parentheses keep them from clashing with a sequence's name.
 POOLED = "(all frames)"

@@ -1,7 +1,8 @@
 """The machine-readable result tables of an experiment.
 
 table.csv has one row per method, with the main metrics averaged over the sequences. sequences.csv
-has one row per method and sequence, with all metrics. docs/results.md explains the columns.
+has one row per method and sequence, with all metrics. docs/reference/results.md explains the
+columns.
 """
 
 import pandas as pd

@@ -1,7 +1,8 @@
 """Support for a user's own flow network: any PyTorch module that maps two images to a flow.
 
 `CustomNetwork` loads and calls the module, `CustomEstimator` uses it for inference, and
-`CustomForwardPass` uses it for finetuning. docs/own-network.md explains how to write such a module.
+`CustomForwardPass` uses it for finetuning. docs/how-to/own-network.md explains how to write such a
+module.
 """
 
 import inspect

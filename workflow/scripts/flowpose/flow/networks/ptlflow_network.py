@@ -1,8 +1,8 @@
 """An adapter that lets flowpose run and finetune the flow networks of the ptlflow package.
 
-The setting `flow.model: ptlflow:NAME` selects such a network (docs/own-network.md). Snakemake
-tracks the code of this module, so editing it makes the workflow repeat every finetuning of a
-ptlflow network.
+The setting `flow.model: ptlflow:NAME` selects such a network (docs/how-to/own-network.md).
+Snakemake tracks the code of this module, so editing it makes the workflow repeat every finetuning
+of a ptlflow network.
 """
 
 from typing import Any

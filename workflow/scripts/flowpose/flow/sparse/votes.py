@@ -1,4 +1,5 @@
-"""Repair low-confidence keypoints by tracking confident ones with Lucas-Kanade (docs/method.md).
+"""Repair low-confidence keypoints by tracking confident ones with Lucas-Kanade
+(docs/explanations/method.md).
 
 A keypoint detector often loses a limb for a few frames, above all the limb on the far side of the
 body, and its confidence drops. But the limb can be tracked from the frames in which it was detected

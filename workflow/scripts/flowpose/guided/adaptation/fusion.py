@@ -1,8 +1,9 @@
 """Fuse candidate optical flows with a small network that weights them at each pixel.
 
 One *round* of fusion collects 19 alternative estimates of the same flow (the candidates), measures
-how well each matches the images, and lets the network return their weighted mean (docs/fusion.md).
-`image_fusion` runs such rounds on the whole image, and `person_fusion` on the crop of a person.
+how well each matches the images, and lets the network return their weighted mean
+(docs/explanations/fusion.md). `image_fusion` runs such rounds on the whole image, and
+`person_fusion` on the crop of a person.
 
 The weights in fusion.onnx were trained on exactly these candidates and features. If you change
 either, retrain the network with `make train-fusion`.

@@ -2,8 +2,8 @@
 
 On a zoomed crop of each person, several candidate flows are fused into one. One candidate is the
 limb motion that the pose predicts. It is used only where it matches the images better than the
-others (docs/method.md, "Adapting the flow"). The result is pasted into the flow of the whole frame.
-`crops.py` explains the pixel coordinates involved.
+others (docs/explanations/method.md, "Adapting the flow"). The result is pasted into the flow of the
+whole frame. `crops.py` explains the pixel coordinates involved.
 """
 
 from collections.abc import Callable, Iterable

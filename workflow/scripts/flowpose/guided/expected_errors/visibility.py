@@ -1,7 +1,7 @@
 """Deciding which joints of a pose are visible, and estimating the errors of its joint angles.
 
-`flowpose.Person` uses both to mark uncertain angles in its tables and exports (docs/exports.md).
-The error estimate needs no ground truth, and has two main parts:
+`flowpose.Person` uses both to mark uncertain angles in its tables and exports
+(docs/reference/exports.md). The error estimate needs no ground truth, and has two main parts:
 
 * The distance between a projected 3D joint and its detected 2D keypoint. The 3D pose is constrained
   to move like a human body, so it stays away from a wrongly detected keypoint. A large distance is
@@ -11,7 +11,7 @@ The error estimate needs no ground truth, and has two main parts:
   angle is added to the estimate.
 
 The module's constants were tuned on real videos: half of the LAAS Parkour data set, the six clips
-listed in docs/method.md, and one recording of Human3.6M.
+listed in docs/explanations/method.md, and one recording of Human3.6M.
 """
 
 from collections.abc import Mapping

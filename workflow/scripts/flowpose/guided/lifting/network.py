@@ -4,7 +4,8 @@ The network is a multilayer perceptron with residual blocks that was trained on 
 input is a window of 1.6 s of keypoints around a frame and, if available, the depths from another
 estimator. Its output is the 12 joints of the arms and legs in that frame, with an expected error
 for each joint. `lift_pose` is the entry point. The other public functions are shared with the
-training, in training/train_lifter.py. docs/lifter.md describes the training and the accuracy.
+training, in training/train_lifter.py. docs/explanations/lifter.md describes the training and the
+accuracy.
 
 The network works in a *virtual camera*, which has the position of the real camera but looks
 straight at the person. So its input does not depend on where in the image the person is.

@@ -1,8 +1,8 @@
 """Estimating the camera's rotation and focal length from the optical flow of the background.
 
 flowpose does this before it refines a pose, so that a pan is not mistaken for motion of the person
-(docs/method.md). A camera that rotates by the small angles w moves the image point (x, y), measured
-in focal lengths from the principal point, by
+(docs/explanations/method.md). A camera that rotates by the small angles w moves the image point (x,
+y), measured in focal lengths from the principal point, by
 
     u = -w_x x y      + w_y (1 + x²) - w_z y
     v = -w_x (1 + y²) + w_y x y      + w_z x

@@ -1,8 +1,8 @@
 """The calibration of Human3.6M's four cameras, with coordinate transforms and projection.
 
 All computations use float32, so that the projected joints equal the 2D ground truth of VideoPose3D
-bit for bit (docs/paper.md, section 11). OpenCV's `projectPoints` is not used, because it rounds
-differently.
+bit for bit (docs/reference/authors-code.md, section 11). OpenCV's `projectPoints` is not used,
+because it rounds differently.
 """
 
 from collections.abc import Sequence

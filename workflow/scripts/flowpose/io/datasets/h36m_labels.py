@@ -3,7 +3,7 @@
 `data_3d_h36m.npz` has the entry `positions_3d`: for each subject and action, the joints in metres,
 shape (F, 32, 3). VideoPose3D stores them in world coordinates. Arko et al. (2022) stored them in
 camera coordinates instead, under the keys `"<action>.<camera>"`. Both forms are accepted
-(docs/paper.md, section 11).
+(docs/reference/authors-code.md, section 11).
 
 `data_2d_h36m_gt.npz` has the entry `positions_2d`: for each subject and action, a list with the
 joints in each of the four cameras, in pixels, shape (F, 17 or 32, 2).
@@ -119,7 +119,7 @@ def read_h36m_labels(
 def _check_camera(
     matching: H36mCamera | None, camera: str, coordinates: CoordinateFrame, where: str
 ) -> None:
-    """Raise an InputError if Human3.6M's 2D labels belong to another camera than the requested one."""
+    """Raise an InputError if Human3.6M's 2D labels belong to another camera than the requested."""
     if matching is None:
         problem = f"neither camera {camera} nor another one projects the 3D labels to the 2D labels"
         remedy = "use 2D labels of the same subject, in px of the original resolution"

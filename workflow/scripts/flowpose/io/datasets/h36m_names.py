@@ -33,7 +33,7 @@ ACTIVITIES = (
 _ACTIVITY_ALIASES = {"TakingPhoto": "Photo", "WalkingDog": "WalkDog"}
 
 # Faulty recordings by subject and action, each with a message for the user.
-# VideoPose3D leaves this one out (docs/paper.md, B17).
+# VideoPose3D leaves this one out (docs/reference/authors-code.md, B17).
 UNLABELLED_RECORDINGS = {
     ("S11", "Directions"): "its labels are left out, as one of its videos is damaged"
 }

@@ -2,7 +2,8 @@
 
 Each original file holds one action of one subject: x, y and z of 32 joints in every frame, in
 millimetres in world coordinates. The conversion prepares the ground truth for an evaluation on
-Human3.6M (docs/paper.md, section 11). The module `h36m_labels` reads the resulting files.
+Human3.6M (docs/reference/authors-code.md, section 11). The module `h36m_labels` reads the resulting
+files.
 """
 
 import logging

@@ -4,7 +4,7 @@ Each file `sequenceFiles/<split>/<name>.pkl` is a dictionary pickled by Python 2
 item for each of the one or two people, and each item is an array with a row for each image.
 
 This reader has not been tested on a real file. It follows the format described by the data set's
-README and by public loaders. See docs/benchmarks.md for how to use 3DPW.
+README and by public loaders. See docs/explanations/benchmarks.md for how to use 3DPW.
 """
 
 from dataclasses import dataclass

@@ -184,7 +184,7 @@ def _fetch_from_archives(
 
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:
-    """Download a file to `path` unless it is already there with the right hash, and return `path`."""
+    """Download a file to `path` unless it is already there with the right hash, and return it."""
     try:
         with silence_pooch():
             pooch.retrieve(address, sha256, path.name, path.parent, downloader=download)

@@ -2,7 +2,7 @@
 
 The file pose_0.h5 holds the initial pose estimate, the frames' metadata and the person's tracking
 ID. The files pose_1.h5, pose_2.h5, ... hold the pose after the first, second, ... refinement.
-docs/results.md lists all datasets in these files.
+docs/reference/results.md lists all datasets in these files.
 """
 
 import h5py

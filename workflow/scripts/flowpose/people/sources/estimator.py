@@ -64,7 +64,7 @@ def run_models(
 ) -> Estimates:
     """Run the user's own pose models on a video, to get 2D keypoints, 3D poses or both.
 
-    A model that gives both the keypoints and the 3D poses runs only once. docs/own-model.md
+    A model that gives both the keypoints and the 3D poses runs only once. docs/how-to/own-model.md
     describes how to write such a model.
 
     Args:

@@ -36,7 +36,7 @@ _MIN_DCPOSE_CONFIDENCE = 1e-6
 # The joints are the largest array that is read from a record of METRO.
 _MAX_ARRAY_SIZE = 3 * len(METRO_14)
 
-_REMEDY = "save METRO's output in the format that docs/paper.md describes"
+_REMEDY = "save METRO's output in the format that docs/reference/authors-code.md describes"
 
 _log = logging.getLogger(__name__)
 
@@ -63,7 +63,7 @@ def read_dcpose(file: File, timeline: Timeline, metro: File | None = None) -> Pe
     """Read 2D keypoints from the JSON file of the keypoint detector DCPose.
 
     DCPose is by Liu et al. (CVPR 2021). Arko et al. (BMVC 2022) use it in the method that flowpose
-    reimplements; see docs/paper.md.
+    reimplements; see docs/reference/authors-code.md.
 
     Args:
         file: A JSON file like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`.
@@ -129,7 +129,7 @@ def read_metro(file: File, timeline: Timeline) -> People:
     """Read METRO's 3D poses from an npz file in the format of Arko et al. (BMVC 2022).
 
     METRO (Lin et al., CVPR 2021) is a 3D pose estimator. Arko et al. saved its output in this
-    format; see section 2 of docs/paper.md.
+    format; see section 2 of docs/reference/authors-code.md.
 
     Args:
         file: An npz file whose pickled entry `results` has a dictionary of METRO's outputs for each

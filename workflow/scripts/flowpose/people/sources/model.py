@@ -1,6 +1,6 @@
 """Run a user's own pose model on a video, and collect its 2D keypoints and 3D poses.
 
-docs/own-model.md describes how to write such a model.
+docs/how-to/own-model.md describes how to write such a model.
 """
 
 import logging

@@ -1,7 +1,7 @@
 """Select the tracks of flowpose's tracker that show a labelled person of the 3DPW data set.
 
-A video of 3DPW may show many people, but only one or two have ground truth. docs/benchmarks.md
-describes the evaluation that needs this selection.
+A video of 3DPW may show many people, but only one or two have ground truth.
+docs/explanations/benchmarks.md describes the evaluation that needs this selection.
 """
 
 from dataclasses import replace

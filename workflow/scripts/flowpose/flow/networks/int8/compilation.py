@@ -2,7 +2,7 @@
 
 This module runs the conversion and the test. The quantisation itself is in the module
 `quantization`, and the module `cache` saves the converted network for later runs. See
-docs/method.md.
+docs/explanations/method.md.
 """
 
 import logging

@@ -102,7 +102,7 @@ class FastPass(ForwardPass):
     Each training step starts from the flow that RAFT estimated before the training, and runs at
     most three recurrent iterations. It computes only a window around the pixels where the training
     target differs from that flow. The GRU, the flow head and the upsampling are trained; the
-    encoders are frozen (docs/paper.md).
+    encoders are frozen (docs/explanations/paper.md).
 
     Args:
         raft: The RAFT network, with its number of iterations and its precision.
