@@ -11,7 +11,7 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
-.PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure lock
+.PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure page-picture lock
 .PHONY: results-wild results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
 
 test: .venv/dev
@@ -186,6 +186,9 @@ animation: .venv/pose
 
 flow-figure: .venv/workflow
 	$(BIN)/python -m tools.flow_figure
+
+page-picture: .venv/dev
+	$(BIN)/python -m tools.page_picture
 
 results-cost: .venv/workflow
 	$(BIN)/python -m benchmarks.h36m_cost
