@@ -58,6 +58,7 @@ gpu-check: .venv/dev ## Check flowpose on a GPU. DEVICE=cpu tries it without one
 
 site: .venv/dev ## Build the docs as a website, site/index.html.
 	$(BIN)/mkdocs build
+	@echo "Open site/index.html. For the search, serve the site: $(BIN)/mkdocs serve"
 
 help: ## Show this list.
 	@awk -F ':.* ## ' '/^[a-z.].* ## / { printf "make %-16s%s\n", $$1, $$2 }' Makefile

@@ -2,7 +2,7 @@
 site_name: flowpose
 strict: true
 theme: {name: readthedocs, navigation_depth: 2}
-# The site then also works without a server.
+# The pages then also open from disk. Only the search needs a server: `make site` says how.
 use_directory_urls: false
 validation: {anchors: warn, nav: {omitted_files: ignore}}
 markdown_extensions: [pymdownx.superfences]

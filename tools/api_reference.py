@@ -6,6 +6,7 @@ public names.
 
 import inspect
 import textwrap
+from collections import defaultdict
 from collections.abc import Iterator
 from operator import attrgetter
 
@@ -65,38 +66,36 @@ _MEMBERS = {
     "Pose": ["joints_camera", "joints_world", "estimated"],
     "losses.PaperEnergy": ["__call__"],
 }
-_TITLES = {"parameters": "Arguments", "returns": "Returns", "yields": "Yields"}
+_TITLES = {"returns": "Returns", "yields": "Yields"}
+# For each argument's name and description, the first function of the page that has them.
+Described = dict[tuple[str, str], str]
 
 
 def describe_api() -> str:
     """Return the text of docs/reference/api.md in Markdown, with a section for each public function
     and class."""
     package = griffe.load("flowpose", search_paths=[ROOT / "workflow/scripts"])
-    contents = (
-        f"* **{title}:** "
-        + ", ".join(f"[`{name}`](#{name.replace('.', '').lower()})" for name in own)
-        for title, own in SECTIONS.items()
-    )
-    blocks = [_INTRODUCTION, "\n".join(contents)]
+    contents = (f"* **{title}:** " + ", ".join(map(_link, own)) for title, own in SECTIONS.items())
+    blocks, described = [_INTRODUCTION, "\n".join(contents)], {}
     for title, names in SECTIONS.items():
         blocks.append(f"## {title}")
         for name in names:
             item = package[name].final_target if package[name].is_alias else package[name]
-            blocks += [f"### `{name}`", *_describe(name, item)]
-            blocks += _describe_members(name, item) if item.is_class else []
+            blocks += [f"### `{name}`", *_describe(name, item, described)]
+            blocks += _describe_members(name, item, described) if item.is_class else []
     return "\n\n".join(blocks) + "\n"
 
 
-def _describe_members(name: str, item: griffe.Class) -> Iterator[str]:
+def _describe_members(name: str, item: griffe.Class, described: Described) -> Iterator[str]:
     """Yield the Markdown blocks for the documented public methods and properties of a class."""
     for key, member in item.members.items():
         is_shown = key in _MEMBERS[name] if name in _MEMBERS else not key.startswith("_")
         if is_shown and member.docstring:
             yield f"#### `{name}.{key}`"
-            yield from _describe(f"{name}.{key}", member)
+            yield from _describe(f"{name}.{key}", member, described)
 
 
-def _describe(name: str, item: griffe.Object) -> Iterator[str]:
+def _describe(name: str, item: griffe.Object, described: Described) -> Iterator[str]:
     """Yield the Markdown blocks for one function, class or property.
 
     A function begins with its signature. Each section of the docstring then becomes a paragraph, a
@@ -110,15 +109,40 @@ def _describe(name: str, item: griffe.Object) -> Iterator[str]:
         if kind == "text":
             yield section.value
         elif kind == "examples":
-            yield "\n\n".join(f"```pycon\n{text}\n```" for _, text in section.value)
+            for part, text in section.value:
+                yield text if part.value == "text" else f"```pycon\n{text}\n```"
+        elif kind == "parameters":
+            yield "**Arguments:**"
+            yield "\n".join(_list_arguments(name, section.value, described))
         elif kind in ("returns", "yields"):
             yield f"**{_TITLES[kind]}:** {_join_lines(section.value[0].description)}"
         else:
-            yield f"**{_TITLES.get(kind, kind.capitalize())}:**"
+            yield f"**{kind.capitalize()}:**"
             yield "\n".join(
                 f"* `{getattr(entry, 'name', entry.annotation)}`: {_join_lines(entry.description)}"
                 for entry in section.value
             )
+
+
+def _list_arguments(
+    name: str, arguments: list[griffe.DocstringParameter], described: Described
+) -> Iterator[str]:
+    """Yield the lines of a list of arguments, with links for those that the page has described."""
+    repeated = defaultdict(list)
+    for argument in arguments:
+        text = _join_lines(argument.description)
+        first = described.setdefault((argument.name, text), name)
+        if first == name:
+            yield f"* `{argument.name}`: {text}"
+        else:
+            repeated[first].append(f"`{argument.name}`")
+    for first, names in repeated.items():
+        yield f"* {', '.join(names)}: As in {_link(first)}."
+
+
+def _link(name: str) -> str:
+    """Link to the section of a public name."""
+    return f"[`{name}`](#{name.replace('.', '').lower()})"
 
 
 def _format_signature(name: str) -> str:
@@ -129,7 +153,9 @@ def _format_signature(name: str) -> str:
     """
     parameters = inspect.signature(attrgetter(name)(flowpose)).parameters.values()
     plain = [item.replace(annotation=item.empty) for item in parameters if item.name != "self"]
-    return textwrap.fill(f"{name}{inspect.Signature(plain)}", 90, subsequent_indent="    ")
+    return textwrap.fill(
+        f"{name}{inspect.Signature(plain)}", 90, subsequent_indent="    ", break_on_hyphens=False
+    )
 
 
 def _join_lines(text: str) -> str:

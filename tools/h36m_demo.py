@@ -3,7 +3,8 @@
     python -m tools.h36m_demo FOLDER
 
 The miniature lets the paper's whole workflow run without the licensed data set. For each of two
-recordings, FOLDER gets the files that the paper's experiment reads (docs/reference/authors-code.md):
+recordings, FOLDER gets the files that the paper's experiment reads
+(docs/reference/authors-code.md):
 
     data/h36m/<subject>/Videos/<action>.60457274.mp4
     data/h36m/<subject>/MyPoseFeatures/D3_Positions/<action>.cdf

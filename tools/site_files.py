@@ -1,18 +1,34 @@
 """A MkDocs hook that builds the website from the README and all files that its links reach.
 
 MkDocs alone reads only docs/, but some pages lie beside what they describe, such as
-config/README.md. mkdocs.yml registers this hook, and `make site` runs it.
+config/README.md. The hook also renders the formulas. mkdocs.yml registers it.
 """
 
+import html
 import os
 import re
 from pathlib import Path
 
+from latex2mathml.converter import convert
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 
 ROOT = Path(__file__).parents[1]
 _LOCAL_LINK = re.compile(r"\]\((?!https?:)([^)#]+)")
+# Formulas in GitHub's notation, $`x`$ and a block of `math`, after Markdown has made code of them.
+_FORMULAS = {
+    "inline": re.compile(r"\$<code>(.*?)</code>\$"),
+    "block": re.compile(r'<pre[^>]*><code class="language-math">(.*?)</code></pre>', re.DOTALL),
+}
+
+
+def on_page_content(content: str, **_: object) -> str:
+    """Replace the formulas in a page's HTML by MathML, which browsers show without a script."""
+    for display, pattern in _FORMULAS.items():
+        parts = pattern.split(content)
+        parts[1::2] = [convert(html.unescape(latex), display=display) for latex in parts[1::2]]
+        content = "".join(parts)
+    return content
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:

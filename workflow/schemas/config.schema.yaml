@@ -435,10 +435,10 @@ $defs:
             type: object
           - type: 'null'
           default: null
-          description: 'The source of the 3D pose: [your own model](../docs/own-model.md), or a file in
-            one of [these
+          description: 'The source of the 3D pose: [your own model](../docs/how-to/own-model.md), or a
+            file in one of
 
-            formats](../docs/own-estimates.md#formats). Paths may have
+            [these formats](../docs/how-to/own-estimates.md#formats). Paths may have
 
             [placeholders](#estimates-of-many-sequences), such as `{sequence}`.'
         keypoints:
@@ -913,15 +913,14 @@ $defs:
             type: number
           - type: 'null'
           default: null
-          description: 'The estimator''s [typical error](../docs/own-estimates.md#the-error-of-your-pose)
-            in mm, as
+          description: 'The estimator''s [typical error](../docs/how-to/own-estimates.md#the-error-of-your-pose)
+            in
 
-            the mean per-joint position error (MPJPE). The smaller the value, the less the guided method
+            mm, as the mean per-joint position error (MPJPE). The smaller the value, the less the guided
 
-            changes the pose. The default is 60 for another tool''s 3D pose. It is 110 for MediaPipe''s
-            pose,
+            method changes the pose. The default is 60 for another tool''s 3D pose. It is 110 for MediaPipe''s
 
-            and for a pose that flowpose predicts from 2D keypoints alone.'
+            pose, and for a pose that flowpose predicts from 2D keypoints alone.'
       type: object
     - required:
       - file
@@ -938,15 +937,17 @@ $defs:
 
       default values shown in this class are for a quick training (`mode: fast`). With `mode: exact`,
 
-      the defaults become the recipe of Arko et al. (2022): 8 epochs without a step limit, a learning
+      the defaults become the paper''s recipe: 8 epochs without a step limit, a learning rate of 1e-5,
 
-      rate of 1e-5, and BatchNorm in training mode.'
+      and BatchNorm in training mode.'
     properties:
       mode:
         default: fast
-        description: '`exact` trains as the paper''s authors do. [`fast`](../docs/paper.md#the-fast-finetuning)
+        description: '`exact` trains as the paper''s authors do.
 
-          freezes BatchNorm and RAFT''s encoders, and takes fewer optimiser steps.'
+          [`fast`](../docs/explanations/paper.md#the-fast-finetuning) freezes BatchNorm and RAFT''s
+
+          encoders, and takes fewer optimiser steps.'
         enum:
         - fast
         - exact
@@ -988,7 +989,9 @@ $defs:
 
           statistics. `train` computes them from each single image, which [can raise the
 
-          error](../docs/paper.md#against-the-exact-mode). In exact mode, the default is `train`.'
+          error](../docs/explanations/paper.md#against-the-exact-mode). In exact mode, the default is
+
+          `train`.'
         enum:
         - frozen
         - train
@@ -1028,9 +1031,9 @@ $defs:
 
           which is much faster than RAFT, and gives nearly as good a refined pose. For [other
 
-          sources](../docs/own-network.md), write `ptlflow:MODEL` (a network of the library ptlflow),
+          sources](../docs/how-to/own-network.md), write `ptlflow:MODEL` (a network of the library
 
-          `FILE.py:FUNCTION` (your own network) or `folder:PATH` (saved flow files).'
+          ptlflow), `FILE.py:FUNCTION` (your own network) or `folder:PATH` (saved flow files).'
         pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
         type: string
       weights:
@@ -1070,10 +1073,9 @@ $defs:
         default: fast
         description: 'How the network is run, in the [fast or the exact
 
-          mode](../docs/paper.md#the-fast-finetuning). `exact` runs the network as the paper''s authors
-          do.
+          mode](../docs/explanations/paper.md#the-fast-finetuning). `exact` runs the network as the
 
-          With `fast`, RAFT stops iterating once the flow has converged.'
+          paper''s authors do. With `fast`, RAFT stops iterating once the flow has converged.'
         enum:
         - fast
         - exact
@@ -1085,14 +1087,13 @@ $defs:
 
           `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
 
-          float32. `tf32` is [faster than float32 on a GPU](../docs/cluster.md#gpus), and means float32
-          on
+          float32. `tf32` is [faster than float32 on a GPU](../docs/how-to/cluster.md#gpus), and means
 
-          a CPU. [`int8`](../docs/method.md#raft-in-int8) applies only on a CPU, and only to the
+          float32 on a CPU. [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU,
 
-          pretrained network and to the encoders that a fast finetuning does not train. Everything else
+          and only to the pretrained network and to the encoders that a fast finetuning does not train.
 
-          runs as with `auto`.'
+          Everything else runs as with `auto`.'
         enum:
         - auto
         - float32
@@ -1109,11 +1110,11 @@ $defs:
         description: 'Only for the guided method''s `crop_flow`: the area in pixels to which [the crop
           around the
 
-          person](../docs/method.md#adapting-the-flow) is scaled. A larger area takes longer. By default,
+          person](../docs/explanations/method.md#adapting-the-flow) is scaled. A larger area takes longer.
 
-          the area is 36 % of a processed frame, or 100 % if the key `crop` has already cropped the
+          By default, the area is 36 % of a processed frame, or 100 % if the key `crop` has already
 
-          frames. The default never exceeds 110,000.'
+          cropped the frames. The default never exceeds 110,000.'
       use_pose_motion:
         default: true
         description: 'Only for the guided method''s `crop_flow`: whether the motion of the joints guides
@@ -1125,9 +1126,9 @@ $defs:
         default: full
         description: 'Only for the guided method''s `crop_flow`, which [merges several candidate
 
-          flows](../docs/fusion.md) in rounds. `full` runs all rounds. `preview` is faster, because it
+          flows](../docs/explanations/fusion.md) in rounds. `full` runs all rounds. `preview` is faster,
 
-          skips the rounds that make hardly any visible difference.'
+          because it skips the rounds that make hardly any visible difference.'
         enum:
         - full
         - preview
@@ -1221,7 +1222,7 @@ $defs:
     properties:
       folder:
         default: data/h36m
-        description: Folder of [Human3.6M](../docs/reproduce.md)'s videos.
+        description: Folder of [Human3.6M](../docs/how-to/reproduce.md)'s videos.
         pattern: ^[^{}]+$
         type: string
       labels_3d:
@@ -1461,10 +1462,10 @@ $defs:
           playback.'
       rotate:
         default: 0
-        description: '[Rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180
-          or 270
+        description: '[Rotate the video](../docs/how-to/own-video.md#a-video-on-its-side) clockwise by
+          90, 180 or
 
-          degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.'
+          270 degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.'
         maximum: 270
         minimum: 0
         multipleOf: 90
@@ -1553,10 +1554,12 @@ $defs:
           the same rules.'
       detector:
         default: mediapipe
-        description: 'The [person detector](../docs/detectors.md) with which flowpose finds the people
-          to track:
+        description: 'The [person detector](../docs/how-to/detectors.md) with which flowpose finds the
+          people to
 
-          `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging Face.'
+          track: `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging
+
+          Face.'
         pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
         type: string
       landmarks:
@@ -1565,12 +1568,11 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: 'The file of [another landmark network](../docs/detectors.md#the-landmark-network),
-          such as
+        description: 'The file of [another landmark network](../docs/how-to/detectors.md#the-landmark-network),
 
-          `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints of a
+          such as `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints
 
-          detected person.'
+          of a detected person.'
       cuts:
         anyOf:
         - items:
@@ -1582,18 +1584,17 @@ $defs:
         default: auto
         description: 'A list of the frames at which an edited video cuts to a new
 
-          [shot](../docs/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]` treats
-          the
+          [shot](../docs/how-to/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]`
 
-          video as one continuous shot.'
+          treats the video as one continuous shot.'
       interpolate_bad_poses:
         default: true
         description: 'Whether the filter and the paper''s method first replace [impossible
 
-          poses](../docs/paper.md#impossible-poses) by interpolation. The paper''s authors do not, and
-          the
+          poses](../docs/explanations/paper.md#impossible-poses) by interpolation. The paper''s authors
+          do
 
-          guided method always does.'
+          not, and the guided method always does.'
         type: boolean
       frames:
         $ref: '#/$defs/FrameSettings'
@@ -1725,7 +1726,7 @@ $defs:
           type: object
         - type: 'null'
         default: null
-        description: Ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats).
+        description: Ground-truth joints, in one of [these formats](../docs/how-to/own-estimates.md#formats).
       true_flow:
         anyOf:
         - additionalProperties: false
@@ -1778,7 +1779,9 @@ $defs:
     properties:
       folder:
         default: data/3dpw
-        description: The folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw).
+        description: 'The folder with `imageFiles` and `sequenceFiles` of
+
+          [3DPW](../docs/explanations/benchmarks.md#3dpw).'
         pattern: ^[^{}]*[^{}/]$
         type: string
       split:
@@ -1805,15 +1808,13 @@ $defs:
     description: 'The weights of the loss terms with which a pose is refined against the optical flow.
 
 
-      The terms and the default weights are those of the paper "Bootstrapping Human Optical Flow and
-
-      Pose".'
+      The terms and the default weights are those of the paper.'
     properties:
       prior:
         default: 400.0
         description: 'Weight of the distance from the initial pose, in [the paper''s
 
-          energy](../docs/paper.md#5-pose-optimisation).'
+          energy](../docs/explanations/paper.md#step-4-refine-the-pose).'
         minimum: 0
         type: number
       temporal:
@@ -1847,9 +1848,9 @@ $defs:
     description: 'Settings of a loss term that the user adds to the objective of the pose refinement.
 
 
-      The user writes a Python function that computes the term''s residual; see docs/tutorials/extend.md. Only
+      The user writes a Python function that computes the term''s residual; see
 
-      the refinement from the paper "Bootstrapping Human Optical Flow and Pose" takes such terms.'
+      docs/tutorials/extend.md. Only the refinement from the paper takes such terms.'
     properties:
       function:
         description: 'The function that computes the residual, such as `my_terms.py:acceleration`. In
@@ -1881,7 +1882,7 @@ description: 'The complete, validated config of the Snakemake workflow.
 
   defines named groups of settings (presets) that the methods can select, such as `flows.raft` for
 
-  the flow network RAFT. config/README.md explains every key.'
+  RAFT. config/README.md explains every key.'
 properties:
   fps:
     anyOf:
@@ -1896,10 +1897,10 @@ properties:
       playback.'
   rotate:
     default: 0
-    description: '[Rotate the video](../docs/own-video.md#a-video-on-its-side) clockwise by 90, 180 or
-      270
+    description: '[Rotate the video](../docs/how-to/own-video.md#a-video-on-its-side) clockwise by 90,
+      180 or
 
-      degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.'
+      270 degrees. `crop`, `intrinsics`, estimates and labels then refer to the rotated video.'
     maximum: 270
     minimum: 0
     multipleOf: 90
@@ -1986,10 +1987,12 @@ properties:
       the same rules.'
   detector:
     default: mediapipe
-    description: 'The [person detector](../docs/detectors.md) with which flowpose finds the people to
-      track:
+    description: 'The [person detector](../docs/how-to/detectors.md) with which flowpose finds the people
+      to
 
-      `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging Face.'
+      track: `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging
+
+      Face.'
     pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
     type: string
   landmarks:
@@ -1998,12 +2001,11 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'The file of [another landmark network](../docs/detectors.md#the-landmark-network), such
-      as
+    description: 'The file of [another landmark network](../docs/how-to/detectors.md#the-landmark-network),
 
-      `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints of a
+      such as `pose_landmark_heavy.tflite`. This is the network of MediaPipe that locates the joints
 
-      detected person.'
+      of a detected person.'
   cuts:
     anyOf:
     - items:
@@ -2015,16 +2017,16 @@ properties:
     default: auto
     description: 'A list of the frames at which an edited video cuts to a new
 
-      [shot](../docs/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]` treats the
+      [shot](../docs/how-to/own-video.md#shots), counted from 0. `auto` detects the cuts, and `[]`
 
-      video as one continuous shot.'
+      treats the video as one continuous shot.'
   interpolate_bad_poses:
     default: true
     description: 'Whether the filter and the paper''s method first replace [impossible
 
-      poses](../docs/paper.md#impossible-poses) by interpolation. The paper''s authors do not, and the
+      poses](../docs/explanations/paper.md#impossible-poses) by interpolation. The paper''s authors do
 
-      guided method always does.'
+      not, and the guided method always does.'
     type: boolean
   frames:
     $ref: '#/$defs/FrameSettings'
@@ -2235,7 +2237,7 @@ properties:
       ^[\w-]+$:
         anyOf:
         - additionalProperties: false
-          description: 'Settings for refining a pose as in "Bootstrapping Human Optical Flow and Pose".
+          description: 'Settings for refining a pose as in the paper.
 
 
             This refinement minimises an energy (a weighted sum of losses) with the Adam optimiser. The
@@ -2256,7 +2258,8 @@ properties:
               $ref: '#/$defs/PaperWeights'
             terms:
               default: {}
-              description: '[Additional energy terms](../docs/extend.md#a-new-term) of your own, by name.'
+              description: '[Additional energy terms](../docs/tutorials/extend.md#a-new-term) of your
+                own, by name.'
               patternProperties:
                 ^[\w-]+$:
                   $ref: '#/$defs/TermSettings'
@@ -2277,10 +2280,9 @@ properties:
               description: 'Expected distance in m of a joint from its initial estimate. Like every sigma,
                 it divides one
 
-                term of [the energy](../docs/method.md#refining-the-pose). If the estimator''s `error_mm`
-                differs
+                term of [the energy](../docs/explanations/method.md#refining-the-pose). If the estimator''s
 
-                from its default, this sigma is scaled in proportion.'
+                `error_mm` differs from its default, this sigma is scaled in proportion.'
               exclusiveMinimum: 0
               type: number
             sigma_keypoint_m:
@@ -2379,11 +2381,13 @@ properties:
               - pattern: ^[^{}]+$
                 type: string
               default: true
-              description: 'Whether flowpose''s [2D-to-3D lifting network](../docs/lifter.md) corrects
-                the depth of the
+              description: 'Whether flowpose''s [2D-to-3D lifting network](../docs/explanations/lifter.md)
+                corrects the
 
-                joints. To run that network with other weights, give the path of their file instead of
-                `true`.'
+                depth of the joints. To run that network with other weights, give the path of their file
+                instead
+
+                of `true`.'
             repair:
               default: true
               description: 'Whether to repair wrong keypoints: left/right swaps, limbs that the detector
@@ -2400,10 +2404,12 @@ properties:
               type: boolean
             plant_feet:
               default: true
-              description: 'Whether resting heels and toes are [held in place](../docs/method.md#planting-the-feet),
-                with
+              description: 'Whether resting heels and toes are [held in
 
-                legs of constant length. With `false`, the contacts are still found, but the feet slide.'
+                place](../docs/explanations/method.md#planting-the-feet), with legs of constant length.
+                With
+
+                `false`, the contacts are still found, but the feet slide.'
               type: boolean
           type: object
         - additionalProperties: false
@@ -2456,11 +2462,12 @@ properties:
     type: string
   flow_step_px:
     default: 1/128
-    description: '[The step](../docs/results.md#the-size-of-the-flows) to which every stored flow is rounded,
+    description: '[The step](../docs/reference/results.md#the-size-of-the-flows) to which every stored
+      flow is
 
-      in pixels of the processed frames: `1/128`, `1/64`, `1/32`, `1/16` or `1/8`. A coarser step
+      rounded, in pixels of the processed frames: `1/128`, `1/64`, `1/32`, `1/16` or `1/8`. A coarser
 
-      takes less disk space. `0` stores float32.'
+      step takes less disk space. `0` stores float32.'
     enum:
     - 1/128
     - 1/64
@@ -2471,7 +2478,7 @@ properties:
   exports:
     default:
     - table.csv
-    description: The [files](../docs/exports.md) to make if Snakemake is given no target.
+    description: The [files](../docs/reference/exports.md) to make if Snakemake is given no target.
     items:
       enum:
       - table.csv
@@ -2502,7 +2509,9 @@ properties:
       type: array
     - type: 'null'
     default: null
-    description: The [metrics](../docs/results.md#metrics) of the tables, such as `[mpjpe_mm, epe_px]`.
+    description: 'The [metrics](../docs/reference/results.md#metrics) of the tables, such as `[mpjpe_mm,
+
+      epe_px]`.'
   note:
     anyOf:
     - minLength: 1
@@ -2526,7 +2535,7 @@ properties:
     description: 'Settings of the Snakemake rule `extract`, which computes poses and flow for [a whole
       data
 
-      set](../docs/data-set.md#on-a-cluster) instead of comparing methods.'
+      set](../docs/how-to/data-set.md#on-a-cluster) instead of comparing methods.'
   custom:
     additionalProperties: true
     default: {}

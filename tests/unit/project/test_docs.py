@@ -7,6 +7,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import markdown
 import mini_3dpw
 import pytest
 import yaml
@@ -20,9 +21,10 @@ from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.settings import EnergySettings, ExtractionSettings
 from planning.configuration import Config
-from tools import api_reference, generate, rule_graphs
+from tools import api_reference, generate, rule_graphs, site_files
 
 ROOT = Path(__file__).parents[3]
+FENCES = "pymdownx.superfences"
 PATTERNS = (
     "*.md",
     "config/*.md",
@@ -88,6 +90,8 @@ def test_a_table_of_numbers_is_written_by_a_command_that_a_comment_names(name):
     page = (ROOT / name).read_text()
     for command in re.findall(r"<!-- (make results-[\w-]+).*? -->.*?<!-- end -->", page, re.DOTALL):
         assert f"\n{command.removeprefix('make ')}:" in (ROOT / "maintainers.mk").read_text()
+    for part in re.findall(r"<!-- make (?:results|bench).*?<!-- end -->", page, re.DOTALL):
+        assert re.search(r"commit [0-9a-f]{8}</sub>", part), "run the command on a clean commit"
     by_hand = re.sub(r"<!-- make .*?<!-- end -->", "", page, flags=re.DOTALL)
     assert not re.findall(r"^\|.*\| \**\d+\.\d+\** \|.*", by_hand, re.MULTILINE)
 
@@ -100,6 +104,15 @@ def test_the_reference_has_every_public_name_with_its_arguments(caplog):
     assert public == {name for names in api_reference.SECTIONS.values() for name in names}
     for name in inspect.signature(flowpose.evaluate).parameters:
         assert f"\n* `{name}`: " in page.partition("### `evaluate`")[2].partition("\n#")[0]
+    assert page.count("* `clip`: The T frames of one person with") == 1
+    assert "* `clip`: As in [`refine_pose`](#refine_pose)." in page
+
+
+def test_the_site_renders_the_formulas_of_github():
+    page = markdown.markdown("$`X_t`$ costs $5.\n\n```math\na < b\n```", extensions=[FENCES])
+    inline, block = re.findall(r"<math.*?</math>", site_files.on_page_content(page))
+    assert 'display="inline"' in inline and "<msub><mi>X</mi><mi>t</mi></msub>" in inline
+    assert 'display="block"' in block and "<mo>&#x0003C;</mo>" in block
 
 
 def test_git_has_the_page_of_the_results_and_ignores_what_a_run_writes(tmp_path):

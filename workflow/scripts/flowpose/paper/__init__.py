@@ -30,6 +30,6 @@ Snakemake.
 The finetuning has two modes. The exact mode is the authors' recipe, which trains the whole network.
 The fast mode takes fewer training steps and trains only part of RAFT, so that a CPU is enough. The
 targets and the pose refinement deliberately reproduce the quirks of the authors' code, so that both
-programs give the same numbers. docs/reference/authors-code.md describes that code, and numbers its bugs
-(B6, B7 and so on).
+programs give the same numbers. docs/reference/authors-code.md describes that code, and numbers its
+bugs (B6, B7 and so on).
 """

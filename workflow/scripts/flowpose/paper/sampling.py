@@ -1,8 +1,8 @@
 """Interpolate the optical flow at the joints, for the paper's pose optimisation.
 
 `FlowSampler` does the interpolation. To reproduce the authors' results, it copies the way their
-code treats points at and beyond the image border (see docs/reference/authors-code.md). The flow is in
-pixels of the frames, but the optimisation works in pixels of the original video. `VideoPixels`
+code treats points at and beyond the image border (see docs/reference/authors-code.md). The flow is
+in pixels of the frames, but the optimisation works in pixels of the original video. `VideoPixels`
 converts between the two.
 """
 
