@@ -121,8 +121,8 @@ else ifdef VIDEO
 	$(BENCH_VIDEO_FLOW) "$(VIDEO)"
 else
 	$(SNAKEMAKE) fetch
-	$(BENCH_BUSY)
 	$(BIN)/python -m benchmarks.bench_page
+	$(BENCH_BUSY)
 	$(BENCH_VIDEO_FLOW) resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
 	$(BIN)/python -m benchmarks.bench --device $(or $(DEVICE),cpu)
 endif

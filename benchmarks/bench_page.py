@@ -7,9 +7,11 @@ they also go into a sentence of docs/how-to/own-video.md.
 """
 
 import argparse
+import sys
 
 from benchmarks.bench_baseline import compare_on_video, unpack_both
 from benchmarks.measure import write_rows
+from flowpose.errors import FlowposeError
 from flowpose.io.storage.download import fetch
 from tools import ROOT
 from tools.pages import write_results
@@ -28,7 +30,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--write", action="store_true", help="put the time into the docs")
     arguments = parser.parse_args()
-    (video,) = fetch(ROOT / "resources/downloads/treadmill", url=URL, sha256=SHA256)
+    try:
+        (video,) = fetch(ROOT / "resources/downloads/treadmill", url=URL, sha256=SHA256)
+    except FlowposeError as error:
+        print(f"The time of the command is left out: {error}", file=sys.stderr)
+        # The other rows of `make bench` do not need this video.
+        sys.exit(int(arguments.write))
     with unpack_both(BASELINE) as folders:
         rows = list(compare_on_video(folders, video, f"--end {SECONDS}"))
     write_rows(rows, "bench_page.csv")
