@@ -119,6 +119,15 @@ def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
 
 
 @pytest.mark.release
+def test_the_curve_names_its_ground_truth_and_its_error(opened, walk):
+    page = opened(walk, walk)
+    assert not is_hidden(page, "#truth-help")
+    assert page.inner_text("#curve").count("mean error 0°") == 2
+    lines = [{"series": "truth", "side": "left", "values": [10, None, 30, 40]}]
+    line = {"side": "left", "values": [20, 0, 10, None]}
+    assert "15°" in page.evaluate("(args) => describeError(...args)", [line, lines])
+
+
 def test_without_a_truth_nothing_is_made_up(opened, walk):
     page = opened(walk, np.full_like(walk, np.nan), missing=(2,))
     titles = page.locator("#errors b").all_inner_texts()
@@ -269,9 +278,9 @@ def test_the_video_and_the_peaks_are_those_of_the_chosen_person(browser, tmp_pat
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
     rows = page.locator("#peaks tbody tr")
-    assert rows.first.inner_text().split("\t") == ["right", "0", "0", "–", "–"]
+    assert rows.first.inner_text().split("\t") == ["right", "0", "0", "0", "–", "–"]
     page.select_option("#person", "2")
-    assert rows.last.inner_text().split("\t") == ["left", "2", "0", "70° ± 14°", "70°"]
+    assert rows.last.inner_text().split("\t") == ["left", "2", "2", "0", "70° ± 14°", "70°"]
     assert page.evaluate("angleCharts.at(-1).lines[0].peaks.map(({row}) => row)") == [60, 120]
 
     page.uncheck("#show-after")

@@ -42,7 +42,7 @@ from flowpose.viz.palette import (
     get_person_colour,
     render_colour_wheel,
 )
-from flowpose.viz.peaks import find_peaks, find_seen_angles
+from flowpose.viz.peaks import count_repetitions, find_peaks, find_seen_angles
 from flowpose.viz.summary import list_caveats, summarise_people
 
 if TYPE_CHECKING:
@@ -283,7 +283,8 @@ def _group_angles(
             if series != "truth":
                 line["uncertain"] = uncertain[name].astype(int).tolist()
             if series == "after":
-                peaks = find_peaks(np.where(seen[name], angle, np.nan), uncertain[name])
-                line["peaks"] = _to_list(np.array(peaks), 1)
+                curve = np.where(seen[name], angle, np.nan), uncertain[name]
+                line["peaks"] = _to_list(np.array(find_peaks(*curve)), 1)
+                line["repetitions"] = count_repetitions(*curve)
             charts.setdefault(name.removeprefix(side).strip().capitalize(), []).append(line)
     return charts

@@ -98,6 +98,20 @@ def find_peaks(angle: Angle, uncertain: FrameMask) -> list[Peak]:
     return peaks
 
 
+def count_repetitions(angle: Angle, uncertain: FrameMask) -> int:
+    """Count how often a joint moves there and back, whether it starts bent or straight.
+
+    The arguments are those of `find_peaks`.
+
+    Examples:
+        Somebody who rises from a stool twice has only one peak between the two rises:
+
+        >>> count_repetitions(np.array([90.0, 10, 90, 10, 90]), np.zeros(5, bool))
+        2
+    """
+    return max(len(find_peaks(sign * angle, uncertain)) for sign in (1, -1))
+
+
 def _find_extrema(values: list[float], prominence: list[float]) -> list[int]:
     """Return the indices of a curve's alternating minima and maxima, beginning with a minimum.
 
