@@ -182,7 +182,7 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(
 ):
     """The crop moves 5 px to the right in each pair."""
     # The truth is far beside the person, where the labels would cover it.
-    monkeypatch.setattr("flowpose.viz.labels.LabelLayout.draw", lambda *_: None)
+    monkeypatch.setattr("flowpose.viz.labels.LabelLayout.draw", lambda *_, **__: None)
     crop = TrackingCrop(np.array([[5 * t, 0, 280, HEIGHT] for t in range(N)]), (280, HEIGHT))
     true = walk + [-0.7, 0, 0]
     true[4] = np.nan

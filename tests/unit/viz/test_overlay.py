@@ -7,7 +7,7 @@ from itertools import combinations, product
 import numpy as np
 import pytest
 from page_content import read_data
-from puppet import SIZE, black_video, filmed, squats
+from puppet import SIZE, black_video, filmed, puppet, squats
 
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.io.video.source import VideoSource
@@ -40,7 +40,7 @@ def test_only_the_main_person_has_angles_and_they_are_at_their_joints(tmp_path, 
     confidence[:, WITH_FEET.index["l_ankle"]] = 0.1
     main, other = filmed(joints, time, confidence), filmed(joints[::-1] + [1, 0, 0], time)
     labels = []
-    monkeypatch.setattr(LabelLayout, "draw", lambda _, image, own: labels.extend(own))
+    monkeypatch.setattr(LabelLayout, "draw", lambda _, image, own, avoid: labels.extend(own))
     video, header = VideoSource(black_video(tmp_path, main)), main.header.select(range(30, 31))
     overlay.write_overlay(tmp_path / "a.mp4", video, {5: other, 2: main}, header, title="")
     angles = [label for label in labels if "°" in label.text]
@@ -88,6 +88,19 @@ def test_the_labels_of_a_squat_neither_overlap_nor_jump(tmp_path, boxes, x):
     check_apart_and_inside(placed, SIZE)
     # A label is 16 px high. It may pass another one on the way down, and again on the way up.
     assert (np.abs(np.diff(placed, axis=1)).max(2) > 16).sum(1).max() <= 2
+
+
+def test_no_label_covers_a_raised_foot(tmp_path, boxes):
+    """The heels kick up behind the knees in turns, as a runner's do."""
+    time = np.arange(45) / 30
+    knee = 55 + 55 * np.sin(2 * np.pi * 1.5 * time[:, None] + [0, np.pi])
+    person = filmed(puppet(0, knee) + [0, 0, 4], time)
+    video = VideoSource(black_video(tmp_path, person))
+    overlay.write_overlay(tmp_path / "a.mp4", video, {1: person}, person.header, title="")
+    placed = np.array(list(boxes.values()))[:, :, None]
+    feet = person.joints_2d[:, [0, 5, 14, 15, 16, 17]]
+    assert placed.shape == (6, 45, 1, 4)
+    assert not ((placed[..., :2] < feet) & (feet < placed[..., 2:])).all(-1).any()
 
 
 def test_a_label_keeps_its_side_of_another_one_and_returns_when_there_is_room(boxes):

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 import numpy as np
+from jaxtyping import Float
 
 from flowpose.arrays import Pixels, RgbImage
 from flowpose.viz.palette import BLACK, draw_label, draw_lines, measure_label
@@ -17,6 +18,8 @@ _GAP_PX = 2
 # from the previous frame's position. So a displaced label stays on its side of an obstacle until
 # the other side is much nearer. With a weight of 1 or more, the label would never move back.
 _WEIGHT_OF_LAST_PLACE = 0.8
+
+Boxes = Float[np.ndarray, "n 4"]  # left, top, right and bottom, px
 
 
 class Label(NamedTuple):
@@ -51,17 +54,18 @@ class LabelLayout:
         # How far each label of the previous frame was displaced from its preferred position, px.
         self._shifts: dict[tuple[str, str], np.ndarray] = {}
 
-    def draw(self, image: RgbImage, labels: Iterable[Label]) -> None:
+    def draw(self, image: RgbImage, labels: Iterable[Label], avoid: Boxes | None = None) -> None:
         """Draw the next frame's labels, each at the free position nearest to its preferred one.
 
         Args:
             image: The RGB frame, which is modified in place.
             labels: The labels in order of priority: a later label moves out of the way of earlier
                 ones. A label for which no room is left is omitted.
+            avoid: Boxes that no label may cover.
         """
         last_shifts, self._shifts, placed = self._shifts, {}, []
         # Each row has the left, top, right and bottom of a box, with the gap around it.
-        taken = np.empty((0, 4))
+        taken = np.empty((0, 4)) if avoid is None else avoid
         for label in labels:
             size = max(measure_label(text, label.text_px) for text in (label.text, label.widest))
             limits = np.subtract(image.shape[1::-1], size).clip(0)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 from jaxtyping import Float
-from scipy.ndimage import gaussian_filter1d
+from scipy.ndimage import gaussian_filter1d, maximum_filter1d, minimum_filter1d
 
 from flowpose.arrays import Box, File, Pixels, Points2D, RgbImage, Size
 from flowpose.geometry.frames import (
@@ -29,7 +29,7 @@ from flowpose.geometry.vectors import mask_points, normalize, person_height
 from flowpose.io.video.encoding import compute_slowdown, create_video
 from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.viz.labels import Label, LabelLayout
+from flowpose.viz.labels import Boxes, Label, LabelLayout
 from flowpose.viz.palette import COLOURS, SIDE_COLOURS, WHITE, draw_label, draw_lines, encode_png
 
 if TYPE_CHECKING:
@@ -48,6 +48,9 @@ _TEXT_OF_PERSON = 1 / 24, 1 / 16
 _LABEL_DISTANCE = np.array([7, 4])
 # A label's path is smoothed with a Gaussian of this width, so that it stays readable in motion.
 _LABEL_SIGMA_S = 0.25
+# No label covers a place that a foot passes in a window of this length. It spans a stride, so that
+# a label need not dodge the foot in every step.
+_STRIDE_S = 1
 # The radius of an angle's arc in font sizes, and the number of points on the arc.
 _ARC_RADIUS, _N_ARC_POINTS = 1.8, 8
 _LEGEND = {"truth": "ground truth", "before": "initial estimate"}
@@ -283,12 +286,14 @@ class _PeoplePainter:
             t: The index of the frame in the output video.
         """
         labels: list[Label] = []
+        feet = None
         for number in self._present[t]:
             person, own = self._people[number], self._skeletons[number]
             row = t - own.rows.start
             joints, visible = own.joints[row], own.visible[row]
             if number == self._present[t][-1]:
                 labels += self._get_angles(number).draw_arcs(image, row)
+                feet = self._get_angles(number).locate_feet(row)
             if visible.any():
                 _draw_skeleton(image, mask_points(joints, visible), list_bones(person))
             if visible.any() and (len(self._people) > 1 or not person.sure):
@@ -300,7 +305,7 @@ class _PeoplePainter:
                 draw_lines(image, thin[:, None], colour, self.text_px / 3)
                 centre = np.array([0.0, len(image) - 2 * self.text_px * line])
                 labels.insert(0, Label(_LEGEND[series], centre, self.text_px, colour))
-        self._layout.draw(image, labels)
+        self._layout.draw(image, labels, avoid=feet)
 
 
 class _AnglePainter:
@@ -325,6 +330,19 @@ class _AnglePainter:
         right, left = self._steady[:, HIPS].swapaxes(0, 1)
         sign = np.copysign(1, np.vdot(right - left, across))
         self._to_right = sign * across * _LABEL_DISTANCE * self._text_px
+
+        # Each side's ankle, heel and toe, shape (T, 2, 3, 2). A pose may have only the ankles.
+        feet = [WITH_FEET.sides(part) for part in ("ankle", "heel", "toe")]
+        feet = [pair for pair in feet if max(pair) < skeletons.joints.shape[1]]
+        points = mask_points(skeletons.joints, skeletons.visible)[:, np.transpose(feet)]
+        window = max(1, round(_STRIDE_S / frame_interval(skeletons.time)))
+        low = minimum_filter1d(np.nan_to_num(points, nan=np.inf).min(2), window, axis=0)
+        high = maximum_filter1d(np.nan_to_num(points, nan=-np.inf).max(2), window, axis=0)
+        self._feet = np.dstack([low - self._text_px / 2, high + self._text_px / 2])
+
+    def locate_feet(self, row: int) -> Boxes:
+        """Return a box around the places that each visible foot passes in about one stride."""
+        return self._feet[row, np.isfinite(self._feet[row]).all(1)].round()
 
     def draw_arcs(self, image: RgbImage, row: int) -> list[Label]:
         """Draw arcs for a person's hip, knee and elbow flexion in one frame, and return labels.
