@@ -26,7 +26,7 @@ def test_an_unseen_joint_is_missing_in_the_same_frames(tmp_path, step, fps, cloc
     """The wrist is unseen in the rows 0, 10 to 12, and 20. The container rounds the times."""
     person = filmed(*squats(1))
     index = 7 + step * person.header.index
-    video = replace(person.header.video, n_frames=index[-1] + 1)
+    video = replace(person.header.video, n_frames=int(index[-1]) + 1)
     time = np.round(index / fps * clock_hz) / clock_hz
     person = changed(person, header=replace(person.header, index=index, time=time, video=video))
     person.seen[[0, 10, 11, 12, 20], WRIST] = False

@@ -8,6 +8,7 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import SupportsInt
 
 # Every warning that the ground truth, a given flow or a given pose seems wrong contains these
 # words. Such a fault spoils a whole table of results, so the workflow searches the jobs' logs for
@@ -33,10 +34,10 @@ class InputError(FlowposeError):
     Examples:
         >>> import flowpose
         >>> try:
-        ...     flowpose.Clip.from_arrays([], fps=25, axes="sideways")
+        ...     flowpose.Clip.from_arrays([], fps=-25)
         ... except flowpose.InputError as error:
         ...     print(str(error).split(":")[0])  # the argument that is wrong
-        axes
+        fps
     """
 
 
@@ -79,7 +80,7 @@ def check(condition: object, where: object, problem: str, remedy: str = "") -> N
         raise InputError(f"{where}: {problem}" + (f" ({remedy})" if remedy else ""))
 
 
-def format_count(number: int, noun: str, plural: str = "") -> str:
+def format_count(number: SupportsInt, noun: str, plural: str = "") -> str:
     """Write a number with its noun in the singular or the plural, for a message.
 
     Args:

@@ -262,7 +262,7 @@ def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
     Returns:
         The displacement for each interval, as a multiple of the person's height in the image.
     """
-    return _MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt
+    return np.asarray(_MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt)
 
 
 def _describe_switches(segments: _Segments, header: FramesHeader) -> str:

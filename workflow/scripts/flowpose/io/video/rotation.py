@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import cv2
+import numpy as np
+from jaxtyping import UInt8
 
 from flowpose.arrays import File, RgbImage, Size
 
@@ -51,7 +53,7 @@ def rotate_video(path: File, degrees: int) -> File | RotatedPath:
     return RotatedPath(Path(path).absolute(), degrees) if degrees else path
 
 
-def rotate_image(image: RgbImage, degrees: int) -> RgbImage:
+def rotate_image(image: RgbImage, degrees: int) -> UInt8[np.ndarray, "_h _w 3"]:
     """Rotate an image clockwise by a multiple of 90 degrees.
 
     Args:
