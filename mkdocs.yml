@@ -5,7 +5,8 @@ theme: {name: readthedocs, navigation_depth: 2}
 # The pages then also open from disk. Only the search needs a server: `make site` says how.
 use_directory_urls: false
 validation: {anchors: warn, nav: {omitted_files: ignore}}
-markdown_extensions: [pymdownx.superfences]
+markdown_extensions:
+  - pymdownx.superfences: {custom_fences: [{name: math, class: math}]}
 extra_css: [docs/site.css]
 # With this hook, paths are those in the repository.
 hooks: [tools/site_files.py]

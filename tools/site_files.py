@@ -18,7 +18,7 @@ _LOCAL_LINK = re.compile(r"\]\((?!https?:)([^)#]+)")
 # Formulas in GitHub's notation, $`x`$ and a block of `math`, after Markdown has made code of them.
 _FORMULAS = {
     "inline": re.compile(r"\$<code>(.*?)</code>\$"),
-    "block": re.compile(r'<pre[^>]*><code class="language-math">(.*?)</code></pre>', re.DOTALL),
+    "block": re.compile(r'<pre class="math"><code>(.*?)</code></pre>', re.DOTALL),
 }
 
 

@@ -24,7 +24,6 @@ from planning.configuration import Config
 from tools import api_reference, generate, rule_graphs, site_files
 
 ROOT = Path(__file__).parents[3]
-FENCES = "pymdownx.superfences"
 PATTERNS = (
     "*.md",
     "config/*.md",
@@ -109,7 +108,9 @@ def test_the_reference_has_every_public_name_with_its_arguments(caplog):
 
 
 def test_the_site_renders_the_formulas_of_github():
-    page = markdown.markdown("$`X_t`$ costs $5.\n\n```math\na < b\n```", extensions=[FENCES])
+    (extensions,) = yaml.safe_load((ROOT / "mkdocs.yml").read_text())["markdown_extensions"]
+    text = "$`X_t`$ costs $5.\n\n```math\na < b\n```"
+    page = markdown.markdown(text, extensions=list(extensions), extension_configs=extensions)
     inline, block = re.findall(r"<math.*?</math>", site_files.on_page_content(page))
     assert 'display="inline"' in inline and "<msub><mi>X</mi><mi>t</mi></msub>" in inline
     assert 'display="block"' in block and "<mo>&#x0003C;</mo>" in block
