@@ -153,7 +153,8 @@ train-fusion: .venv/dev fusion-pairs
 	$(ONE_THREAD) -m training.fusion.train_fusion data/fusion
 	$(ONE_THREAD) -m training.fusion.train_edges data/fusion
 
-results-fusion: fusion-pairs
+results-fusion: .venv/scenes/installed
+	$(ONE_THREAD) -m training.fusion.render_pairs data/fusion --split validation
 	$(ONE_THREAD) -m training.fusion.validate_fusion data/fusion
 
 # Write what follows from the code: the schema, the tables of keys, formats and metrics, docs/reference/api.md, and the pictures of the rules.
@@ -212,10 +213,12 @@ results-h36m: .venv/workflow
 	$(CALM) --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
 	$(WRITE_TABLES) h36m
 
+# The table of the fast mode, or with EXACT=1 that of the exact mode.
 # device=cpu confirms that the exact mode may take its time there. DEVICE=cuda uses a GPU.
 results-h36m-modes: .venv/workflow
 	$(CONVERT_C2F)
-	$(CALM) table --configfile benchmarks/configs/h36m_windows.yaml --config device=$(or $(DEVICE),cpu)
+	$(CALM) table --configfile benchmarks/configs/h36m_windows.yaml \
+	  $(if $(EXACT),benchmarks/configs/h36m_windows_exact.yaml) --config device=$(or $(DEVICE),cpu)
 	$(WRITE_TABLES) h36m-modes
 
 results-h36m-poses: .venv/workflow

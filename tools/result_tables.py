@@ -224,22 +224,19 @@ def describe_h36m() -> Iterator[Part]:
 
 
 def describe_h36m_modes() -> Iterator[Part]:
-    """The exact and the fast mode in three windows of that recording."""
+    """The exact or the fast mode, whichever has run, in three windows of that recording."""
     table = read_table("h36m-windows")
     windows, rows = list(table.index.unique("sequence")), []
-    for mode, flow, title in (
-        ("exact", "raft-exact", "RAFT in float32"),
-        ("fast", "raft-int8", "RAFT in int8"),
-    ):
-        initial = f"initial estimate, {flow}"
-        for name in initial, f"{mode} mode", f"control: {mode} mode without training":
-            errors = [format_metrics(table.loc[window, name], ["epe_px"])[0] for window in windows]
-            mean, before = table.loc["mean", name], table.loc["mean", initial]
-            change = f"{100 * (mean.epe_px / before.epe_px - 1):+.0f} %" * (name != initial)
-            label = f"initial flow: {title}" if name == initial else name
-            rows.append([label, *errors, change, format_time(mean)])
+    mode = "exact" if "exact mode" in table.index.unique("method") else "fast"
+    initial, precision = "initial estimate", {"exact": "float32", "fast": "int8"}[mode]
+    for name in initial, f"{mode} mode", f"control: {mode} mode without training":
+        errors = [format_metrics(table.loc[window, name], ["epe_px"])[0] for window in windows]
+        mean, before = table.loc["mean", name], table.loc["mean", initial]
+        change = f"{100 * (mean.epe_px / before.epe_px - 1):+.0f} %" * (name != initial)
+        label = f"initial flow: RAFT in {precision}" if name == initial else name
+        rows.append([label, *errors, change, format_time(mean)])
     heading = ["EPE at the joints (px)", *windows, "change of the mean", _TIME_HEADING]
-    yield "errors", make_table(heading, rows)
+    yield mode, make_table(heading, rows)
 
 
 def describe_h36m_poses() -> Iterator[Part]:

@@ -1,4 +1,4 @@
-# The paper's exact mode against the fast one, in three windows of the one real recording of Human3.6M (h36m_sample.yaml).
+# The paper's fast mode in three windows of the one real recording of Human3.6M (h36m_sample.yaml).
 #     make results-h36m-modes C2F=<folder>
 dataset: h36m-windows
 
@@ -25,8 +25,6 @@ finetunings:
   fast: {limb_width: 30 px}
 
 methods:
-  - &exact {name: exact mode, algorithm: paper, estimator: c2f, flow: raft-exact, finetuning: exact, cycles: 1}
-  - {<<: *exact, name: "control: exact mode without training", finetuning: exact-no-steps, compared_with: exact mode}
   - &fast {name: fast mode, algorithm: paper, estimator: c2f, flow: raft-int8, finetuning: fast, cycles: 1}
   - {<<: *fast, name: "control: fast mode without training", finetuning: no-steps, compared_with: fast mode}
 

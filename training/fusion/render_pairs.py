@@ -326,13 +326,15 @@ def main() -> None:
     """Render the validation and the training pairs of all bodies, with one process per core."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="where the pairs are written")
-    folder = parser.parse_args().folder
+    parser.add_argument("--split", choices=N_GROUPS, help="render only this split")
+    args = parser.parse_args()
     cv2.setNumThreads(1)
     with ProcessPoolExecutor() as pool:
         # anny writes its cache on first use. Only one process should do that.
         pool.submit(load_body, {}).result()
-        for split, n_groups in N_GROUPS.items():
-            groups = pool.map(partial(render_group, folder, split), range(n_groups))
+        for split in [args.split] if args.split else N_GROUPS:
+            n_groups = N_GROUPS[split]
+            groups = pool.map(partial(render_group, args.folder, split), range(n_groups))
             list(tqdm(groups, f"rendering for the {split}", n_groups, unit="body"))
 
 

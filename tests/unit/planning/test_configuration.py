@@ -28,12 +28,11 @@ CONFIGS = {
 ADDED_TO = {
     "ablation.yaml": "config.yaml",
     "ablation_paper.yaml": "h36m.yaml",
-    "demo_cycles.yaml": "config.yaml",
-    "flow_step.yaml": "h36m_windows.yaml",
     "h36m_demo.yaml": "h36m.yaml",
     "h36m_full_size.yaml": "h36m.yaml",
     "h36m_lifter.yaml": "h36m.yaml",
     "h36m_sample_fast.yaml": "h36m_fast.yaml",
+    "h36m_windows_exact.yaml": "h36m_windows.yaml",
     "sintel_paper.yaml": "sintel.yaml",
 }
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
