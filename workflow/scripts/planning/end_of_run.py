@@ -42,7 +42,7 @@ def describe_results(dataset: Dataset, since: float, needs_table: bool = False) 
         )
     if (table := results / "main_table.md").exists() and (needs_table or is_new(table)):
         whole = (
-            f"The full table, with controls and paired differences: {_show(results / 'table.md')}"
+            f"The full table, with all controls and paired differences: {_show(results / 'table.md')}"
         )
         lines = [table.read_text("utf-8"), whole, *lines]
     if is_new(actions := results / "by_action.md"):

@@ -231,14 +231,14 @@ def _describe_convergence(means: Sequence[float]) -> str:
     """Describe a training's convergence for a legend, given the mean loss of each epoch.
 
     The result is "converged" if the last epoch changed the loss by less than 2 %, and otherwise a
-    text such as "falling 6% per epoch".
+    text such as "falling 6% at the end".
     """
     if len(means) < 2:
         return "only one epoch"
     change = means[-1] / means[-2] - 1 if means[-2] else 0
     if abs(change) < _CONVERGED_CHANGE:
         return "converged"
-    return f"{'falling' if change < 0 else 'rising'} {abs(change):.0%} per epoch"
+    return f"{'falling' if change < 0 else 'rising'} {abs(change):.0%} at the end"
 
 
 def _save_figure(figure: Figure, *paths: File) -> None:
