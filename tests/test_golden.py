@@ -54,8 +54,8 @@ def test_raft_step(weights):
 @pytest.mark.release
 def test_raft_step_without_rounding(weights, monkeypatch):
     """In float64, gradients differ from the authors' only by the rounding of their float32."""
-    grid = training.make_coords_grid
-    monkeypatch.setattr(training, "make_coords_grid", lambda *size: grid(*size).double())
+    locate = training._locate_cells
+    monkeypatch.setattr(training, "_locate_cells", lambda features: locate(features).double())
     case = golden_check.Case(GOLDEN / "raft_step_s0.npz")
     pair = torch.tensor(np.stack([case["image1"], case["image2"]])).permute(0, 3, 1, 2)
     model = load_raft(weights, "raft_large").double().train()

@@ -147,7 +147,8 @@ def test_a_model_of_ptlflow_goes_through_the_workflow(demo):
     run = demo.snakemake(
         *arguments, "finetunings={fast: {epochs: 1}}", target=f"{folder}/flow_1.h5"
     )
-    assert run.ok and "xFormers" not in run.text and "Warning" not in run.text, run.text
+    # No FutureWarning or the like. flowpose itself may warn, as the weights are random.
+    assert run.ok and not re.search(r"xFormers|\wWarning", run.text), run.text
     ptlflow.get_model("pwcnet", ckpt_path=str(demo.folder / folder / "weights_1.pt"))
     named = pick_flow("model: 'ptlflow:pwcnet', weights: things")
     assert demo.planned(*named, target="fetch") == {"fetch_checkpoint": 1, "fetch": 1}

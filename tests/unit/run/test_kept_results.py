@@ -183,6 +183,8 @@ def read_files(folder):
     files = {}
     for path in Path(folder).rglob("*"):
         name = path.relative_to(folder).as_posix()
+        if ".flowpose" in name:
+            continue
         if path.suffix == ".h5":
             with h5py.File(path) as h5:
                 h5.visit((keys := []).append)
@@ -190,7 +192,7 @@ def read_files(folder):
                 files[name] = [repr(np.asarray(array).tolist()) for array in arrays]
         elif name == "videos.csv":
             files[name] = pd.read_csv(path).drop(columns=["disk_mb", "differs"]).to_csv()
-        elif path.is_file() and ".flowpose" not in name:
+        elif path.is_file():
             files[name] = path.read_bytes()
     return files
 
