@@ -41,9 +41,8 @@ def describe_results(dataset: Dataset, since: float, needs_table: bool = False) 
             f"Pages and exports show the method {study.shown.name!r}. For another, {advice}."
         )
     if (table := results / "main_table.md").exists() and (needs_table or is_new(table)):
-        whole = (
-            f"The full table, with all controls and paired differences: {_show(results / 'table.md')}"
-        )
+        path = _show(results / "table.md")
+        whole = f"The full table, with all controls and paired differences: {path}"
         lines = [table.read_text("utf-8"), whole, *lines]
     if is_new(actions := results / "by_action.md"):
         lines.append(f"The errors of each action: {_show(actions)}")
