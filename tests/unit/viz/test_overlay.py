@@ -94,7 +94,8 @@ def test_no_label_covers_a_raised_foot(tmp_path, boxes):
     """The heels kick up behind the knees in turns, as a runner's do."""
     time = np.arange(45) / 30
     knee = 55 + 55 * np.sin(2 * np.pi * 1.5 * time[:, None] + [0, np.pi])
-    person = filmed(puppet(0, knee) + [0, 0, 4], time)
+    # The labels of a smaller person would have the smallest font, and lie beyond the feet.
+    person = filmed(puppet(0, knee), time)
     video = VideoSource(black_video(tmp_path, person))
     overlay.write_overlay(tmp_path / "a.mp4", video, {1: person}, person.header, title="")
     placed = np.array(list(boxes.values()))[:, :, None]
