@@ -211,7 +211,7 @@ def example_results(methods):
 
 
 def losses_and_true_flow(w):
-    """The further files of the first sequence that figure.png shows."""
+    """Return the losses and the true flow of the first sequence, for figure.png."""
     sequence, methods = next(iter(dataset.sequences)), choose_examples(study)
     # The panel has room for the finetunings of one method.
     losses = next(filter(None, (study.locate(item, "losses", sequence) for item in methods)), [])

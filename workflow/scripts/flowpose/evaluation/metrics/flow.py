@@ -346,8 +346,8 @@ def end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> M
 def paper_end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:
     """Compute the flow's end-point error at the joints as the code of Arko et al. (BMVC 2022) does.
 
-    That code differs from the standard definition in these ways (docs/reference/authors-code.md,
-    section 9):
+    The authors' code differs from the standard definition in these ways (section 9 of
+    docs/reference/authors-code.md):
 
     * The flow is read at the nearest pixel, without interpolation.
     * If several joints fall on one pixel, only the last one counts.
