@@ -69,6 +69,11 @@ def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     assert project.planned(target="extract") == {"extract_shard": 5, "extract": 1}
 
 
+def test_the_snakefile_for_snakedeploy_extracts_without_a_target(project):
+    planned = project.planned("--snakefile", "workflow/Snakefile", target=[])
+    assert planned["extract"] == 1 and planned["extract_shard"] > 0
+
+
 @pytest.mark.release
 def test_two_runs_at_once_never_list_clips_of_two_settings(project):
     (project.folder / "clips/golf/bad.avi").unlink()
