@@ -13,6 +13,8 @@ import pandas as pd
 from tools import ROOT
 
 _END = "<!-- end -->"
+# The code, the configs and our networks' weights. The benchmarks themselves edit other files.
+_SOURCES = ["*.py", "*.smk", "*Snakefile", "*.yaml", "workflow/*.onnx", "workflow/*.npz"]
 
 
 def make_table(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
@@ -84,5 +86,5 @@ def name_origin(command: str) -> str:
     """Make the line below a table that names its command and the commit of the code."""
     git = partial(subprocess.run, cwd=ROOT, capture_output=True, text=True)
     commit = git(["git", "rev-parse", "--short=8", "HEAD"]).stdout.strip() or "unknown"
-    is_edited = git(["git", "diff", "--name-only", "HEAD", "--", "*.py", "*.smk", "*.yaml"]).stdout
+    is_edited = git(["git", "diff", "--name-only", "HEAD", "--", *_SOURCES]).stdout
     return f"<sub>`{command}`, commit {commit}{' with edits' if is_edited else ''}</sub>"
