@@ -370,7 +370,8 @@ EXPERIMENTS = {
 def main(experiment: str) -> None:
     """Write the tables of an experiment that has run."""
     for part, table in EXPERIMENTS[experiment]():
-        write_results(f"make results-{experiment}", part, table)
+        option = " EXACT=1" if (experiment, part) == ("h36m-modes", "exact") else ""
+        write_results(f"make results-{experiment}{option}", part, table)
 
 
 if __name__ == "__main__":
