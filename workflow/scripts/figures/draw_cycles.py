@@ -2,7 +2,7 @@
 
 The paper's method alternates between finetuning the flow network and refining the pose. One such
 iteration is a cycle. The figure shows an example flow before and after the finetuning, and plots
-the flow's error after each cycle.
+the flow's error after each row's number of cycles.
 """
 
 from flowpose.evaluation.tables.study import StudyDescription, read_means
