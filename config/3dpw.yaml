@@ -15,7 +15,7 @@ threedpw:
 # 3DPW's videos are folders of images, which state no frame rate. With this rate, `frames.rate` above selects every
 # image.
 fps: 30
-# The finetuning may take as many steps as in h36m_fast.yaml, four times the default.
+# The finetuning may take as many steps as in h36m_fast.yaml.
 finetunings:
   long: {max_steps: 640}
 # Each method is a row of the table. MediaPipe provides the initial poses and keypoints, in place of the paper's METRO
