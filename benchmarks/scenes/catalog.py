@@ -1,7 +1,6 @@
 """The definitions of the scenes that `make scenes` renders: body, clothes, motion and camera.
 
-`SCENES` are short videos, `LARGE_SCENES` have a higher resolution, and `LONG_SCENES` have enough
-frames for a finetuning.
+`SCENES` are short videos, and `LONG_SCENES` have enough frames for a finetuning.
 """
 
 from dataclasses import dataclass
@@ -22,7 +21,8 @@ class Scene:
     """The description of one rendered video of a moving person.
 
     Attributes:
-        name: The name of the output folder, which also selects the motion and the random seed.
+        name: The name of the output folder, and of the motion in resources/mocap/scenes.npz. It
+            also selects the random seed.
         phenotype: The shape parameters of the body model anny, each from 0 to 1.
         outfit: The person's clothes.
         azimuth_deg: The side from which the person is seen in the middle of the video: 0 shows the
@@ -49,11 +49,6 @@ class Scene:
     n_frames: int = 12
     width_px: int = 512
 
-    @property
-    def motion(self) -> str:
-        """The name of the scene's motion capture clip in resources/mocap/scenes.npz."""
-        return self.name.removesuffix("-large")
-
 
 SCENES = (
     Scene("walk", MAN, Outfit("checks", "plain", long_sleeves=True), 80, 4.2, 1.3, 0.0, 8),
@@ -77,13 +72,4 @@ LONG_SCENES = (
     _long("lunges", HEAVY_MAN, Outfit("plain", "plain"), 15, 3.9, 1.1, 0.0, 1, fps=10),
     _long("whirl", WOMAN, Outfit("checks", "print", long_sleeves=True), 0, 4.4, 1.2, -0.2, 3),
 )
-
-# The people are about as large as those of Human3.6M: 400 to 500 px.
-_large = partial(Scene, n_frames=9, width_px=1024)
-LARGE_SCENES = (
-    _large("walk-large", HEAVY_WOMAN, Outfit("plain", "checks"), -60, 4.2, 1.5),
-    _large("jump-large", MAN, Outfit("stripes", "plain", shorts=True), 30, 4.6, 1.5),
-    _large("kick-large", WOMAN, Outfit("print", "plain"), -45, 4.2, 1.5),
-    _large("boxing-large", HEAVY_MAN, Outfit("plain", "plain", shorts=True), 50, 4.2, 1.5),
-)
-ALL_SCENES = SCENES + LARGE_SCENES + LONG_SCENES
+ALL_SCENES = SCENES + LONG_SCENES

@@ -61,7 +61,7 @@ class Actor:
     def __init__(self, scene: Scene, rng: np.random.Generator) -> None:
         self.appearance = Appearance(load_body(scene.phenotype), scene.outfit, rng)
         self.body = self.appearance.dress()
-        mocap = np.load(MOCAP_FILE)[scene.motion] / 1000
+        mocap = np.load(MOCAP_FILE)[scene.name] / 1000
         self.mocap = mocap * measure_leg_ratio(self.body, mocap[0])
 
     def draw(

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from benchmarks.scenes import render
-from benchmarks.scenes.catalog import LARGE_SCENES, LONG_SCENES, SCENES
+from benchmarks.scenes.catalog import LONG_SCENES, SCENES
 from benchmarks.scenes.ground_truth import compute_ground_truth
 from benchmarks.scenes.rasterizer import Camera, rasterize
 from benchmarks.scenes.room import WALL_DISTANCE_M
@@ -105,7 +105,7 @@ def test_the_workflow_reads_the_joints_of_a_moving_camera(tmp_path):
 
 @pytest.mark.parametrize(
     ("file", "scenes"),
-    [("scenes", SCENES), ("large_scenes", LARGE_SCENES), ("long_scenes", LONG_SCENES)],
+    [("scenes", SCENES), ("long_scenes", LONG_SCENES)],
 )
 def test_the_config_and_the_motion_capture_fit_the_scenes(file, scenes):
     config = yaml.safe_load((ROOT / "benchmarks/configs" / f"{file}.yaml").read_text())
@@ -116,4 +116,4 @@ def test_the_config_and_the_motion_capture_fit_the_scenes(file, scenes):
             focal_px = render.FOCAL_LENGTH_PER_WIDTH * scene.width_px
             assert (keys["fps"], keys["focal_length"]) == (scene.fps, f"{focal_px:g} px")
             span = (scene.n_frames - 1) * render.MOCAP_HZ / scene.fps + 1
-            assert len(mocap[scene.motion]) >= span + 2 * render.MOCAP_MARGIN_FRAMES
+            assert len(mocap[scene.name]) >= span + 2 * render.MOCAP_MARGIN_FRAMES
