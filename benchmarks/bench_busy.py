@@ -88,7 +88,9 @@ def time_finetuning(results: Path, variables: Mapping[str, str]) -> float:
     if earlier and weights.read_bytes() != earlier:
         sys.exit(f"With the variables {variables}, the finetuning has given other weights.")
     with (results / BENCHMARK_FILE).open() as file:
-        return float(next(csv.DictReader(file, delimiter="\t"))["s"])
+        seconds = float(next(csv.DictReader(file, delimiter="\t"))["s"])
+    print(f"{'OpenMP' if variables else 'flowpose'}: {seconds:.1f} s", flush=True)
+    return seconds
 
 
 def compare(results: Path, n_busy: int) -> dict[str, object]:
