@@ -151,8 +151,8 @@ def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
     page = "" if name == "docs/tutorials/extend.md" else (ROOT / name).read_text()
     for files, keys in list_configs(page):
         if "estimator" in keys:
-            assert plan_poses(ExtractionSettings.parse(keys))
-            assert parse_video_flow(keys.get("flow", "dis"))
+            settings = ExtractionSettings.parse(keys)
+            assert plan_poses(settings) and parse_video_flow(settings.flow)
             continue
         values = {}
         for file in files or ([] if Config.names_videos(keys) else ["config/config.yaml"]):
