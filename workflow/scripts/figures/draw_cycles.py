@@ -2,7 +2,7 @@
 
 The paper's method alternates between finetuning the flow network and refining the pose. One such
 iteration is a cycle. The figure shows an example flow before and after the finetuning, and plots
-the flow's error after each row's number of cycles.
+the flow's error against the number of cycles, with a point for each row of the table.
 """
 
 from flowpose.evaluation.tables.study import StudyDescription, read_means
