@@ -20,7 +20,7 @@ table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml
 
 # This must not update the packages under a run that is going on.
 status: $(if $(wildcard .venv/pose),,.venv/pose) ## Show the progress of a run, and its table so far.
-	@$(BIN)/python -m monitoring.status "$(or $(DIRECTORY),.)"
+	@$(BIN)/python -m running.status "$(or $(DIRECTORY),.)"
 
 video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))

@@ -34,7 +34,7 @@ from flowpose.paper.optimisation import refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
-from jobs import keep_freed_memory
+from running.job import keep_freed_memory
 
 SIDE_PX = 256
 # The number of Adam steps in one measurement. The authors' way gets fewer, as it is much slower.

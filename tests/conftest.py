@@ -31,7 +31,7 @@ from flowpose.io.storage.download import fetch
 from flowpose.io.storage.manifest import unpack_download, write_manifest
 from flowpose.io.storage.provenance import Provenance
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS
-from jobs import keep_freed_memory
+from running.job import keep_freed_memory
 
 keep_freed_memory()
 

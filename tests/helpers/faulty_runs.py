@@ -29,7 +29,7 @@ from forked_snakemake import FORKS, LONGEST_S, become_snakemake, execute_in_fork
 
 # Each job imports these anew: the first for its starting time, and the others as tests edit them.
 _FRESH_MODULES = (
-    "jobs",
+    "running.job",
     "flowpose.paper.finetune",
     "flowpose.evaluation.baselines.filter_pose",
     "factor",

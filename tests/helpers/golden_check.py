@@ -52,7 +52,7 @@ from flowpose.paper.sampling import FlowSampler
 from flowpose.paper.targets import _sample_bones
 from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
-from jobs import keep_freed_memory
+from running.job import keep_freed_memory
 
 
 class Case(Mapping):

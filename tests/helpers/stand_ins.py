@@ -4,7 +4,7 @@ The stand-ins are both refinements of the pose, and our flow on the crops. All t
 their arguments to their result, so that any stale input shows.
 Nothing is flushed to the disk, and equal files of poses or code are parsed only once.
 
-The rules, the planning, jobs.py, the scripts, the files, the finetuning with its fingerprint and
+The rules, the planning, job.py, the scripts, the files, the finetuning with its fingerprint and
 checkpoints, the scores and the tables are real.
 """
 
@@ -61,9 +61,8 @@ def _prepare_planning(scripts: Path) -> None:
     # Its timers only serve a limit of 100 jobs per second, and pile up on a busy machine.
     scheduler = import_module("snakemake.scheduling.job_scheduler").JobScheduler
     scheduler._schedule_reevalutation = lambda *_: None
-    for rules in scripts.parent.glob("rules/*.smk"):
-        for script in scripts.glob(f"{rules.stem}/*.py"):
-            import_module("planning.code_digest").digest_code(f"{rules.stem}/{script.name}")
+    for script in scripts.glob("stages/*.py"):
+        import_module("planning.code_digest").digest_code(f"stages/{script.name}")
     forget_code()
 
 

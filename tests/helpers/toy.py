@@ -190,7 +190,7 @@ def use_spots(project):
     real = "from flowpose.tracking.mediapipe_pose import MediaPipe"
     fake = "from fake_mediapipe import FakeMediaPipe as MediaPipe"
     path = f"import sys; sys.path.append({str(ROOT / 'tests' / 'helpers')!r})"
-    project.edit("workflow/scripts/people/find_people.py", real, f"{path}\n{fake}")
+    project.edit("workflow/scripts/stages/find_people.py", real, f"{path}\n{fake}")
 
 
 def write_inputs(folder: Path) -> None:

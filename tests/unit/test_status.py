@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from monitoring import records
-from monitoring.records import Record, Recorder, locate_record, read_records
-from monitoring.run_state import RunState
-from monitoring.status import _describe_job
+from running import records
+from running.records import Record, Recorder, locate_record, read_records
+from running.run_state import RunState
+from running.status import _describe_job
 
 NOW = time.time() + 1
 START = NOW - 1000

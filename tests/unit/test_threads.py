@@ -88,7 +88,7 @@ def test_the_workers_of_the_api_get_the_variables_and_their_caller_does_not(tmp_
 def test_a_job_gets_the_variables_and_a_users_own_value(project, monkeypatch):
     monkeypatch.setenv("OPENBLAS_THREAD_TIMEOUT", "7")
     script = "import json, os\njson.dump(dict(os.environ), open(snakemake.output[0], 'w'))\n"
-    (project.folder / "workflow/scripts/filter/filter_pose.py").write_text(script)
+    (project.folder / "workflow/scripts/stages/filter_pose.py").write_text(script)
     target = "results/toy/right/filter/toy.gaussian/pose.h5"
     run = project.snakemake(target=target, fork_jobs=False)
     assert run.ok, run.text

@@ -75,7 +75,9 @@ def spoilt(finished, tmp_path_factory):
         (results / name / deleted).unlink()
     flip_bit(results / "damaged" / INITIAL_FLOW)
     fault = f"exec({FAULTS}.get(snakemake.wildcards.get('sequence'), ''))"
-    project.edit("workflow/scripts/jobs.py", "yield provenance", f"{fault}; yield provenance")
+    project.edit(
+        "workflow/scripts/running/job.py", "yield provenance", f"{fault}; yield provenance"
+    )
 
     # A reserved GPU must never be replaced by the CPU.
     reserve = ["--set-resources", "estimate_flow:gpu=int('no_gpu' in wildcards.sequence)"]

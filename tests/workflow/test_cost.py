@@ -137,7 +137,7 @@ def long_training(project):
     project.set("finetunings", {"exact": {"epochs": 5000}})
     project.set("methods", [PAPER | {"finetuning": "exact", "cycles": 1}])
     stop = "raise ValueError('the training begins'); loss = finetune("
-    project.edit("workflow/scripts/paper/finetune.py", "loss = finetune(", stop)
+    project.edit("workflow/scripts/stages/finetune.py", "loss = finetune(", stop)
     return project
 
 
@@ -164,7 +164,7 @@ def test_a_finetuning_needs_no_temporary_folder_and_gets_more_time_in_its_second
     """The job's temporary folder is gone, and the first attempt fails."""
     project.set("finetunings.fast", {"mode": "exact", "epochs": 1})
     fault = "Path('scratch').rmdir(); Path('tried').exists() or (Path('tried').touch(), 1 / 0)\n"
-    project.edit("workflow/scripts/paper/finetune.py", "keep_freed_memory()\n", fault)
+    project.edit("workflow/scripts/stages/finetune.py", "keep_freed_memory()\n", fault)
     options = ["--retries", "1", "--set-resources", "finetune:tmpdir=scratch"]
     run = project.snakemake(*options, target="results/toy/right/paper/toy.small.fast/weights_1.pt")
     assert run.ok, run.text

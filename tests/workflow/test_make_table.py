@@ -126,8 +126,8 @@ def test_a_job_without_an_error_in_its_log_has_a_reason_below_the_bar(
     project, before, within, reason
 ):
     project.keep_only("right")
-    script = f"import os, jobs\n{before}\nwith jobs.job(snakemake):\n    {within}\n"
-    (project.folder / "workflow/scripts/filter/filter_pose.py").write_text(script)
+    script = f"import os, running.job\n{before}\nwith running.job.job(snakemake):\n    {within}\n"
+    (project.folder / "workflow/scripts/stages/filter_pose.py").write_text(script)
     code, lines = make_table(project)
     assert code and len(lines) < 10, lines
     assert re.search(reason, "\n".join(lines).rpartition(" steps, ")[2]), lines
@@ -136,7 +136,7 @@ def test_a_job_without_an_error_in_its_log_has_a_reason_below_the_bar(
 @pytest.mark.release
 def test_ctrl_c_while_a_job_starts_prints_one_line(project):
     script = "import time\nopen('started', 'w')\ntime.sleep(100)\n"
-    (project.folder / "workflow/scripts/filter/filter_pose.py").write_text(script)
+    (project.folder / "workflow/scripts/stages/filter_pose.py").write_text(script)
     process = start_make(project, "table", f"CONFIG={project.configfile}")
     while not (project.folder / "started").exists() and process.poll() is None:
         time.sleep(0.1)

@@ -170,7 +170,7 @@ def build(device):
 def test_a_models_pose_in_the_boxes_of_an_unsure_track_is_unsure(boxed, tmp_path):
     project = boxed.copy(tmp_path / "project")
     low_score = "import fake_mediapipe; fake_mediapipe.SCORE = 0.3\nbar ="
-    project.edit("workflow/scripts/people/find_people.py", "bar =", low_score)
+    project.edit("workflow/scripts/stages/find_people.py", "bar =", low_score)
     (project.folder / "whole.py").write_text(WHOLE_BODY)
     np.save(project.folder / "body.npy", BODY)
     keys = {"model": "whole.py:build", "skeleton": "mediapipe33", "boxes": True}

@@ -168,7 +168,7 @@ def test_edits_that_change_no_result(project):
         ("io/storage/atomic.py", "the disk is full", "no space is left"),
         ("geometry/sampling.py", "import numpy as np", "import numpy as np  # arrays"),
         ("__init__.py", '__version__ = "', '__version__ = "1'),
-        ("../jobs.py", "_LOG_INTERVAL_S = 15", "_LOG_INTERVAL_S = 16"),
+        ("../running/job.py", "_LOG_INTERVAL_S = 15", "_LOG_INTERVAL_S = 16"),
     ):
         project.edit(f"{LIBRARY}/{file}", old, new)
     project.edit(f"{LIBRARY}/evaluation/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
@@ -244,7 +244,7 @@ def test_a_job_fails_if_its_code_or_its_files_are_edited_during_the_run(project,
     """Otherwise its result would count as current once the edit is undone."""
     text = " " if file.endswith(".json") else "EDITED = 1"
     edit = f"snakemake.rule == {rule!r} and Path({file!r}).open('a').write({text!r})"
-    project.edit("workflow/scripts/jobs.py", "yield provenance", f"{edit}; yield provenance")
+    project.edit("workflow/scripts/running/job.py", "yield provenance", f"{edit}; yield provenance")
     target = "results/toy/right/truth.h5"
     run = project.snakemake("--forceall", target=target)
     assert not run.ok and re.search(rf"\.log: .*{Path(file).name}: .*changed", run.text), run.text
@@ -257,11 +257,10 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
     page = (project.folder / "workflow/rules/README.md").read_text()
     rule = re.search("```python\n(rule measure_speed.*?)```", page, re.DOTALL)[1]
     add_rules(project, "speed", rule)
-    (project.folder / "workflow/scripts/speed").mkdir()
-    script = "from jobs import job, read_settings\nwith job(snakemake):\n"
+    script = "from running.job import job, read_settings\nwith job(snakemake):\n"
     script += "    threshold = read_settings(snakemake.input.settings)['threshold']\n"
     script += "    open(snakemake.output[0], 'w').write(str(threshold))\n"
-    (project.folder / "workflow/scripts/speed/measure_speed.py").write_text(script)
+    (project.folder / "workflow/scripts/stages/measure_speed.py").write_text(script)
     project.set("custom.threshold", 1)
     target, own = f"{RIGHT}/flows/small/speed.csv", {"measure_speed": 1, "write_settings": 1}
     run = project.snakemake(target=target)
@@ -271,7 +270,7 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
     assert project.planned("--config", "custom={threshold: 2}", target=target) == own
     planned = project.planned("--config", "flows={small: {iterations: 3}}", target=target)
     assert planned == own | {"estimate_flow": 1}
-    project.edit("workflow/scripts/speed/measure_speed.py", "str(", "repr(")
+    project.edit("workflow/scripts/stages/measure_speed.py", "str(", "repr(")
     assert project.planned(target=target) == own
 
 

@@ -38,7 +38,7 @@ def finished(tmp_path_factory):
     write_inputs(project.folder / "inputs")
     for file, line, addition in (
         ("flowpose/flow/networks/raft/encoders.py", "with self._raft.autocast():", COUNT),
-        ("paper/finetune.py", "loss = finetune(", PAUSE),
+        ("stages/finetune.py", "loss = finetune(", PAUSE),
     ):
         project.edit(f"workflow/scripts/{file}", line, addition + line)
     assert project.snakemake(target="results/toy/right/flows/small/flow_0.h5").ok

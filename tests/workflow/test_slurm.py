@@ -159,7 +159,7 @@ def test_a_run_groups_its_short_jobs_and_gives_the_table_of_a_local_one(local, t
     alone = set(re.findall(r"submitted.*/slurm_logs/rule_(\w+)/", done.text))
     networks = {"estimate_flow", "finetune", "estimate_finetuned_flow", "adapt_flow"}
     assert alone == {*networks, "refine_pose", "refine_pose_paper", "export_pose"}
-    status = [sys.executable, "-m", "monitoring.status", project.folder]
+    status = [sys.executable, "-m", "running.status", project.folder]
     assert b"1 finished, 0 running, 0 failed" in subprocess.check_output(status)
     # No job asks for a GPU.
     assert set(re.findall(r"Auto-selected partition '(\w+)'", done.text)) == {"cpu"}

@@ -13,7 +13,7 @@ from toy import CONFIG, ONE_THREAD, TABLE
 
 pytestmark = pytest.mark.slow
 
-FILTER = "workflow/scripts/filter/filter_pose.py"
+FILTER = "workflow/scripts/stages/filter_pose.py"
 SNAKEMAKE = [sys.executable, "-m", "snakemake", TABLE, "--cores", "2", "--configfile"]
 IN_JOB = "with job(snakemake) as provenance"
 
@@ -25,7 +25,7 @@ def read_status(project) -> str:
         return {path: path.stat().st_mtime_ns for path in project.folder.glob("results/**/[!.]*")}
 
     before = read_dates()
-    command = [sys.executable, "-m", "monitoring.status", project.folder]
+    command = [sys.executable, "-m", "running.status", project.folder]
     text = subprocess.check_output(command, cwd=project.folder / "workflow/scripts", text=True)
     assert read_dates() == before
     return text

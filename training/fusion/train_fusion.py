@@ -26,7 +26,7 @@ from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.guided.adaptation.fusion import WEIGHTS, Candidates, Chooser, Features
-from jobs import keep_freed_memory
+from running.job import keep_freed_memory
 from training.fusion.fusion_examples import (
     FAULTS,
     IdealNetwork,

@@ -22,7 +22,7 @@ rule check:
         needs_scratch=lambda w: needs_scratch(dataset),
         sequences=lambda w: checks.describe_videos(dataset),
     script:
-        "../scripts/check/check.py"
+        "../scripts/stages/check.py"
 
 
 # This job fails only if the files of every sequence are bad.
@@ -49,4 +49,4 @@ rule check_data:
         },
         difference=lambda w: checks.compare_with_metro(dataset, w.estimator),
     script:
-        "../scripts/check/check_data.py"
+        "../scripts/stages/check_data.py"

@@ -77,5 +77,5 @@ def settings(key):
 
 def code(script):
     """Return the path of a file that changes when a rule's script or .smk file is edited."""
-    # "paper/finetune" stands for workflow/scripts/paper/finetune.py, its imports, and paper.smk.
+    # "paper/finetune" stands for paper.smk, scripts/stages/finetune.py, and that script's imports.
     return settings(f"code/{script}")

@@ -27,4 +27,4 @@ rule draw_pose_flow:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/drawn/draw_pose_flow.py"
+        "../scripts/stages/draw_pose_flow.py"

@@ -19,7 +19,7 @@ rule export_pose:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/exports/export_pose.py"
+        "../scripts/stages/export_pose.py"
 
 
 # OpenPose's format has one file per frame, so this export is a folder.
@@ -46,4 +46,4 @@ rule export_flow:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/exports/export_flow.py"
+        "../scripts/stages/export_flow.py"

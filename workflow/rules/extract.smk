@@ -31,7 +31,7 @@ rule extract_shard:
         can_get_more_memory=lambda w, attempt: int(workflow.remote_exec and attempt == 1),
         runtime=per_attempt(240),
     script:
-        "../scripts/extract/extract_shard.py"
+        "../scripts/stages/extract_shard.py"
 
 
 rule extract:
@@ -46,4 +46,4 @@ rule extract:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/extract/extract.py"
+        "../scripts/stages/extract.py"

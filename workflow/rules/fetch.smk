@@ -29,7 +29,7 @@ rule fetch_download:
     params:
         source=lambda w: PACKAGES[w.package],
     script:
-        "../scripts/fetch/fetch_download.py"
+        "../scripts/stages/fetch_download.py"
 
 
 rule unpack_download:
@@ -47,7 +47,7 @@ rule unpack_download:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/fetch/unpack_download.py"
+        "../scripts/stages/unpack_download.py"
 
 
 # This is a local job of its own, because a cluster node with a GPU often has no internet access.
@@ -62,7 +62,7 @@ rule fetch_checkpoint:
     conda:
         "../../envs/ptlflow.yaml"
     script:
-        "../scripts/fetch/fetch_checkpoint.py"
+        "../scripts/stages/fetch_checkpoint.py"
 
 
 rule fetch_raft:
@@ -76,7 +76,7 @@ rule fetch_raft:
     conda:
         TORCH_ENVIRONMENT
     script:
-        "../scripts/fetch/fetch_raft.py"
+        "../scripts/stages/fetch_raft.py"
 
 
 rule fetch:

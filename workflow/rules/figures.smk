@@ -30,7 +30,7 @@ rule draw_page:
         title=lambda w: f"{w.sequence}: {exported(w).name}",
         parts=lambda w: {"algorithm": exported(w).algorithm, **exported(w).parts},
     script:
-        "../scripts/figures/draw_page.py"
+        "../scripts/stages/draw_page.py"
 
 
 use rule draw_page as draw_overlay with:
@@ -66,7 +66,7 @@ rule draw_methods:
         contents=lambda w: dataset.describe_tables(),
         examples=lambda w: [method.name for method in choose_examples(study)],
     script:
-        "../scripts/figures/draw_methods.py"
+        "../scripts/stages/draw_methods.py"
 
 
 rule draw_cycles:
@@ -92,4 +92,4 @@ rule draw_cycles:
         contents=lambda w: dataset.describe_tables(),
         examples=lambda w: [method.name for method in choose_finetuned(study)],
     script:
-        "../scripts/figures/draw_cycles.py"
+        "../scripts/stages/draw_cycles.py"

@@ -26,4 +26,4 @@ rule filter_pose:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/filter/filter_pose.py"
+        "../scripts/stages/filter_pose.py"

@@ -22,4 +22,4 @@ rule extract_frames:
     resources:
         mem_mb=per_attempt(READER_MB),
     script:
-        "../scripts/frames/extract_frames.py"
+        "../scripts/stages/extract_frames.py"

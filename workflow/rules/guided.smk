@@ -49,7 +49,7 @@ rule refine_pose:
     resources:
         mem_mb=refinement_mb(SMALL_JOB_MB, FRAMES),
     script:
-        "../scripts/guided/refine_pose.py"
+        "../scripts/stages/refine_pose.py"
 
 
 rule adapt_flow:
@@ -82,7 +82,7 @@ rule adapt_flow:
     params:
         starts_from_dis=lambda w: w.cycle == "1" and CONFIG.flows[w.flow].model == "dis",
     script:
-        "../scripts/guided/adapt_flow.py"
+        "../scripts/stages/adapt_flow.py"
 
 
 # From the second cycle on, the pose is refined against the flow of the previous cycle.

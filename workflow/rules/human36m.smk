@@ -25,7 +25,7 @@ rule prepare_videopose3d_npz:
     resources:
         mem_mb=per_attempt(2000),
     script:
-        "../scripts/human36m/prepare_videopose3d_npz.py"
+        "../scripts/stages/prepare_videopose3d_npz.py"
 
 
 rule fetch_metro:
@@ -43,7 +43,7 @@ rule fetch_metro:
     params:
         source=PACKAGES.get("metro"),
     script:
-        "../scripts/fetch/fetch_download.py"
+        "../scripts/stages/fetch_download.py"
 
 
 rule fetch_dcpose:
@@ -61,4 +61,4 @@ rule fetch_dcpose:
     params:
         source=PACKAGES.get("dcpose"),
     script:
-        "../scripts/fetch/fetch_download.py"
+        "../scripts/stages/fetch_download.py"

@@ -28,7 +28,7 @@ rule run_pose_model:
         mem_mb=per_attempt(USER_MODEL_MB),
         runtime=per_attempt(120),
     script:
-        "../scripts/initial/run_pose_model.py"
+        "../scripts/stages/run_pose_model.py"
 
 
 # This job also computes the sparse optical flow at the keypoints, and saves it with them.
@@ -55,7 +55,7 @@ rule assemble_estimates:
     resources:
         mem_mb=per_attempt(READER_MB),
     script:
-        "../scripts/initial/assemble_estimates.py"
+        "../scripts/stages/assemble_estimates.py"
 
 
 rule estimate_flow:
@@ -84,7 +84,7 @@ rule estimate_flow:
         mem_mb=RESOURCES.flow_mb,
         runtime=RESOURCES.flow_minutes,
     script:
-        "../scripts/initial/estimate_flow.py"
+        "../scripts/stages/estimate_flow.py"
 
 
 rule import_flow:
@@ -107,4 +107,4 @@ rule import_flow:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/initial/import_flow.py"
+        "../scripts/stages/import_flow.py"

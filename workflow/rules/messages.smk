@@ -4,10 +4,10 @@ import atexit
 import time
 from urllib.parse import quote
 
-from monitoring.records import RUNS, Recorder
-from planning.end_of_run import describe_results, report_failures, tidy_openpose_folders
+from running.records import RUNS, Recorder
+from running.end_of_run import describe_results, report_failures, tidy_openpose_folders
 from planning.gpus import has_gpu
-from planning.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
+from running.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
 STARTED = time.time()
 

@@ -55,7 +55,7 @@ rule finetune:
         mem_mb=RESOURCES.finetuning_mb,
         runtime=RESOURCES.finetuning_minutes,
     script:
-        "../scripts/paper/finetune.py"
+        "../scripts/stages/finetune.py"
 
 
 # After a finetuning in the fast mode, RAFT starts its iterations from the previous flow.
@@ -87,7 +87,7 @@ rule estimate_finetuned_flow:
         mem_mb=RESOURCES.flow_mb,
         runtime=RESOURCES.flow_minutes,
     script:
-        "../scripts/paper/estimate_finetuned_flow.py"
+        "../scripts/stages/estimate_finetuned_flow.py"
 
 
 rule refine_pose_paper:
@@ -109,7 +109,7 @@ rule refine_pose_paper:
     resources:
         mem_mb=refinement_mb(1100, FRAMES),
     script:
-        "../scripts/paper/refine_pose_paper.py"
+        "../scripts/stages/refine_pose_paper.py"
 
 
 # --- The later cycles start from the results of the cycle before. ---

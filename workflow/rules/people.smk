@@ -26,4 +26,4 @@ rule find_people:
         mem_mb=lambda w, attempt: attempt * (USER_MODEL_MB if has_own_detector(w) else SMALL_JOB_MB),
         runtime=per_attempt(30),
     script:
-        "../scripts/people/find_people.py"
+        "../scripts/stages/find_people.py"

@@ -1,5 +1,5 @@
 # Stage 5: compute each method's errors per frame and joint, and average them into the result tables.
-from planning.logged_warnings import list_logs
+from running.logged_warnings import list_logs
 
 GATHERED = f"{SEQUENCE}/scores/.gathered"
 # The tables of the last run are copied to the top of the results.
@@ -24,7 +24,7 @@ rule score:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/tables/score.py"
+        "../scripts/stages/score.py"
 
 
 rule score_true_flow:
@@ -44,7 +44,7 @@ rule score_true_flow:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/tables/score_true_flow.py"
+        "../scripts/stages/score_true_flow.py"
 
 
 rule gather_scores:
@@ -97,7 +97,7 @@ rule make_tables:
         contents=lambda w: dataset.describe_tables(),
         logs=lambda w: list_logs(dataset),
     script:
-        "../scripts/tables/make_tables.py"
+        "../scripts/stages/make_tables.py"
 
 
 rule copy_table:
@@ -115,4 +115,4 @@ rule copy_table:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/tables/copy_table.py"
+        "../scripts/stages/copy_table.py"

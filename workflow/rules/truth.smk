@@ -19,7 +19,7 @@ rule assemble_truth:
     resources:
         mem_mb=per_attempt(READER_MB),
     script:
-        "../scripts/truth/assemble_truth.py"
+        "../scripts/stages/assemble_truth.py"
 
 
 rule assemble_true_flow:
@@ -38,4 +38,4 @@ rule assemble_true_flow:
     conda:
         ENVIRONMENT
     script:
-        "../scripts/truth/assemble_true_flow.py"
+        "../scripts/stages/assemble_true_flow.py"

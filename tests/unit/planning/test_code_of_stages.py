@@ -39,7 +39,7 @@ def name_modules(code):
 
 
 def list_modules(*scripts):
-    paths = [next(SCRIPTS.glob(f"*/{script}.py")) for script in scripts]
+    paths = [SCRIPTS / f"stages/{script}.py" for script in scripts]
     return set().union(*(name_modules(digest_code(str(path))) for path in paths))
 
 

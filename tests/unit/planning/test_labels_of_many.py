@@ -7,7 +7,7 @@ import pytest
 from plans import make_settings, read_dataset, touch
 
 from flowpose.errors import InputError
-from planning.end_of_run import describe_results
+from running.end_of_run import describe_results
 
 TRUTH = {"format": "npz", "file": "labels/{sequence}.npz"}
 CONFIG = {"videos": "clips", "truth": TRUTH}

@@ -1,7 +1,7 @@
 """The tables repeat the warnings about inputs that do not fit their video."""
 
 from flowpose.errors import DOES_NOT_FIT
-from planning.logged_warnings import read_warnings
+from running.logged_warnings import read_warnings
 
 
 def test_each_warning_is_listed_once_with_its_sequence(tmp_path):

@@ -11,7 +11,7 @@ from flowpose.errors import InputError
 from planning import networks
 from planning.configuration import Config
 from planning.methods import Study
-from planning.start_of_run import list_warnings
+from running.start_of_run import list_warnings
 from tools.generate import load_algorithms
 
 EXAMPLE = yaml.safe_load("""

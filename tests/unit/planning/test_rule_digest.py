@@ -41,8 +41,8 @@ def test_a_command_is_neither_a_docstring_nor_a_comment():
 
 
 def test_a_rule_and_its_script_must_be_where_the_digest_looks(tmp_path, monkeypatch):
-    with pytest.raises(InputError, match=r'"mine/finetune".*scripts/mine/finetune\.py'):
-        rule_digest.digest_rule("mine/finetune")
+    with pytest.raises(InputError, match=r'"paper/mine".*scripts/stages/mine\.py'):
+        rule_digest.digest_rule("paper/mine")
     monkeypatch.setattr(rule_digest, "RULES", tmp_path)
     with pytest.raises(InputError, match=r'"paper/finetune".*/paper\.smk: '):
         rule_digest.digest_rule("paper/finetune")

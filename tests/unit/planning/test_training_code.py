@@ -6,13 +6,13 @@ from types import SimpleNamespace
 
 import pytest
 
-import jobs
 from flowpose._utils.user_code import allow_imports, load_function
 from flowpose.settings import FlowSettings
 from planning import code_digest
 from planning.code_digest import SCRIPTS, digest_training
 from planning.given_files import digest_user_code
 from planning.networks import digest_library_code
+from running.job import digest_training_code
 
 INT8, PTLFLOW = FlowSettings(precision="int8"), FlowSettings(model="ptlflow:gma")
 
@@ -27,7 +27,7 @@ def trains_again(tmp_path, monkeypatch):
     shutil.copytree(
         SCRIPTS / "flowpose", tmp_path / "flowpose", ignore=shutil.ignore_patterns("*.pyc", "*.npz")
     )
-    shutil.copytree(SCRIPTS / "paper", tmp_path / "paper")
+    shutil.copytree(SCRIPTS / "stages", tmp_path / "stages")
     (tmp_path / "__pycache__").symlink_to(SCRIPTS / "__pycache__")
 
     def trains_again(module, old, new):
@@ -65,7 +65,7 @@ def test_messages_and_other_modules_cost_no_training(trains_again, edit):
         ("paper/finetune", 'batch_norm == "train"', 'batch_norm == "frozen"'),
         ("paper/finetune", "check(has_person", "check(not has_person"),
         ("paper/training/finetuning", '"l1": l1_loss', '"l1": mse_loss'),
-        ("../paper/finetune", "options, flows, header)", "options, None, header)"),
+        ("../stages/finetune", "options, flows, header)", "options, None, header)"),
         ("geometry/camera", "import numpy as np", "import numpy as np, os"),
         ("flow/networks/padding", '"edge"', '"reflect"'),
         ("flow/networks/raft/estimator", "CONTEXT_CELLS = ", "CONTEXT_CELLS = 1 + "),
@@ -86,7 +86,7 @@ def test_the_version_of_ptlflow_counts():
 def digest_own_network(tmp_path, monkeypatch):
     """Writes a user's network and its files to a new folder, and hashes its training's code."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(jobs, "_check_unchanged", lambda *_: None)
+    monkeypatch.setattr("running.job._check_unchanged", lambda *_: None)
 
     def digest(folder, source, files):
         (tmp_path / folder).mkdir()
@@ -100,7 +100,7 @@ def digest_own_network(tmp_path, monkeypatch):
         snakemake = SimpleNamespace(input=SimpleNamespace(network="flow.json"))
         with allow_imports(f"{folder}/net.py"):
             load_function(model, "flow.model")
-            return jobs.digest_training_code(snakemake, SimpleNamespace(inputs={}))
+            return digest_training_code(snakemake, SimpleNamespace(inputs={}))
 
     return digest
 

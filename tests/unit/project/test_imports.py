@@ -10,6 +10,7 @@ SCRIPTS = Path(__file__).parents[3] / "workflow" / "scripts"
 def test_planning_needs_only_what_comes_with_snakemake():
     """With --sdm conda, the packages of the jobs are not installed beside Snakemake."""
     modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))
+    modules += ", running.start_of_run, running.end_of_run, running.records"
     # An import of a module that is None fails.
     blocked = ["numpy", "pandas", "h5py", "PIL", "cv2", "torch", "jaxtyping", "tqdm", "filelock"]
     blocked += ["av", "scipy"]
@@ -21,7 +22,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
     """PyTorch takes seconds, parts of SciPy one, several times what the others take together."""
     modules = [
         *(
-            "jobs",
+            "running.job",
             "flowpose.io.storage.frames_file",
             "flowpose.people",
             "flowpose.io.storage.truth_file",

@@ -10,7 +10,7 @@ from tools import pages
 @pytest.mark.parametrize(
     ("name", "is_source"),
     [
-        ("workflow/scripts/jobs.py", True),
+        ("workflow/scripts/running/job.py", True),
         ("Snakefile", True),
         ("workflow/scripts/flowpose/guided/adaptation/fusion.onnx", True),
         ("workflow/scripts/flowpose/guided/lifting/network.npz", True),

@@ -13,11 +13,7 @@ RULES = {
     for rule, text in re.findall(r"rule (\w+):\n((?: .*\n|\n)*)", path.read_text())
     if "script:" in text
 }
-SCRIPTS = {
-    script.stem: script
-    for path in WORKFLOW.glob("rules/*.smk")
-    for script in WORKFLOW.glob(f"scripts/{path.stem}/*.py")
-}
+SCRIPTS = {script.stem: script for script in WORKFLOW.glob("scripts/stages/*.py")}
 
 
 def test_each_script_has_a_rule():
@@ -35,7 +31,8 @@ def test_every_rule_that_computes_a_result_depends_on_its_code(rule):
     is_exempt = rule.startswith(("fetch_", "unpack_", "copy_", "check"))
     # Like the command, these go by the version.
     is_exempt |= rule in ("extract", "extract_shard")
-    assert is_exempt or f'code=code("{SCRIPTS[rule].parent.name}/{rule}")' in RULES[rule]
+    (file,) = (path for path in WORKFLOW.glob("rules/*.smk") if RULES[rule] in path.read_text())
+    assert is_exempt or f'code=code("{file.stem}/{rule}")' in RULES[rule]
     assert is_exempt != ("code=code(" in RULES[rule])
 
 

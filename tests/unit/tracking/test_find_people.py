@@ -248,7 +248,7 @@ def test_a_damaged_video_is_refused(video):
 
 
 def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
-    counted = code_digest.list_code(code_digest.SCRIPTS / "people/find_people.py")
+    counted = code_digest.list_code(code_digest.SCRIPTS / "stages/find_people.py")
     names = {path.relative_to(code_digest.SCRIPTS).as_posix() for path in counted}
     assert "flowpose/tracking/mediapipe_pose.py" in names
     assert not [name for name in names if name.startswith("flowpose/viz/")]

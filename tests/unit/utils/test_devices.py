@@ -14,7 +14,7 @@ from flowpose._utils.devices import (
     resolve_precision,
 )
 from flowpose.errors import FlowposeError
-from jobs import get_device
+from running.job import get_device
 
 
 @pytest.fixture

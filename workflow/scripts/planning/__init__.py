@@ -11,7 +11,6 @@ A run uses the modules in this order:
    `given_files`.
 5. `rows` chooses what is scored, drawn and exported, and `checks` what the rule `check` reads.
 6. `resources` requests what the jobs need, by the estimates of `memory`, `gpus` and `cost`.
-7. `start_of_run`, `logged_warnings` and `end_of_run` produce the warnings and the final summary.
 
 `shards` plans the jobs of the rule `extract`, which processes a large collection of videos. An edit
 of this package does not by itself rerun any job. Snakemake's own environment may lack NumPy, h5py

@@ -22,7 +22,6 @@ SCRIPTS = Path(__file__).resolve().parents[1]
 # These files cannot change a result: they only log, check or define types, or their values are
 # tracked in the settings files. They are not hashed, nor are modules that only they import.
 _IGNORED_FILES = (
-    "jobs.py",
     "flowpose/errors.py",
     "flowpose/arrays.py",
     "flowpose/__init__.py",
@@ -32,6 +31,7 @@ _IGNORED_FILES = (
     "flowpose/io/storage/atomic.py",
     "flowpose/io/storage/locks.py",
     "planning/*.py",
+    "running/*.py",
     # Restyling people.png should not rerun the tracker and every job after it.
     "flowpose/viz/__init__.py",
     "flowpose/viz/overview.py",
@@ -73,7 +73,7 @@ def digest_code(script: str) -> dict[str, str]:
     Comments, docstrings and formatting do not affect the hashes.
 
     Args:
-        script: The script's path relative to workflow/scripts, such as "paper/finetune.py".
+        script: The script's path relative to workflow/scripts, such as "stages/finetune.py".
 
     Returns:
         The hash of each file, by its path relative to workflow/scripts.
@@ -128,7 +128,7 @@ def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
         The hash of each file, by its path. A package version in `network_code` is included
         unchanged.
     """
-    script = digest_files([SCRIPTS / "paper/finetune.py"])
+    script = digest_files([SCRIPTS / "stages/finetune.py"])
     code = {**script, **digest_modules("flowpose.paper.finetune"), **network_code}
     return {
         name: _digest_without_messages(SCRIPTS / name) if name.endswith(".py") else digest

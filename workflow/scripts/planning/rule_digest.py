@@ -21,21 +21,21 @@ def digest_rule(name: str) -> dict[str, str]:
     """Hash the code of a rule: its script, the script's imports, and the rule's .smk file.
 
     Args:
-        name: The script within workflow/scripts, without its suffix, such as "paper/finetune".
+        name: The rule's file and the rule, such as "paper/finetune" for `finetune` in paper.smk.
 
     Returns:
         The hash of each Python file by its path, and the hash of the .smk file by its name.
         Comments and the docstrings of rules and scripts do not affect the hashes.
 
     Raises:
-        InputError: The script does not exist, or no .smk file has the name of its folder.
+        InputError: The script does not exist, or the .smk file does not.
     """
-    rule_file = RULES / f"{Path(name).parent}.smk"
-    for path in SCRIPTS / f"{name}.py", rule_file:
-        remedy = 'the script "paper/finetune" belongs to a rule in paper.smk'
+    rule_file, script = RULES / f"{Path(name).parent}.smk", f"stages/{Path(name).name}.py"
+    for path in SCRIPTS / script, rule_file:
+        remedy = '"paper/finetune" stands for paper.smk, and the script stages/finetune.py'
         check(path.is_file(), f'code("{name}")', f"{path}: no such file", remedy)
     digest = digest_value(remove_comments(rule_file.read_text("utf-8")))
-    return digest_code(f"{name}.py") | {rule_file.name: digest}
+    return digest_code(script) | {rule_file.name: digest}
 
 
 def remove_comments(source: str) -> str:

@@ -1,0 +1,107 @@
+"""The summary printed after a Snakemake run: where the results are, or why jobs have failed."""
+
+import os
+import shlex
+from pathlib import Path
+
+from flowpose.errors import advise_key
+from flowpose.settings import DOWNLOADS
+from planning.dataset import Dataset
+from running.records import read_error
+
+
+def describe_results(dataset: Dataset, since: float, needs_table: bool = False) -> str:
+    """Compose the message that is printed after a successful run of the Snakemake workflow.
+
+    The message shows the main table of results, and the paths of the new tables, figures and web
+    pages.
+
+    Args:
+        dataset: The videos and the compared methods, as the workflow's config defines them.
+        since: The time at which the run started, as from `time.time()`. Older files are not
+            mentioned.
+        needs_table: Whether the run was asked for the table, which is then shown even if it is old.
+
+    Returns:
+        The text to print.
+    """
+
+    def is_new(path: Path) -> bool:
+        return path.exists() and path.stat().st_mtime >= since
+
+    folder, results = Path(dataset.folder, next(iter(dataset.sequences), "")), Path(dataset.folder)
+    lines = [
+        *dataset.describe_labels(),
+        f"Results: {_show(results)} (see docs/reference/results.md)",
+    ]
+    exports, study = list(map(Path, dataset.list_exports())), dataset.study
+    if len(study.list_main() + study.list_own()) > 2 and any(map(is_new, exports)):
+        advice = advise_key("show", "NAME")
+        lines.append(
+            f"Pages and exports show the method {study.shown.name!r}. For another, {advice}."
+        )
+    if (table := results / "main_table.md").exists() and (needs_table or is_new(table)):
+        path = _show(results / "table.md")
+        whole = f"The full table, with all controls and paired differences: {path}"
+        lines = [table.read_text("utf-8"), whole, *lines]
+    if is_new(actions := results / "by_action.md"):
+        lines.append(f"The errors of each action: {_show(actions)}")
+    if is_new(cycles := results / "cycles.png"):
+        lines.append(f"Figure of the flow before and after the finetuning: {_show(cycles)}")
+    if is_new(figure := results / "figure.png"):
+        lines.append(f"Figure: {_show(figure)}")
+    pages = [path for path in exports if path.name == "page.html" and path.exists()]
+    if page := next(filter(is_new, pages or [folder / "page.html"]), None):
+        lines.append(f"Open in a browser: {page.resolve().as_uri()}")
+    if needs_table and not any(map(is_new, [table, cycles, figure, *exports])):
+        lines.append("Nothing to be done: these results were up to date.")
+    return "\n".join(lines)
+
+
+def _show(path: Path) -> Path:
+    """Make a path of the workflow valid in the folder in which the user has called make."""
+    # Snakemake's option --directory changes the working directory, but not the variable PWD.
+    if path.is_absolute() or os.environ.get("FLOWPOSE_COMMAND") != "make":
+        return path
+    return Path(os.path.relpath(path, Path(os.environ.get("PWD", ".")).resolve()))
+
+
+def tidy_openpose_folders(dataset: Dataset) -> None:
+    """Delete Snakemake's hidden timestamp file from every exported folder of OpenPose files.
+
+    Such a folder has one JSON file per frame, and libraries that read it, such as `pose-format`,
+    would mistake the timestamp file for a frame. Snakemake does not need the file, as it falls back
+    on the folder's modification time.
+    """
+    for stamp in Path(dataset.folder).glob("**/openpose/.snakemake_timestamp"):
+        stamp.unlink(missing_ok=True)
+
+
+def report_failures(dataset: Dataset, since: float) -> str:
+    """Collect the error messages of a Snakemake run's failed jobs from their log files.
+
+    Snakemake itself only reports that a job has failed, but not why.
+
+    Args:
+        dataset: The videos and the compared methods, as the workflow's config defines them.
+        since: The time at which the run started, as from `time.time()`. Older logs are ignored.
+
+    Returns:
+        A text with the log's path and the error message for each failed job, or "" if no job has
+        failed. If only some of the videos have failed, a last line says how to leave them out of
+        the next run.
+    """
+    logs = [
+        *Path(dataset.folder).glob("*/logs/**/*.log"),
+        *Path(dataset.config.results, "logs", dataset.config.dataset).rglob("*.log"),
+        *Path(DOWNLOADS, "logs").rglob("*.log"),
+    ]
+    new = sorted(log for log in logs if log.stat().st_mtime >= since)
+    errors = {log: error for log in new if (error := read_error(log))}
+    folders = {folder for log in errors for folder in log.parents}
+    failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
+    lines = [f"{_show(log)}: {error}" for log, error in errors.items()]
+    if 0 < len(failed) < len(dataset.sequences):
+        option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")
+        lines.append(f"For tables without these sequences, add {option} to --config.")
+    return "\n".join(lines)

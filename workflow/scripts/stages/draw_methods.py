@@ -1,0 +1,15 @@
+"""Draw figure.png: example poses and flows of a few methods, and the mean errors of all."""
+
+from flowpose.evaluation.tables.study import StudyDescription, read_means
+from flowpose.io.storage.loss_file import read_loss
+from flowpose.viz.methods_figure import draw_methods, read_example
+from running.job import job
+
+with job(snakemake):
+    inputs, names = snakemake.input, snakemake.params.examples
+    study = StudyDescription.from_dict(snakemake.params.contents)
+    files = zip(inputs.example_poses, inputs.example_flows, strict=True)
+    methods = dict(zip(names, files, strict=True))
+    example = read_example(inputs.frames, inputs.truth, inputs.get("true_flow") or None, methods)
+    losses = [read_loss(path) for path in inputs.get("losses") or []]
+    draw_methods(example, study, read_means(study, list(inputs.scores)), losses, *snakemake.output)

@@ -1,0 +1,30 @@
+"""Snakemake script: write the files that summarise the results of a whole data set of videos.
+
+The script runs after the parallel jobs that process the videos. It writes the table videos.csv and
+the annotation lists for the action recognition toolbox MMAction2. If any video has failed, the
+files are still written, and the job then fails.
+"""
+
+import json
+import logging
+import os
+from pathlib import Path
+
+from flowpose.errors import check, format_count
+from flowpose.io.storage.result_folder import status
+from flowpose.run.clip_collection import ClipCollection
+from flowpose.run.lists import gather
+from flowpose.settings.extraction import ShardSettings
+from running.job import logged
+
+with logged(snakemake):
+    os.environ["FLOWPOSE_COMMAND"] = "extract"
+    status.addHandler(logging.StreamHandler())
+    keys, errors = ShardSettings.parse(snakemake.config["extract"]), {}
+    for file in snakemake.input:
+        errors |= json.loads(Path(file).read_bytes())
+    table = gather(ClipCollection.from_section(keys), errors)
+    if failed := list(filter(None, table["error"])):
+        total = format_count(len(table), "video")
+        problem = f"{len(failed)} of {total} failed; the first error is: {failed[0]}"
+        check(False, Path(keys.out, "videos.csv"), problem, "this table lists all errors")

@@ -1,0 +1,32 @@
+"""Snakemake script: decode, crop and scale a video's frames, and save them in an HDF5 file.
+
+The config selects the frames to use. The script also writes their size and number to a small text
+file, from which Snakemake estimates the memory and the time of later jobs.
+"""
+
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.frame_extraction import write_frames
+from flowpose.io.video.frame_selection import select_used
+from flowpose.io.video.rotation import rotate_video
+from flowpose.people.extract_frames import extract_frames
+from flowpose.people.sources.files import read_files
+from running.job import get_sources, get_video_settings, job, progress, read_settings
+
+with job(snakemake) as provenance:
+    inputs, values = snakemake.input, read_settings(snakemake.input.settings)
+    settings, threads = get_video_settings(values), snakemake.threads
+    video = rotate_video(inputs.video, settings.rotate)
+    used = select_used(video, probe_video(video, threads, settings.fps), settings.frames)
+    sources = get_sources(inputs, values["formats"])
+    frames = extract_frames(
+        video,
+        read_files(sources, used, video).get("keypoints"),
+        settings,
+        only_with_person=values["only_with_person"],
+        threads=threads,
+        progress=progress(snakemake, "frame"),
+    )
+    write_frames(snakemake.output[0], frames, provenance)
+    width, height = frames.header.crop.size
+    write_text(snakemake.log.size_px, f"{width} {height} {len(frames.header.index)}\n")

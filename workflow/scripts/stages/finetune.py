@@ -1,0 +1,68 @@
+"""Snakemake script: finetune a flow network on one video, supervised by the person's pose.
+
+The script reads the video's frames, pose and flow, and writes the finetuned weights and the
+training loss. It also saves checkpoints, in the subfolder `checkpoints` of the results folder. With
+them, an interrupted training resumes, and an identical training is not repeated.
+"""
+
+from contextlib import nullcontext
+from pathlib import Path
+
+from flowpose.flow.networks.network import open_network
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import open_frames, read_header
+from flowpose.io.storage.loss_file import write_loss
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.paper.finetune import configure_for_training, finetune
+from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
+from flowpose.paper.training.fingerprint import compute_fingerprint
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.types.bad_frames import choose_starting_pose
+from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
+from running.job import (
+    digest_training_code,
+    get_cache,
+    get_device,
+    job,
+    keep_freed_memory,
+    progress,
+    read_settings,
+    timed,
+)
+
+inputs, output = snakemake.input, snakemake.output
+device, threads = get_device(snakemake), snakemake.threads
+checkpoints = Path(snakemake.config["results"], "checkpoints")
+keep_freed_memory()
+
+with (
+    job(snakemake) as provenance,
+    open_frames(inputs.frames) as frames,
+    open_flows(inputs.flow) if inputs.flow else nullcontext() as flows,
+):
+    settings = FinetuningSettings(**read_settings(inputs.finetuning))
+    flow = configure_for_training(FlowSettings(**read_settings(inputs.network)), settings)
+    header = read_header(inputs.frames)
+    pose = choose_starting_pose(read_pose(inputs.pose), header.time)
+    cache = get_cache(snakemake, frames)
+    with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
+        # The code is hashed only now that all of it is imported, so the hash is of what will run.
+        code = digest_training_code(snakemake, provenance)
+        name = compute_fingerprint(frames, header, pose, flows, network, flow, settings)
+        file = CheckpointFile(checkpoints / code / f"{name}.checkpoint", network.hardware)
+        with resumable_training(
+            file,
+            progress=progress(snakemake, "step"),
+            loss_csv=snakemake.log.loss,
+            # The system's temporary folder may be small, or in memory.
+            scratch=Path(output.weights).parent,
+            memory_mb=snakemake.resources.mem_mb,
+        ) as options:
+            lacks_gpu = snakemake.config["device"] == "auto" and device == "cpu"
+            if settings.mode == "exact" and lacks_gpu and not options.is_finished:
+                extent = Extent(len(frames) - 1, frames[0][..., 0].size)
+                check_time_without_gpu(guess_exact_finetuning(settings, extent))
+            with timed():
+                loss = finetune(frames, pose, network, settings, options, flows, header)
+        network.save(output.weights)
+    write_loss(output.loss, loss, provenance, file.hardware)

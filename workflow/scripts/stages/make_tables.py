@@ -1,0 +1,23 @@
+"""Average the scores of all methods and sequences, and write the dataset's result tables."""
+
+from flowpose.evaluation.tables.action_table import write_action_table
+from flowpose.evaluation.tables.csv_tables import build_sequences, build_summary, build_table
+from flowpose.evaluation.tables.study import StudyDescription, read_means
+from flowpose.evaluation.tables.text_tables import format_main_table, write_text_tables
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.storage.tables import write_csv
+from running.job import job
+from running.logged_warnings import read_warnings
+
+with job(snakemake):
+    inputs, params, output = snakemake.input, snakemake.params, snakemake.output
+    warnings = read_warnings(params.logs)
+    study = StudyDescription.from_dict(params.contents | {"warnings": warnings})
+    means = read_means(study, list(inputs.scores))
+    summary = build_summary(study, means)
+    write_csv(build_table(study, summary), output.csv)
+    write_csv(build_sequences(study, means), output.sequences)
+    write_text_tables(study, means, summary, output.md, output.tex)
+    write_text(output.main, format_main_table(study, means, summary))
+    if output.get("by_action"):
+        write_action_table(study, means, *output.by_action)
