@@ -35,7 +35,7 @@ test-release: ONE_RUN :=
 test-release: test-shapes test-variants test-conda test-browser test-slurm test-footage test-histories test-architectures test-pythons test-windows golden
 
 # The tests with the mark `release`: further data sets, other tools, rare failures, and many seeds.
-test-variants: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval .venv/mmaction
+test-variants: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval
 	$(BIN)/python -m pytest $(PARALLEL) -m release
 
 # Random histories of changes and failures. Each must end with the results of a clean run.
@@ -264,6 +264,6 @@ lock: .venv/dev
 	cd envs && for name in requirements requirements-pose requirements-dev requirements-detectors; do \
 	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
-	for name in envs/requirements-ptlflow envs/requirements-mmaction benchmarks/scenes/requirements benchmarks/wild/requirements; do \
+	for name in envs/requirements-ptlflow benchmarks/scenes/requirements benchmarks/wild/requirements; do \
 	  $(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-deps --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done

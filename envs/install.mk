@@ -68,11 +68,6 @@ INSTALL_LOCKED = if [ -f .venv/cpu ]; then $(WITHOUT_TORCH) $<; else cat $<; fi 
 	@$(INSTALL) --no-deps -r $< $(LOGGED)
 	@touch $@
 
-.venv/mmaction: envs/requirements-mmaction.txt .venv/dev
-	@$(ANNOUNCE)
-	@$(INSTALL) --no-deps -r $< $(LOGGED)
-	@touch $@
-
 # In a folder of its own, so that the workflow's packages stay as they are locked.
 .venv/scenes/installed: benchmarks/scenes/requirements.txt .venv/workflow
 	@$(ANNOUNCE)

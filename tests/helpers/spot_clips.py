@@ -63,7 +63,7 @@ def extract_spots(task):
 def pretend_version(monkeypatch, version):
     """Let this process act as if it had been started after an update."""
     monkeypatch.setattr("flowpose.run.video.read_version", lambda: version)
-    for module in "video", "videos", "lists":
+    for module in "video", "videos", "table":
         monkeypatch.setattr(f"flowpose.run.{module}.VERSION", version)
 
 
@@ -71,7 +71,7 @@ def make_project(folder):
     """Make a project with six clips, a damaged one, and two shards."""
     from toy import new_project, use_spots
 
-    keys = {"videos": "clips", "out": "out", "shards": 2, "exports": ["mmaction"], "jobs": 1}
+    keys = {"videos": "clips", "out": "out", "shards": 2, "exports": ["coco"], "jobs": 1}
     project = new_project(folder, {"extract": keys})
     use_spots(project)
     # As after the light installation.

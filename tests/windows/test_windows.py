@@ -10,7 +10,6 @@ linux_angles.csv has the angles that Linux finds. After a change of the method, 
 
 import json
 import os
-import pickle
 import re
 import shutil
 import subprocess
@@ -34,10 +33,10 @@ LINUX_ANGLES = Path(__file__).with_name("linux_angles.csv")
 # No code page of Windows has all these letters.
 NAME = "Zoë 歩く"
 FRAMES = {"end": 0.5, "step": 3}
-EXPORTS = ["bvh", "trc", "c3d", "openpose", "coco", "overlay", "flo", "kitti", "denseflow", "rgb"]
+EXPORTS = ["bvh", "trc", "c3d", "openpose", "coco", "overlay", "flo", "kitti", "denseflow"]
 OPTIONS = [f"{NAME}.mp4", "--max-side=320", *(f"--{key}={n}" for key, n in FRAMES.items())]
 OPTIONS += [f"--export={name}" for name in EXPORTS]
-DATA_SET = ["clips", "--fps=20", "--jobs=2", "--export=denseflow", "--export=mmaction"]
+DATA_SET = ["clips", "--fps=20", "--jobs=2", "--export=denseflow"]
 # This program gets a console of its own, and presses Ctrl-C in it as soon as a file exists.
 PRESS_CTRL_C = """
 import ctypes, os, signal, subprocess, sys, time
@@ -97,8 +96,8 @@ def test_every_export_is_written_and_no_text_has_a_carriage_return(out):
         if file.suffix in (".bvh", ".trc", ".json", ".html", ".csv"):
             assert "\r" not in file.read_bytes().decode(), file
     n_frames = len(pd.read_csv(LINUX_ANGLES))
-    counts = [len(list(out.glob(name))) for name in ("flo/*.flo", "kitti/*.png", "denseflow/img*")]
-    assert counts == [n_frames - 1, n_frames - 1, n_frames]
+    counts = [len(list(out.glob(name))) for name in ("flo/*.flo", "kitti/*.png", "denseflow/*_x_*")]
+    assert counts == [n_frames - 1] * 3
     assert len(json.loads((out / "pose.coco.json").read_bytes())["annotations"]) == n_frames
     assert len(list(VideoFrames(out / "overlay.mp4", range(n_frames)))) == n_frames
 
@@ -137,10 +136,6 @@ def test_a_data_set_continues_after_ctrl_c():
     lines = Path("set/videos.csv").read_bytes().decode().split("\n")
     assert [line.split(",")[0] for line in lines] == ["name", *names, ""]
     assert pd.read_csv("set/videos.csv")["people"].tolist() == [1] * 4
-    expected = "".join(f"{name}/denseflow 3 {int(name[0] != 'g')}\n" for name in names)
-    assert Path("set/flows.txt").read_bytes() == expected.encode()
-    skeletons = pickle.loads(Path("set/skeletons.pkl").read_bytes())
-    assert skeletons["split"]["all"] == names
 
 
 def test_the_python_api_gives_the_angles_of_the_command(out):

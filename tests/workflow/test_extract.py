@@ -1,14 +1,12 @@
 """The command and the rule `extract` continue each other's work on a data set."""
 
 import os
-import pickle
 import re
 import signal
 import subprocess
 import sys
 import time
 
-import numpy as np
 import pytest
 from spot_clips import make_project, take_events
 
@@ -21,7 +19,7 @@ def project(tmp_path):
 
 
 def start_command(project, *options):
-    command = [sys.executable, "-m", "flowpose", "clips", "-oout", "--export=mmaction", "--jobs=1"]
+    command = [sys.executable, "-m", "flowpose", "clips", "-oout", "--export=coco", "--jobs=1"]
     environment = os.environ | {"PYTHONPATH": "workflow/scripts"}
     return subprocess.Popen(
         [*command, *options], cwd=project.folder, env=environment, stderr=subprocess.PIPE
@@ -49,7 +47,6 @@ def test_no_interruption_and_no_number_of_shards_repeats_a_clip(project):
     run = project.snakemake(target="extract")
     assert not run.ok and "6 finished, 1 failed" in run.text, run.text
     assert re.search(r"videos.csv: .*\b1\b.*\b7\b", run.text)
-    assert (project.folder / "out/skeletons.pkl").exists()
     assert take_events(project.folder)[2:] == ["golf/3", "golf/4", "golf/5", "golf/bad"]
     table = project.read_table("out/videos.csv")
     assert re.search("bad.avi: .*worker", table["error"][6])
@@ -75,19 +72,12 @@ def test_the_snakefile_for_snakedeploy_extracts_without_a_target(project):
 
 
 @pytest.mark.release
-def test_two_runs_at_once_never_list_clips_of_two_settings(project):
+def test_two_runs_at_once_do_not_take_each_others_results_for_the_users(project):
     (project.folder / "clips/golf/bad.avi").unlink()
     runs = [start_command(project, f"--step={step}") for step in (1, 2)]
     errors = "".join(run.communicate(timeout=120)[1].decode() for run in runs)
     assert "Traceback" not in errors
-    # Neither run takes a result of the other for a file of the user's.
     assert not re.search(r"out/\S+\.\w+: .*flowpose", errors), errors
-    if (file := project.folder / "out/skeletons.pkl").exists():
-        clips = pickle.loads(file.read_bytes())["annotations"]
-        lengths = {clip["frame_dir"]: clip["total_frames"] for clip in clips}
-        for name, length in lengths.items():
-            assert np.load(project.folder / f"out/{name}/skeletons.npz")["sure"].shape[1] == length
-        assert len(set(lengths.values())) == 1
     run = start_command(project, "--step=2")
     run.communicate(timeout=120)
     assert run.returncode == 0
@@ -99,7 +89,7 @@ def test_two_runs_at_once_never_list_clips_of_two_settings(project):
     [
         ("shards", 0, "extract.shards: "),
         ("videos", "clip", "extract.videos: clip: "),
-        ("labels", "labels.csv", "labels.csv: "),
+        ("labels", "labels.csv", "extract.labels: "),
         ("bound", 5, "bound: "),
     ],
 )

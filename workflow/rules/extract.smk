@@ -35,7 +35,7 @@ rule extract_shard:
 
 
 rule extract:
-    """Write videos.csv and MMAction2's lists after all shards; then fail if any video failed."""
+    """Write videos.csv after all shards; then fail if any video failed."""
     input:
         lambda w: expand(f"{SHARD}.json", run=shards.run, shard=shards.unfinished),
     output:

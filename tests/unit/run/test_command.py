@@ -219,8 +219,8 @@ def test_an_update_keeps_an_exported_flow_and_says_so(searches, monkeypatch, cap
 def test_null_is_not_the_default_of_a_key():
     """The video is wider than the default of max_side."""
     write_video(Path("two.mkv"), np.tile(IMAGES[:3, 60:156], (1, 1, 4, 1)), "ffv1", fps=30)
-    run("--people 1 --export denseflow --export rgb", max_side=None)
-    assert cv2.imread(f"{OUT}/denseflow/img_00000.jpg").shape[1] == 1280
+    run("--people 1 --export denseflow", max_side=None)
+    assert cv2.imread(f"{OUT}/denseflow/flow_x_00000.jpg").shape[1] == 1280
     date = list_dates()["denseflow/pixels.csv"]
     run("--people 1 --export denseflow", max_side=None, frames={"rate": None})
     assert list_dates()["denseflow/pixels.csv"] == date
@@ -266,8 +266,6 @@ def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monke
         ("--page --jobs 2", {"flow": "raft"}, "--jobs: .*network"),
         ("--step 0", {}, r"--step: .*\b0\b"),
         ("--max-side 99", {}, "--max-side: .*flo, kitti"),
-        ("--export rgb", {}, "--export: .*rgb.*denseflow"),
-        ("--labels a.csv", {}, "--labels: .*mmaction"),
         ("--person 2 --people 3", {}, "--people: .*person"),
         ("--detector no.py:build", {}, "--detector: no.py:build: "),
         ("--focal-length 26mm", {"intrinsics": [1, 1, 1, 1]}, "--focal-length: .*intrinsics"),
@@ -278,7 +276,6 @@ def test_a_run_that_stops_while_it_moves_its_files_is_finished_by_the_next(monke
         ("", {"device": "cuda"}, "device: "),
         ("--page", {"flow": {"weights": "no.pth"}}, "flow: no.pth: "),
         ("", {"estimator": {"format": "npz", "file": "no.npz"}}, "estimator: no.npz: "),
-        ("--export mmaction --labels no.csv", {}, "no.csv: "),
         ("copy.mkv --step 0", {}, r"--step: .*\b0\b"),
         ("copy.mkv", {"estimator": {"format": "npz", "file": "no.npz"}}, "estimator: no.npz: "),
     ],

@@ -7,7 +7,6 @@ The environment variable HISTORIES is the number of random histories: see `make 
 import errno
 import fcntl
 import os
-import pickle
 import random
 import re
 import shutil
@@ -62,7 +61,7 @@ def flow():
     return Network()
 """
 POSE = {"model": "mine.py:pose", "skeleton": "mediapipe33", "axes": "camera"}
-BASE = {"exports": ["denseflow", "rgb", "mmaction"], "max_side": 96}
+BASE = {"exports": ["denseflow", "coco"], "max_side": 96}
 # Another value of each key that can change a result.
 OTHER_VALUES = {
     "fps": 20,
@@ -73,7 +72,7 @@ OTHER_VALUES = {
     "detector": "mine.py:detector",
     "landmarks": "heavy.tflite",
     "estimator": {"pose": POSE},
-    "exports": ["denseflow", "mmaction", "bvh"],
+    "exports": ["denseflow", "bvh"],
     "people": 1,
     "person": 2,
     "heights": [1.2],
@@ -85,7 +84,6 @@ OTHER_VALUES = {
     "bound": 1,
 }
 CLIPS = {"golf/a": (6, [(0, 6), (0, 6)]), "high_jump/b": (7, [(0, 7), (0, 7)])}
-LISTS = "flows.txt", "skeletons.pkl"
 
 
 class Killed(BaseException):
@@ -206,7 +204,7 @@ def select(files, clip):
 
 
 def test_every_key_is_an_input_unless_it_cannot_change_a_clip():
-    others = {"jobs", "device", "page", "labels"}
+    others = {"jobs", "device", "page"}
     assert set(get_args(Key)) == ExtractionSettings.model_fields.keys() - others == {*OTHER_VALUES}
 
 
@@ -220,10 +218,10 @@ def test_a_run_with_another_value_of_each_key_equals_a_fresh_one(project):
         shutil.copytree("base", key)
         table = project.run(BASE | {key: value}, key)
         expected = project.run_fresh(BASE | {key: value})
-        extra = [name for name in before if "/img_" in name] if key == "exports" else []
+        extra = ["golf/a/pose.coco.json"] if key == "exports" else []
         assert list_differences(read_files(key), expected) == sorted(extra), key
         (differs,) = table["differs"]
-        assert "rgb" in differs if extra else not differs, key
+        assert "coco" in differs if extra else not differs, key
         assert list_differences(before, expected), key
 
 
@@ -251,11 +249,11 @@ def test_a_run_after_an_edit_of_a_users_file_equals_a_fresh_one(project, keys):
 
 @pytest.mark.slow
 def test_finished_clips_stay_after_an_update_also_in_a_copy_but_none_mixes_two(project, caplog):
-    project.run(keys := {"exports": ["mmaction"]})
+    project.run(keys := {"exports": ["coco"]})
     before = read_files("out")
     project.update("2")
     shutil.copytree("clips", "moved")
-    Path("out/golf/a/skeletons.npz").unlink()
+    Path("out/golf/a/pose.coco.json").unlink()
     table = project.run(keys, clips="moved")
     assert table["version"].tolist() == ["2", "1"]
     assert not table["differs"]["golf/a"] and "version" in table["differs"]["high_jump/b"]
@@ -300,7 +298,7 @@ def test_new_permissions_or_dates_during_a_run_change_nothing(project):
 
 @pytest.mark.slow
 def test_a_failed_model_is_tried_again_and_an_implausible_pose_fails_its_clip(project):
-    keys = {"exports": ["mmaction"], "estimator": {"pose": POSE}}
+    keys = {"exports": ["coco"], "estimator": {"pose": POSE}}
     Path("no memory").write_text("7")
     errors = project.run(keys)["error"]
     assert not errors["golf/a"] and "MemoryError" in errors["high_jump/b"]
@@ -384,7 +382,7 @@ def test_a_run_on_one_clip_deletes_only_the_lists_that_have_it(project, caplog):
     project.run(BASE)
     extract_video("clips/golf/a.mkv", "out/other", {"page": False})
     extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False})
-    assert Path("out/flows.txt").exists()
+    assert Path("out/videos.csv").exists()
     extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False, "bound": 2})
     assert not [path for path in Path("out").iterdir() if path.is_file()]
     project.run(BASE)
@@ -400,7 +398,6 @@ def test_a_clip_that_another_run_has_changed_is_an_error(project):
     project.after_clip = run_another
     errors = project.run(BASE)["error"]
     assert "changed" in errors["golf/a"] and not errors["high_jump/b"]
-    assert len(Path("out/flows.txt").read_text().splitlines()) == 1
 
 
 @pytest.mark.parametrize("held", ["out/golf/a", "out"])
@@ -422,25 +419,19 @@ def test_a_disk_without_locks_gives_a_warning(project, caplog):
         raise OSError(errno.EOPNOTSUPP, "Operation not supported")
 
     project.patch.setattr(fcntl, "flock", refuse)
-    table = project.run({"exports": ["mmaction"]})
+    table = project.run({"exports": ["coco"]})
     assert re.search(r"out: .*locks", caplog.text)
     assert not table["error"].any() and "locks" not in "".join(table["warnings"])
 
 
-def test_a_space_in_a_name_costs_only_the_lists_of_flows(project, caplog):
+def test_a_clip_that_is_renamed_with_its_results_keeps_its_flow(project):
     shutil.rmtree("clips/golf")
-    Path("clips/high_jump").rename("clips/high jump")
-    assert not project.run(BASE)["error"].any()
-    assert len(re.findall(r"flows\.txt.*space.*high jump/b", caplog.text)) == 1
-    files = {path.name for path in Path("out").iterdir() if path.is_file()}
-    assert files == {"videos.csv", "classes.txt", "skeletons.pkl"}
-    # The warning's advice costs no new flow.
-    date = Path("out/high jump/b/denseflow/pixels.csv").stat().st_mtime_ns
-    for folder in "clips", "out":
-        Path(folder, "high jump").rename(f"{folder}/high_jump")
     project.run(BASE)
-    assert Path("out/flows.txt").read_text() == "high_jump/b/denseflow 6 0\n"
-    assert Path("out/high_jump/b/denseflow/pixels.csv").stat().st_mtime_ns == date
+    date = Path("out/high_jump/b/denseflow/pixels.csv").stat().st_mtime_ns
+    for folder in "clips", "out":
+        Path(folder, "high_jump").rename(f"{folder}/high jump")
+    assert project.run(BASE)["frames"].to_dict() == {"high jump/b": 7}
+    assert Path("out/high jump/b/denseflow/pixels.csv").stat().st_mtime_ns == date
 
 
 def test_the_rate_of_images_is_refused_if_it_would_retime_the_videos_beside_them(project):
@@ -513,23 +504,9 @@ def test_a_random_history_ends_like_a_fresh_run(project, seed):
     for part in steps[:3], steps[3:6], steps[6:]:
         for step in part:
             keys = take_step(project, step, keys, rng)
-            check_lists()
         table = project.run(keys)
         assert not table["error"].any(), (part, table["error"].tolist())
         compare_with_fresh_runs(project, keys, table)
-
-
-def check_lists():
-    """At any time, the lists that exist agree with their clips, and these with each other."""
-    if Path("out/flows.txt").exists():
-        rows = [line.split() for line in Path("out/flows.txt").read_text().splitlines()]
-        tables = [pd.read_csv(f"out/{folder}/pixels.csv") for folder, _, _ in rows]
-        assert list(map(len, tables)) == [int(length) for _, length, _ in rows]
-        assert len({(table["bound"][0], table["width"][0]) for table in tables}) == 1
-    if Path("out/skeletons.pkl").exists():
-        for item in pickle.loads(Path("out/skeletons.pkl").read_bytes())["annotations"]:
-            own = np.load(f"out/{item['frame_dir']}/skeletons.npz")
-            np.testing.assert_array_equal(item["keypoint"], own["keypoint"])
 
 
 def compare_with_fresh_runs(project, keys, table):
@@ -545,10 +522,6 @@ def compare_with_fresh_runs(project, keys, table):
         differences = [file for file in differences if not (old_flows and "/denseflow/" in file)]
         assert not set(differences) & fresh[present].keys(), differences
         kept = MADE_FROM.keys() & differs.replace(",", "").split()
-        # The images of rgb are in the folder denseflow, too.
-        kept -= {"rgb"} if old_flows else set()
         assert bool(differences) == bool(kept), differences
-    if set(table["version"]) == {present}:
-        assert [files[name] for name in LISTS] == [fresh[present][name] for name in LISTS]
     if not table["differs"].any():
         assert files["videos.csv"] == fresh[present]["videos.csv"]

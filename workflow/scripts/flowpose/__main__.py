@@ -25,7 +25,6 @@ from flowpose.errors import (
     SettingsError,
     check,
     describe_error,
-    reraise_as,
 )
 from flowpose.settings import Export, ExtractionSettings, merge
 from flowpose.settings.repeated_keys import check_unique_keys
@@ -61,7 +60,6 @@ _FRAME_KEYS = ("start", "end", "step")
 @option("--landmarks", metavar="FILE", help="MediaPipe's network, e.g. pose_landmark_heavy.tflite.")
 @option("--max-side", type=int, metavar="PX", help="Working size of exported flow (default 1024).")
 @option("--bound", type=float, metavar="PX", help="Clip flow JPEGs at this value (default 20).")
-@option("--labels", metavar="FILE", help="For mmaction: CSV file with columns name,class,split.")
 @option("--jobs", type=int, metavar="N", help="Process N videos, or N frame pairs, in parallel.")
 @option("--config", type=click.File("rb"), metavar="FILE", help="YAML file with further settings.")
 @option("--overwrite", is_flag=True, help="Compute everything again, and reuse no earlier result.")
@@ -81,7 +79,7 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
 
     Without --step, the poses are estimated in about 30 frames per second, and an exported flow in
     all frames. For an exported flow, a large video is scaled down until its longer side is
-    --max-side. The export denseflow stores the flow as JPEG images, for action recognition.
+    --max-side. The export denseflow stores the flow compactly, as JPEG images.
 
     A run on several videos also writes the table OUT/videos.csv, with a row for each video. If such
     a run has an --export, it writes the web pages only with --page.
@@ -96,10 +94,7 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     settings = merge(_read_config(config) if config else {}, given)
     named = flowpose.steps.list_videos(*videos, fps=settings.get("fps"))
     try:
-        is_single = len(videos) == 1 and videos[0] in named.values()
-        with reraise_as(SettingsError):
-            keys = ExtractionSettings.parse(settings)
-        if is_single and "mmaction" not in keys.exports and not keys.labels:
+        if len(videos) == 1 and videos[0] in named.values():
             return _extract_one(videos[0], Path(out, *named), settings, overwrite)
         return _extract_many(named, Path(out), settings, overwrite)
     except Exception as error:

@@ -50,7 +50,7 @@ class Shards:
 
     @cached_property
     def data(self) -> ClipCollection:
-        """The video clips of the data set to process, with the action class of each clip."""
+        """The video clips of the data set to process."""
         return ClipCollection.from_section(self.keys)
 
     @cached_property

@@ -1,8 +1,6 @@
-"""Snakemake script: write the files that summarise the results of a whole data set of videos.
+"""Snakemake script: write videos.csv after all shards of a data set have been processed.
 
-The script runs after the parallel jobs that process the videos. It writes the table videos.csv and
-the annotation lists for the action recognition toolbox MMAction2. If any video has failed, the
-files are still written, and the job then fails.
+If any video has failed, the table is still written, and the job then fails.
 """
 
 import json
@@ -13,7 +11,7 @@ from pathlib import Path
 from flowpose.errors import check, format_count
 from flowpose.io.storage.result_folder import status
 from flowpose.run.clip_collection import ClipCollection
-from flowpose.run.lists import gather
+from flowpose.run.table import gather
 from flowpose.settings.extraction import ShardSettings
 from running.job import logged
 

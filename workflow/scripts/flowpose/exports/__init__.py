@@ -3,9 +3,8 @@
 * `pose_formats`: NPZ, CSV, and the JSON formats of OpenPose and COCO.
 * `markers`: TRC and C3D, for biomechanics software such as OpenSim.
 * `bvh`: BVH, for animation software.
-* `mmaction`: skeleton data for action recognition with MMAction2 and pyskl.
 * `flow_formats`: optical flow as Middlebury's .flo, KITTI's PNG and denseflow's JPEG files.
 
-`trajectories` and `coco_keypoints` prepare the joints for several of these writers.
+`trajectories` and `coco_keypoints` prepare the joints for these writers.
 docs/reference/exports.md describes the files.
 """

@@ -1,4 +1,4 @@
-"""Conversion of a person's pose to the 17 keypoints of COCO, for the COCO and MMAction2 exports.
+"""Conversion of a person's pose to the 17 keypoints of COCO, for the COCO export.
 
 flowpose refines only the body joints. The five face keypoints therefore come straight from the 2D
 detector.

@@ -13,14 +13,12 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Flow, Frame
+from flowpose.arrays import File, Flow
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 
-# denseflow's file name for a frame. The number counts the exported frames from 0.
-FRAME_NAME = "img_{:05}.jpg"
 # A .flo file begins with these bytes, the float 202021.25.
 _FLO_MAGIC = b"PIEH"
 # KITTI stores 64 * flow + 2^15 as uint16.
@@ -124,20 +122,6 @@ def export_flow(
                 cells += [f"{number:.6g}" for number in numbers]
             lines.append(",".join(cells))
         (temporary / "pixels.csv").write_text("\n".join(lines) + "\n", "utf-8", newline="")
-
-
-def export_frames(folder: Path, frames: Iterable[Frame]) -> None:
-    """Write video frames as JPEG files with denseflow's names: `img_00000.jpg` and so on.
-
-    Args:
-        folder: The folder to create or replace.
-        frames: The RGB images, each of shape (H, W, 3).
-    """
-    with atomic_write(folder) as temporary:
-        temporary.mkdir()
-        for t, frame in enumerate(frames):
-            _, jpeg = cv2.imencode(".jpg", cv2.cvtColor(frame, cv2.COLOR_RGB2BGR))
-            (temporary / FRAME_NAME.format(t)).write_bytes(jpeg.tobytes())
 
 
 def read_clipped_percent(folder: Path) -> float:

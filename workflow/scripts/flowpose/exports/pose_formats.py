@@ -13,10 +13,8 @@ from jaxtyping import Float
 
 from flowpose.arrays import File
 from flowpose.exports.coco_keypoints import convert_to_coco
-from flowpose.exports.flow_formats import FRAME_NAME
 from flowpose.exports.trajectories import find_seen_joints
 from flowpose.geometry.camera import get_focal_length, get_principal_point
-from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.interpolation import resample_cubic
 from flowpose.geometry.skeletons import BODY_25, COCO_17, HIPS, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
@@ -189,7 +187,7 @@ def write_openpose(path: File, person: Person) -> None:
             (folder / f"{stems[frame]}_keypoints.json").write_text(text, "utf-8")
 
 
-def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> None:
+def write_coco(path: File, *people: Person) -> None:
     """Write the refined 2D joints of one or more people as a COCO keypoint annotation file.
 
     Each processed frame gets an entry in COCO's list `images`, with the frame number as its id. If
@@ -204,28 +202,21 @@ def write_coco(path: File, *people: Person, rgb: FramesHeader | None = None) -> 
         path: The JSON file to create or replace.
         *people: The people of one video. Each person's ID is written as `track_id`. A person
             without an ID gets their position in this list, from 1.
-        rgb: Pass this if the frames of a video file were exported as JPEG images to the folder
-            `denseflow` beside `path`. It gives their frame numbers and size. The file names and the
-            pixel positions then refer to these JPEG images.
     """
     video = people[0].header.video
     frames = sorted({frame for person in people for frame in person.frames.tolist()})
-    crop = CropTransform((0, 0, *video.size))
     if video.filenames:
         files = [video.filenames[frame] for frame in frames]
-    elif rgb:
-        crop = rgb.crop.at(0)
-        files = [f"denseflow/{FRAME_NAME.format(rgb.frame_range.index(frame))}" for frame in frames]
     else:
         files = [f"{frame:06}.png" for frame in frames]
     images = [
-        {"id": frame, "file_name": file, "width": crop.size[0], "height": crop.size[1]}
+        {"id": frame, "file_name": file, "width": video.size[0], "height": video.size[1]}
         for frame, file in zip(frames, files, strict=True)
     ]
     annotations: list[dict[str, Any]] = []
     for number, person in enumerate(people, 1):
         points, scores, seen, carried = convert_to_coco(person)
-        points = mask_points(crop.to_frame(points), seen)
+        points = mask_points(points, seen)
         scores = (scores * seen).round(_JSON_DECIMALS)
         for t, frame in enumerate(person.frames.tolist()):
             if is_finite(points[t]).any():

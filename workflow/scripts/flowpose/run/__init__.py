@@ -22,7 +22,7 @@ The modules for one video, in the order in which a run needs them:
 
 The modules for a data set:
 
-* `clip_collection`: lists the clips with their annotations, and tells which are already processed.
+* `clip_collection`: lists the clips, and tells which are already processed.
 * `videos`: `extract_videos`, which processes the unfinished clips in worker processes.
-* `lists`: writes videos.csv and the files for MMAction2 at the end.
+* `table`: writes videos.csv at the end.
 """

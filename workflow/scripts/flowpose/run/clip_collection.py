@@ -1,4 +1,4 @@
-"""The clips of a data set: their output folders, their class labels, and which are finished.
+"""The clips of a data set: their output folders, and which are finished.
 
 Snakemake imports this module while it plans its jobs, so the module must not import NumPy.
 """
@@ -9,9 +9,7 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-from flowpose._utils.messages import name_some
 from flowpose.errors import FlowposeError, check
-from flowpose.io.datasets.class_labels import ClassLabels, infer_class_labels, read_class_labels
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder
 from flowpose.io.video.file_names import hash_video
@@ -42,15 +40,10 @@ class ClipCollection:
         out: The output folder of the data set.
         keys: The settings of the whole run.
         tasks: The video, the output folder and the settings of each clip, by the clip's name.
-        labels: The action class of each clip, and the train/test splits. None unless the user has
-            requested the export for the action recognition toolbox MMAction2.
-        flow_lists: The clips to name in each of the text files from which MMAction2 finds the flow
-            images, by file name, such as "flows_train.txt". Empty unless the user has requested the
-            two exports "mmaction" and "denseflow". Also empty if any clip's name contains a space.
 
     Raises:
-        InputError: There is no video, the action classes are invalid or cannot be inferred from the
-            folder names, or `fps` is set for a mixture of video files and folders of images.
+        InputError: There is no video, or `fps` is set for a mixture of video files and folders of
+            images.
     """
 
     def __init__(self, videos: Mapping[str, str], out: Path, keys: ExtractionSettings) -> None:
@@ -61,17 +54,6 @@ class ClipCollection:
         }
         if keys.fps:
             _check_one_kind([task.video for task in self.tasks.values()])
-
-        self.labels: ClassLabels | None = None
-        self.flow_lists: dict[str, list[str]] = {}
-        if "mmaction" in keys.exports:
-            names = list(videos)
-            self.labels = (
-                read_class_labels(keys.labels, names) if keys.labels else infer_class_labels(names)
-            )
-            if "denseflow" in keys.exports and not any(map(_has_space, names)):
-                self.flow_lists = {"flows.txt": names}
-                self.flow_lists |= {f"flows_{n}.txt": own for n, own in self.labels.splits.items()}
 
     @classmethod
     def from_section(cls, keys: ShardSettings) -> "ClipCollection":
@@ -84,8 +66,7 @@ class ClipCollection:
             The collection of all videos in the input folder and its subfolders.
 
         Raises:
-            InputError: The input folder is missing or has no videos, or the action class labels are
-                not valid.
+            InputError: The input folder is missing or has no videos.
         """
         check(Path(keys.videos).exists(), f"extract.videos: {keys.videos}", "no such folder")
         return cls(list_videos(keys.videos, fps=keys.fps), Path(keys.out), keys)
@@ -136,43 +117,17 @@ class ClipCollection:
         return rows
 
     def check_folder(self) -> None:
-        """Check in advance that a data set's summary files can be written to the output folder.
-
-        These files are videos.csv and, if requested, the annotations for MMAction2. They are
-        written only after the videos have been processed, which would be a late time to fail.
+        """Check before the first clip that videos.csv can be written at the end of the run.
 
         Raises:
-            InputError: Writing would overwrite a file that flowpose has not created, or an existing
-                summary file is open in another program.
+            InputError: The file is the user's, or is open in another program.
         """
-        names = ["classes.txt", "skeletons.pkl", *self.flow_lists] if self.labels else []
         with exclusive(self.out / HIDDEN / "lock", quiet=True) as is_locked:
             if not is_locked:
                 warn_of_missing_locks(self.out)
             lists = ResultFolder(self.out)
-            for name in "videos.csv", *names:
-                lists.check_free(name)
+            lists.check_free("videos.csv")
             lists.check_closed(lists.entries)
-
-    def warn_of_spaces(self) -> None:
-        """Warn if the export flows.txt has to be skipped because a video's name contains a space.
-
-        That file lists the optical flow folders for the action recognition toolbox MMAction2, which
-        cannot read names with spaces from it.
-        """
-        if self.labels and "denseflow" in self.keys.exports and not self.flow_lists:
-            message = (
-                "%s is not written, because MMAction2 cannot read a name with a space from that "
-                "list: %s. All other files are written (to get the list, replace the spaces with _ "
-                "in the names of these videos and of their result folders, and repeat the run)"
-            )
-            names = list(filter(_has_space, self.tasks))
-            _log.warning(message, self.out / "flows.txt", name_some(names))
-
-
-def _has_space(name: str) -> bool:
-    """Tell whether a name contains any whitespace."""
-    return any(map(str.isspace, name))
 
 
 def _check_one_kind(videos: list[Path]) -> None:

@@ -389,9 +389,6 @@ class ClipFolder(ResultFolder):
             return False
         files = self.entries[name].files
         is_deleted = bool(files) and not any((self.path / file).exists() for file in files)
-        if "the images of rgb" in self.entries[name].record and name not in self._asked:
-            # A COCO file of an earlier run stays only as long as the images that it names.
-            is_deleted |= "rgb" not in self.entries or self._must_delete("rgb")
         return self._overwrites or is_deleted or bool(self._list_changes(name))
 
     def _delete_outdated(self) -> None:

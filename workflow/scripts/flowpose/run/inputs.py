@@ -30,7 +30,7 @@ Key = Literal[VideoKey, "estimator", "exports", TrackKey, PoseKey, FlowKey]
 # Two inputs apply only together with an export. The web page depends on `max_side` only if flow.h5
 # is requested, because it then shows that flow. The COCO file has the names and the size of the
 # images of the export `rgb`, if that export is requested.
-Input = Literal[Digest, Key, "the page's max_side", "the images of rgb"]
+Input = Literal[Digest, Key, "the page's max_side"]
 Inputs = tuple[Input, ...]
 
 _SHOTS: Inputs = ("version", "video", "fps", "rotate", "frames", "cuts")
@@ -50,22 +50,20 @@ MADE_FROM: dict[str, Inputs] = {
     "people.png": _PEOPLE,
     "poses": _POSES,
     **dict.fromkeys(["bvh", "trc", "c3d", "openpose"], _POSES),
-    "pose.coco.json": (*_POSES, "the images of rgb"),
-    "skeletons.npz": _POSES,
+    "pose.coco.json": _POSES,
     "overlay.mp4": (*_POSES, "title"),
     "preview.h5": _FLOW,
     "flow.h5": (*_FLOW, "max_side"),
     "page.html": (*_POSES, *_FLOW, "title", "exports", "the page's max_side"),
     **dict.fromkeys(["flo", "kitti"], (*_FLOW, "max_side")),
     "denseflow": (*_FLOW, "max_side", "bound"),
-    "rgb": (*_SHOTS, "max_side"),
 }
 # These results may have taken hours, so an update of flowpose alone does not outdate them.
-FLOW_EXPORTS = ("flow.h5", "flo", "kitti", "denseflow", "rgb")
+FLOW_EXPORTS = ("flow.h5", "flo", "kitti", "denseflow")
 # The inputs of the poses that the user controls. An update of flowpose changes only the version.
 POSE_SETTINGS = tuple(name for name in _POSES if name != "version")
 # The exports whose result has another name than the export itself.
-_RESULT_NAMES = {"coco": "pose.coco.json", "mmaction": "skeletons.npz", "overlay": "overlay.mp4"}
+_RESULT_NAMES = {"coco": "pose.coco.json", "overlay": "overlay.mp4"}
 
 
 class Task(NamedTuple):
@@ -146,8 +144,6 @@ def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
         inputs["exports"] = sorted(set(task.keys.exports))
     if "max_side" in inputs and "flow.h5" in list_results(task.keys):
         inputs["the page's max_side"] = inputs["max_side"]
-    if "rgb" in task.keys.exports:
-        inputs["the images of rgb"] = {"max_side": task.keys.max_side}
     if "estimator" in inputs:
         text = json.dumps(inputs["estimator"], sort_keys=True)
         inputs["estimator"] = text.replace("{sequence}", task.name)

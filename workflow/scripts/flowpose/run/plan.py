@@ -62,11 +62,6 @@ class Plan:
             has_effect = key in list_used_inputs(keys)
             problem = f"no effect unless you export {exports}"
             check(has_effect or key not in given, key, problem, "remove this setting")
-        needs_flows = "rgb" in keys.exports and "denseflow" not in keys.exports
-        problem = "rgb writes the frames for denseflow, so it cannot be exported without denseflow"
-        check(not needs_flows, "exports", problem, "export both")
-        has_lists = "mmaction" in keys.exports
-        check(has_lists or not keys.labels, "labels", "no effect unless you export mmaction")
 
         self._files: dict[Digest, list[str]] = {"flow files": list_network_files(self.flow)}
         self.paths = [*self.flow.files, *self._files["flow files"]]

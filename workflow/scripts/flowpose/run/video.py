@@ -36,8 +36,7 @@ from flowpose.errors import (
     format_count,
     reraise_as,
 )
-from flowpose.exports.flow_formats import export_flow, export_frames, read_clipped_percent
-from flowpose.exports.mmaction import write_skeletons
+from flowpose.exports.flow_formats import export_flow, read_clipped_percent
 from flowpose.exports.pose_formats import write_coco
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import format_size, measure_free
@@ -51,7 +50,6 @@ from flowpose.io.video.encoding import compute_slowdown
 from flowpose.io.video.file_names import name_video
 from flowpose.io.video.frame_selection import select_used, warn_of_slow_motion
 from flowpose.io.video.snapshot import Snapshot
-from flowpose.io.video.source import VideoFrames
 from flowpose.people.choice import choose_people
 from flowpose.people.scene import place_people
 from flowpose.people.sources.estimator import Estimates, complete_estimates, read_estimates
@@ -84,7 +82,7 @@ _PREVIEW_RATE_HZ = 6
 # The typical disk space of each export, in bytes per pixel of a frame. Some exports have the size
 # of the video, and others the size at which the flow is computed.
 _BYTES_AT_FULL_SIZE = {"flo": 8, "kitti": 2}
-_BYTES_AT_FLOW_SIZE = {"flow.h5": 1.3, "denseflow": 0.1, "rgb": 0.3}
+_BYTES_AT_FLOW_SIZE = {"flow.h5": 1.3, "denseflow": 0.1}
 # The typical disk space of the pose files and the web page, per frame.
 _FRAME_BYTES = 20_000
 # The flow is saved in chunks of this many pairs of frames, so an interruption loses little work.
@@ -141,8 +139,6 @@ def extract_video(
     """
     with reraise_as(SettingsError):
         keys = ExtractionSettings.parse(settings or {})
-        remedy = "remove it, or call extract_videos"
-        check(not keys.labels, "labels", "no effect for one video", remedy)
         Plan(keys)
     return Extraction(Task(name_video(video), Path(video), Path(folder), keys)).run(overwrite)
 
@@ -355,13 +351,11 @@ class Extraction:
         writers = {"poses": partial(_save_each, people, ["angles.csv", "pose.npz", "pose.csv"])}
         for file in POSE_WRITERS:
             writers[file.removeprefix("pose.")] = partial(_save_each, people, [file])
-        header = self._select_frames("flow.h5")
         if "pose.coco.json" in self._asked and self._settings.rotate and self._task.video.is_dir():
             message = "pose.coco.json refers to the rotated frames, so also rotate the images in %s"
             _log.warning(message, self._task.video)
         others: dict[str, Callable[[Path], None]] = {
-            "pose.coco.json": partial(_save_coco, people, header if "rgb" in self._asked else None),
-            "skeletons.npz": partial(write_skeletons, people=people, header=header),
+            "pose.coco.json": partial(_save_coco, people),
             "overlay.mp4": people.save,
         }
         for name, write in (writers | others).items():
@@ -389,11 +383,6 @@ class Extraction:
             folder = self._update("denseflow", partial(self._write_jpegs, people))
             message = "denseflow: %.2f %% of the pixels are clipped to %g px."
             status.info(message, read_clipped_percent(folder), self._keys.bound)
-        if "rgb" in self._asked:
-            header, bar = self._select_frames("flow.h5"), make_progress_bar("Writing the frames")
-            images = VideoFrames(self._video.source, header.frame_range, self._video.fps, bar)
-            frames = map(header.crop.at(0).apply, images)
-            self._update("rgb", lambda path: export_frames(path.with_name("denseflow"), frames))
 
     @contextmanager
     def _open_flow(self, name: str, people: VideoPoses) -> Iterator[OpticalFlow]:
@@ -630,15 +619,10 @@ def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
             _log.warning("person %d: %s", number, str(error).replace(str(file), f"no {name}"))
 
 
-def _save_coco(people: VideoPoses, rgb: FramesHeader | None, path: Path) -> None:
-    """Write the 2D keypoints of all people as a COCO JSON file, or nothing if there are no people.
-
-    If the video's frames are also exported as image files, pass their frame numbers and size as
-    `rgb`. The keypoints are then given for those images. With `rgb=None`, they are given for the
-    frames of the original video.
-    """
+def _save_coco(people: VideoPoses, path: Path) -> None:
+    """Write the 2D keypoints of all people as a COCO JSON file, if there is anybody."""
     if people:
-        write_coco(path, *people.values(), rgb=rgb)
+        write_coco(path, *people.values())
 
 
 def _choose_preview_step(header: FramesHeader) -> int:

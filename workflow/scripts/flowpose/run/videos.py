@@ -28,8 +28,8 @@ from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
 from flowpose.run.clip_collection import ClipCollection
 from flowpose.run.clip_folder import OVERWRITE, read_summary
 from flowpose.run.inputs import Task
-from flowpose.run.lists import gather
 from flowpose.run.plan import VERSION, Plan
+from flowpose.run.table import gather
 from flowpose.run.video import Extraction
 from flowpose.settings import ExtractionSettings
 from flowpose.settings.parts import WORKER_MB
@@ -92,14 +92,9 @@ def extract_videos(
     Args:
         videos: A mapping from a name for each video to its path, as `list_videos` returns it.
         out: The output folder. It gets the table videos.csv, and a subfolder for each video's name.
-        settings: A dictionary of options, as in the `--config` file of the command `flowpose`. Its
-            keys are the arguments of `video_poses`, the arguments `flow` and `max_side` of
-            `video_flow`, and the following five. `jobs` is the number of worker processes.
-            `exports` lists further output formats, such as "denseflow" (the flow as JPEG images) or
-            "mmaction" (skeletons for MMAction2). `page` says whether to write a web page for each
-            video (by default, only if `exports` is empty). `bound` is the value in pixels at which
-            "denseflow" clips the flow. `labels` is a CSV file with each video's action class, for
-            "mmaction".
+        settings: A dictionary of settings, as `extract_video` takes it, with two differences.
+            `jobs` is the number of worker processes. And by default, the web pages are written only
+            if `exports` is empty.
         overwrite: Whether to compute all results again.
 
     Returns:
@@ -107,8 +102,7 @@ def extract_videos(
         video, and holds the message for a failed one.
 
     Raises:
-        InputError: A setting or a class label is not valid, or videos.csv or an MMAction2
-            annotation file would overwrite a file that flowpose has not created.
+        InputError: A setting is not valid, or videos.csv would replace one of your files.
         FlowposeError: The disk is full, or a download has failed.
 
     Examples:

@@ -14,7 +14,7 @@ from flowpose.settings.merging import get_value
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX, WORKING_SIDE_PX
 
 FlowExport = Literal["flo", "kitti", "denseflow"]
-Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "mmaction", "overlay", FlowExport, "rgb"]
+Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "overlay", FlowExport]
 
 
 def only_guides(flow: Any) -> bool:
@@ -76,8 +76,6 @@ class ExtractionSettings(PeopleSettings):
         bound: The largest displacement in px that the export format "denseflow" (flow as JPEG
             images) can store. Larger values are clipped.
         page: Whether to write the web page that shows the results.
-        labels: The path of a CSV file that gives each video's action class and split, such as
-            training or test.
     """
 
     flow: Any = "dis"
@@ -86,7 +84,6 @@ class ExtractionSettings(PeopleSettings):
     exports: list[Export] = Field(default_factory=list)
     bound: Positive = DENSEFLOW_BOUND_PX
     page: bool = True
-    labels: Text | None = None
 
     @property
     def has_other_network(self) -> bool:

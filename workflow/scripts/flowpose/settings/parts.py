@@ -42,7 +42,7 @@ OWN_VIDEO = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 32
 MAX_PEOPLE = 5
 # The flow of a larger video is computed at this longer side.
 WORKING_SIDE_PX = 1024
-# The export `denseflow` clips the flow to ± this value, as MMAction2's data sets do.
+# The export `denseflow` clips the flow to ± this value, as the tool denseflow does.
 DENSEFLOW_BOUND_PX = 20.0
 # The memory reserved for each process that works on a data set with the default presets.
 WORKER_MB = 1000

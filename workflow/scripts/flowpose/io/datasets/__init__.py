@@ -1,4 +1,4 @@
-"""Read the ground truth of data sets: joint positions, optical flow and action classes.
+"""Read the ground truth of data sets: joint positions and optical flow.
 
 * `joint_labels`: 3D and 2D joints from a user's npz file, a multi-camera recording, or OpenCap.
 * `threedpw`: the joints of 3DPW.
@@ -6,5 +6,4 @@
   reads. `h36m_cameras`, `h36m_intrinsics` and `h36m_names` have the data set's calibration and
   naming.
 * `flow_files`: optical flow in the formats of Middlebury and KITTI, and masks.
-* `class_labels`: the action class and the split of each clip, for training a classifier.
 """

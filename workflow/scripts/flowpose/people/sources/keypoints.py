@@ -18,7 +18,6 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, Folder, Indices
 from flowpose.errors import check, format_count, wrap_parse_errors
-from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import BODY_25, COCO_17, OPENPOSE_18, Skeleton, find_skeleton
 from flowpose.io.conventions import PEAKS_OR_FLAGS, PROBABILITIES
 from flowpose.io.storage.hdf5 import open_unlocked
@@ -104,12 +103,6 @@ def read_coco(file: File, timeline: Timeline) -> People:
             timeline.check_fingerprint(file, info.get("video_fingerprint", ""))
             every_frame = replace(timeline, frames=timeline.frames or {"first": 0, "step": 1})
             frames = every_frame.locate(file, np.array(ids))
-            if size and info.get("video_fingerprint"):
-                # The file may refer to the scaled images that the export `rgb` has written.
-                full = timeline.header.video.size
-                crop = CropTransform((0, 0, *full), (size[0] / full[0], size[1] / full[1]))
-                is_labelled = keypoints[..., 2:] > 0
-                keypoints[..., :2], size = is_labelled * crop.to_video(keypoints[..., :2]), full
         else:
             first = 0 if all(map(_is_alphapose_frame, ids)) else None
             found = timeline.locate_names(file, [Path(name).stem for name in names.values()], first)

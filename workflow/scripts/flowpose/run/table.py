@@ -1,12 +1,8 @@
-"""The files that describe a whole data set: videos.csv, and the annotations for MMAction2.
-
-These files are written at the end of a run, from what each finished clip has stored in its folder.
-MMAction2 is a toolbox for action recognition.
-"""
+"""The table videos.csv, which has a row for each clip of a data set."""
 
 import logging
 import os
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -14,15 +10,12 @@ from typing import Any
 import pandas as pd
 
 from flowpose._utils.messages import name_some
-from flowpose.exports.mmaction import write_annotations
-from flowpose.io.datasets.class_labels import NO_LABEL, ClassLabels
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
 from flowpose.io.video.file_names import fold_name
 from flowpose.run.clip_collection import ClipCollection
 from flowpose.run.clip_folder import DATA_SET, ClipRow
-from flowpose.run.inputs import digest_value
 from flowpose.run.plan import VERSION
 
 # The columns of videos.csv, with their data types.
@@ -38,14 +31,10 @@ _log = logging.getLogger(__name__)
 
 
 def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
-    """Write the summary files of a data set after its videos were processed, and log the totals.
-
-    videos.csv lists the status of every video. If there are action labels, annotation files for the
-    toolbox MMAction2 are written, too; they include only the finished videos. Files that are up to
-    date are not rewritten.
+    """Write videos.csv from what each clip has stored in its folder, and log the totals.
 
     Args:
-        data: The videos of the data set, with their labels and their output folder.
+        data: The videos of the data set, with their output folder.
         errors: The error message of each video that has failed, by the video's name.
 
     Returns:
@@ -62,26 +51,10 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
         table = _tabulate(data, rows, errors)
         lists = ResultFolder(data.out, DATA_SET)
 
-        def update(name: str, content: object, write: Callable[[Path], None]) -> None:
-            record = {"names": list(data.tasks), "content": digest_value([content, VERSION])}
-            if not lists.has(name, record):
-                lists.write(name, record, write)
-
-        # If all clips have failed, a setting is probably wrong, so the earlier lists are retained.
-        keeps_lists = data.labels is not None or not rows
-        for name, entry in list(lists.entries.items()):
-            is_wanted = name == "videos.csv" or (name == "lists" and keeps_lists)
-            if entry.video == DATA_SET and not is_wanted:
-                status.info("Deleted, as this run no longer writes it: %s", lists.describe(name))
-                lists.delete(name)
         text = table.to_csv(index=False, lineterminator="\n")
-        update("videos.csv", text, partial(write_text, text=text))
-        if data.labels and rows:
-            write = partial(_write_lists, data=data, labels=data.labels, rows=rows)
-            update("lists", [rows, data.labels, data.flow_lists], write)
+        lists.write("videos.csv", {"names": list(data.tasks)}, partial(write_text, text=text))
     if changed := [name for name in data.tasks if name not in rows and not errors.get(name)]:
         _log.warning("%s: %s", name_some(changed), _CHANGED)
-    data.warn_of_spaces()
     _warn_of_differences(data, table)
     _log_totals(data, table[table["error"] == ""], len(table))
     return table
@@ -112,26 +85,6 @@ def _tabulate(
             row["error"] = errors.get(name) or f"{task.video}: {_CHANGED}"
         cells.append(row)
     return pd.DataFrame(cells, columns=list(_COLUMNS), dtype=object).astype(_COLUMNS)
-
-
-def _write_lists(
-    path: Path, data: ClipCollection, labels: ClassLabels, rows: Mapping[str, ClipRow]
-) -> None:
-    """Write a data set's annotation files for MMAction2, a toolbox for action recognition.
-
-    The files are classes.txt, skeletons.pkl, and lists such as flows.txt. Each line of a list gives
-    one video's flow folder, its number of flow fields, and its class label.
-    """
-    write_text(path.with_name("classes.txt"), "".join(f"{name}\n" for name in labels.classes))
-    skeletons = {name: data.out / name / "skeletons.npz" for name in rows}
-    write_annotations(path.with_name("skeletons.pkl"), skeletons, labels)
-    for file, names in data.flow_lists.items():
-        lines = (
-            f"{name}/denseflow {rows[name]['frames'] - 1} {labels.labels[name]}\n"
-            for name in names
-            if name in rows
-        )
-        write_text(path.with_name(file), "".join(lines))
 
 
 def _warn_of_differences(data: ClipCollection, table: pd.DataFrame) -> None:
@@ -168,8 +121,7 @@ def _log_totals(data: ClipCollection, finished: pd.DataFrame, n_videos: int) -> 
     """Log a summary after processing a data set, such as how many videos have finished or failed.
 
     If the flow is exported as 8-bit images ("denseflow"), the log also gives the percentage of
-    pixels whose flow exceeded the range of that format. For a data set with action labels, it gives
-    the number of classes and the names of the splits.
+    pixels whose flow exceeded the range of that format.
 
     `finished` is a table with one row per finished video, and `n_videos` is the number of all
     videos.
@@ -184,7 +136,3 @@ def _log_totals(data: ClipCollection, finished: pd.DataFrame, n_videos: int) -> 
         message = "denseflow: %.2f %% of the pixels are clipped to %g px, "
         message += "and %.2f %% in the worst video."
         status.info(message, clipped.mean(), data.keys.bound, clipped.max())
-    if labels := data.labels:
-        n_unlabelled = list(labels.labels.values()).count(NO_LABEL)
-        message = "Classes: %d. Videos without a class: %d. Splits: %s."
-        status.info(message, len(labels.classes), n_unlabelled, ", ".join([*labels.splits, "all"]))
