@@ -8,7 +8,7 @@ from toy import CONFIG, Project, copy_sources, write_inputs
 from toy_jobs import without_settings
 from web import serving
 
-from flowpose.io.storage.atomic import sha256
+from flowpose.io.storage.hashes import sha256
 
 pytestmark = pytest.mark.slow
 

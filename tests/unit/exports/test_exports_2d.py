@@ -18,8 +18,8 @@ from flowpose.exports.pose_formats import (
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.io.datasets.flow_files import read_true_flow
-from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.flow_file import open_flows, write_flows
+from flowpose.io.storage.hashes import hash_file
 from flowpose.people.person import read_person
 from flowpose.people.sources.keypoints import BODY_25, read_coco, read_openpose
 from flowpose.people.sources.timeline import Timeline
@@ -229,15 +229,15 @@ def test_the_hash_of_a_folder_depends_on_names_and_contents(tmp_path):
     """Snakemake's timestamp does not count."""
     (tmp_path / "0.flo").write_bytes(b"one")
     (tmp_path / "1.flo").write_bytes(b"two")
-    digests = [sha256(tmp_path)]
+    digests = [hash_file(tmp_path)]
     (tmp_path / ".snakemake_timestamp").touch()
-    assert sha256(tmp_path) == digests[0]
+    assert hash_file(tmp_path) == digests[0]
     (tmp_path / "1.flo").write_bytes(b"2")
-    digests.append(sha256(tmp_path))
+    digests.append(hash_file(tmp_path))
     (tmp_path / "1.flo").rename(tmp_path / "2.flo")
-    digests.append(sha256(tmp_path))
+    digests.append(hash_file(tmp_path))
     (tmp_path / "2.flo").unlink()
-    digests.append(sha256(tmp_path))
+    digests.append(hash_file(tmp_path))
     assert len(set(digests)) == 4
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from flowpose._utils.syntax import digest_tree
+from flowpose._utils.syntax import describe_tree
 from planning import code_digest
 
 FILES = {
@@ -46,7 +46,8 @@ def digest(script="rule.py", *modules):
     code_digest.digest_code.cache_clear()
     code_digest.digest_modules.cache_clear()
     code_digest._parse.cache_clear()
-    code_digest._find_imports.cache_clear()
+    code_digest._read_code.cache_clear()
+    code_digest._find_module.cache_clear()
     code_digest._digest_module.cache_clear()
     return code_digest.digest_code(script) | code_digest.digest_modules(*modules)
 
@@ -245,6 +246,6 @@ def test_a_name_of_the_api_stands_for_all_its_modules(tmp_path):
 def test_the_description_of_a_setting_is_no_code():
     def digest(default, description):
         code = f'class Keys:\n    epochs: int = {default}\n    """{description}"""'
-        return digest_tree(ast.parse(code))[0]
+        return describe_tree(ast.parse(code)).digest
 
     assert digest(8, "Passes.") == digest(8, "Epochs.") != digest(9, "Epochs.")

@@ -2,14 +2,15 @@ import os
 import re
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from plans import read_dataset, touch
 
 from flowpose.errors import InputError
-from flowpose.io.storage.atomic import sha256
+from flowpose.io.storage import hashes
+from flowpose.io.storage.hashes import sha256
 from flowpose.io.storage.user_files import suggest_path
-from planning import given_files
 from planning.given_files import digest_file
 from planning.stage_settings import format_settings, is_current, locate_settings
 
@@ -45,17 +46,26 @@ def test_the_digest_of_a_folder_is_of_all_files_in_it(tmp_path):
     assert len(set(digests)) == 3
 
 
-def test_a_folder_is_read_again_only_if_a_file_has_changed(tmp_path, monkeypatch):
-    read = []
-    monkeypatch.setattr(given_files, "sha256", lambda path: read.append(path) or sha256(path))
-    digests = []
+def test_a_file_is_read_again_only_if_it_has_changed_also_by_another_process(tmp_path, monkeypatch):
+    read, digests = [], []
+    monkeypatch.setattr(hashes, "sha256", lambda path: read.append(path) or sha256(path))
     for content in ("1", "2"):
-        (tmp_path / "0.flo").write_text(content)
-        os.utime(tmp_path / "0.flo", (1e9, 1e9))
+        (file := tmp_path / "0.flo").write_text(content)
+        os.utime(file, (1e9, 1e9))
         # The hash of a file that has only just been written is not kept.
         time.sleep(0.15)
-        digests += [digest_file(tmp_path), digest_file(tmp_path)]
-    assert len(read) == len(set(digests)) == 2 and digests[-1] == sha256(tmp_path)
+        digests += [digest_file(tmp_path), digest_file(file)]
+        hashes._keep_in_memory.cache_clear()
+        assert [digest_file(tmp_path), digest_file(file)] == digests[-2:]
+    assert len(read) == 2 and len(set(digests)) == 4 and digests[-1] == sha256(file)
+
+
+def test_an_edit_within_the_resolution_of_the_timestamps_is_noticed(tmp_path, monkeypatch):
+    monkeypatch.setattr(hashes, "read_state", lambda _: (1, 1, 0, 0))
+    monkeypatch.setattr(hashes, "time", SimpleNamespace(time_ns=lambda: 10**6))
+    for content in ("1", "2"):
+        (file := tmp_path / "0.flo").write_text(content)
+        assert digest_file(file) == sha256(file)
 
 
 def test_a_path_that_does_not_exist_gets_a_similar_one(tmp_path, monkeypatch):

@@ -7,8 +7,8 @@ import cv2
 import numpy as np
 import pytest
 
-from flowpose.io.storage.atomic import sha256
 from flowpose.io.storage.download import fetch
+from flowpose.io.storage.hashes import sha256
 from flowpose.io.video.image_array import ImageArray
 from flowpose.people.sources.tracker import find_people
 from flowpose.settings import DETECTOR, LANDMARKS, VideoSettings

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from flowpose._utils import syntax
-from flowpose._utils.syntax import digest_tree, find_module
+from flowpose._utils.syntax import Code, describe_tree, find_module, follow_imports
 
 SCRIPTS = Path(__file__).resolve().parents[1]
 # These files cannot change a result: they only log, check or define types, or their values are
@@ -29,6 +29,7 @@ _IGNORED_FILES = (
     "flowpose/settings/*.py",
     "flowpose/io/storage/provenance.py",
     "flowpose/io/storage/atomic.py",
+    "flowpose/io/storage/hashes.py",
     "flowpose/io/storage/locks.py",
     "planning/*.py",
     "running/*.py",
@@ -50,20 +51,17 @@ _NOT_PART_OF_TRAINING = {
 }
 # The names of the variables that by convention hold the pieces of an error message.
 _MESSAGE_NAMES = ("where", "problem", "remedy")
+_API = ("flowpose.steps", "flowpose.api.evaluation", "flowpose.api.video_poses")
+
+# Most scripts import the same modules.
+_find_module = cache(find_module)
 
 
-class _Code(NamedTuple):
-    """The result of parsing one source file: its hashes and its imports.
+class _Module(NamedTuple):
+    """One parsed source file, with a second hash that also ignores the texts of its messages."""
 
-    Attributes:
-        digest: The hash of the code, without comments, docstrings and formatting.
-        without_messages: A hash that also ignores the texts of log and error messages.
-        imports: The dotted names that the file imports.
-    """
-
-    digest: str
+    code: Code
     without_messages: str
-    imports: list[str]
 
 
 @cache
@@ -169,17 +167,18 @@ def list_code(*files: Path) -> list[Path]:
         The sorted absolute paths.
     """
     ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}
-    visited, frontier = set[Path](), set(files) - ignored
-    while frontier:
-        visited |= frontier
-        frontier = {file for path in frontier for file in _find_imports(path)} - visited - ignored
-    return sorted(visited)
+    # A script can also import the files beside it.
+    roots = {
+        SCRIPTS,
+        *(file.parent for file in files if not file.with_name("__init__.py").exists()),
+    }
+    return follow_imports(files, roots, ignored, read=_read_code, find=_find_module)
 
 
 @cache
 def _digest_module(path: Path) -> str:
     """Hash a module's code together with its data files, such as weights, as 12 hex digits."""
-    return _add_data_files(path, _parse(path).digest)
+    return _add_data_files(path, _parse(path).code.digest)
 
 
 def _digest_without_messages(path: Path) -> str:
@@ -198,7 +197,7 @@ def _add_data_files(path: Path, digest: str) -> str:
 
 
 @cache
-def _parse(path: Path) -> _Code:
+def _parse(path: Path) -> _Module:
     """Compute the hashes and the imports of a source file, or read them from a cache on disk.
 
     A file that is not Python is hashed byte by byte, and has no imports.
@@ -206,38 +205,30 @@ def _parse(path: Path) -> _Code:
     source = path.read_bytes()
     if path.suffix != ".py":
         digest = hashlib.sha256(source).hexdigest()
-        return _Code(digest, digest, [])
+        return _Module(Code(digest, [], []), digest)
     # Without a cache on disk, parsing all files would delay every run by a second.
     parser = Path(syntax.__file__).read_bytes() + Path(__file__).read_bytes()
     cached = SCRIPTS / "__pycache__" / f"{hashlib.sha256(source + parser).hexdigest()}.json"
     with suppress(OSError, ValueError):
-        return _Code(*json.loads(cached.read_text()))
+        code, without_messages = json.loads(cached.read_text())
+        return _Module(Code(*code), without_messages)
     tree = ast.parse(source, path)
-    digest, imports = digest_tree(tree)
-    without_messages, _ = digest_tree(_MessageRemover().visit(tree))
-    code = _Code(digest, without_messages, imports)
+    module = _Module(describe_tree(tree), describe_tree(_MessageRemover().visit(tree)).digest)
     with suppress(OSError):
         cached.parent.mkdir(exist_ok=True)
-        cached.write_text(json.dumps(code))
-    return code
+        cached.write_text(json.dumps(module))
+    return module
 
 
 @cache
-def _find_imports(path: Path) -> set[Path]:
-    """Find the project's source files that a source file imports directly."""
-    imports = _parse(path).imports
-    # `from flowpose import evaluate` imports the whole API, but only when it runs.
-    public = (name for name in imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
-    if any(len(find_module(name, SCRIPTS)) == 1 for name in public):
-        imports = [
-            *imports,
-            "flowpose.steps",
-            "flowpose.api.evaluation",
-            "flowpose.api.video_poses",
-        ]
-    # A script can also import the files beside it.
-    roots = {SCRIPTS} if path.with_name("__init__.py").exists() else {SCRIPTS, path.parent}
-    return {file for name in imports for root in roots for file in find_module(name, root)}
+def _read_code(path: Path) -> Code:
+    """Parse a source file of the project, and add the modules that it imports only when it runs."""
+    code = _parse(path).code
+    # `from flowpose import evaluate` imports the whole API.
+    public = (name for name in code.imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
+    if any(len(_find_module(name, SCRIPTS)) == 1 for name in public):
+        return code._replace(imports=[*code.imports, *_API])
+    return code
 
 
 class _MessageRemover(ast.NodeTransformer):

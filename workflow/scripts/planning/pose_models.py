@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from flowpose.errors import check
+from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.user_files import check_user_code
-from flowpose.run.inputs import digest_value
 from flowpose.settings import EstimateSettings, PoseModelSettings
 
 

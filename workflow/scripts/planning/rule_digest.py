@@ -10,7 +10,7 @@ import tokenize
 from pathlib import Path
 
 from flowpose.errors import check
-from flowpose.run.inputs import digest_value
+from flowpose.io.storage.hashes import digest_value
 from planning.code_digest import SCRIPTS, digest_code
 
 RULES = SCRIPTS.parent / "rules"

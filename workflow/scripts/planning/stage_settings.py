@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError
-from flowpose.run.inputs import digest_value
+from flowpose.io.storage.hashes import digest_value
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings
 from flowpose.settings.fields import is_function
 from planning.code_digest import digest_modules

@@ -28,11 +28,11 @@ from typing import Any
 
 from flowpose._utils.user_code import list_imported_files
 from flowpose.errors import FlowposeError, check
+from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.user_files import delete_bytecode
-from flowpose.run.inputs import digest_value
 from flowpose.settings import VideoSettings
 from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
@@ -396,7 +396,7 @@ def _collect_provenance(snakemake) -> Provenance:
         parameters=values | dict(snakemake.params.items()),
         threads=snakemake.threads,
         code=digest_value([[item["code"], item["user_digests"]] for item in settings.values()]),
-        inputs={path: digest_file(path) or "" for path in paths},
+        inputs={path: digest_file(path) for path in paths},
         software=get_software_versions(),
     )
 
@@ -409,7 +409,7 @@ def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
     Raises:
         InputError: A file has changed. The message lists all such files.
     """
-    changed = [path for path, old in checksums.items() if (digest_file(path) or "") != old]
+    changed = [path for path, old in checksums.items() if digest_file(path) != old]
     for path, content in _read_all_settings(snakemake).items():
         # A job can outlive a killed Snakemake, and a later run may have rewritten its settings.
         if _STARTED < Path(path).stat().st_mtime < time.time():

@@ -14,7 +14,8 @@ from hypothesis.extra import numpy as arrays
 from flowpose import __version__
 from flowpose.errors import FlowposeError, InputError
 from flowpose.io.storage import hdf5
-from flowpose.io.storage.atomic import atomic_write, sha256, wrap_read_errors
+from flowpose.io.storage.atomic import atomic_write, wrap_read_errors
+from flowpose.io.storage.hashes import sha256
 
 
 def write(path, provenance, values, axes="frame row column xy"):

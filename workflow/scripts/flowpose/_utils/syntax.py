@@ -1,26 +1,52 @@
-"""Hash Python code regardless of comments and formatting, and find the modules that it imports.
+"""Hash Python code regardless of comments and formatting, and follow its imports.
 
-The hashes decide whether cached results are outdated after the code has been edited.
+The hashes decide whether cached results are outdated after flowpose's or a user's code has been
+edited. The code is parsed, but never run.
 """
 
 import ast
 import hashlib
+import os
 import re
+from collections.abc import Callable, Collection, Iterable
+from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
 
-def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
-    """Hash the syntax tree of Python code, ignoring docstrings, and list what the code imports.
+class Code(NamedTuple):
+    """What parsing a Python file reveals.
 
-    Args:
-        tree: The parsed code. Its docstrings are removed in place.
-
-    Returns:
-        The SHA-256 hash in hexadecimal, and the dotted names that the code imports. `from a import
-        b` gives "a.b", and relative imports retain their leading dots. A string such as
-        "flowpose.x:function" counts as an import of its module.
+    Attributes:
+        digest: The SHA-256 hash of the code, without comments, docstrings and formatting.
+        imports: The dotted names that the code imports. `from a import b` gives "a.b", and relative
+            imports retain their leading dots. A string such as "flowpose.x:function" counts as an
+            import of its module.
+        folders: The string literals in calls such as `sys.path.append(...)`.
     """
-    imports = []
+
+    digest: str
+    imports: list[str]
+    folders: list[str]
+
+
+def read_code(file: Path) -> Code:
+    """Parse a Python file. After a syntax error, the result has only a hash of the bytes."""
+    return _parse(file.read_bytes())
+
+
+@cache
+def _parse(source: bytes) -> Code:
+    """Parse source code once, however many files import it."""
+    try:
+        return describe_tree(ast.parse(source))
+    except (SyntaxError, ValueError):
+        return Code(hashlib.sha256(source).hexdigest(), [], [])
+
+
+def describe_tree(tree: ast.AST) -> Code:
+    """Hash a syntax tree, and list what it imports. The tree's docstrings are removed in place."""
+    imports, folders = [], []
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
             if isinstance(node, ast.ClassDef):
@@ -37,7 +63,10 @@ def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
         elif isinstance(node, ast.Constant) and isinstance(node.value, str):
             # A name for `pkgutil.resolve_name`, such as that of an export's writer.
             imports += re.findall(r"^(flowpose\.[\w.]+):\w+$", node.value)
-    return hashlib.sha256(_serialize(tree).encode()).hexdigest(), imports
+        elif isinstance(node, ast.Call) and ast.unparse(node.func).startswith("sys.path."):
+            values = (part.value for part in ast.walk(node) if isinstance(part, ast.Constant))
+            folders += [value for value in values if isinstance(value, str)]
+    return Code(hashlib.sha256(_serialize(tree).encode()).hexdigest(), imports, folders)
 
 
 def _is_string(statement: ast.stmt) -> bool:
@@ -82,3 +111,45 @@ def find_module(name: str, root: Path) -> list[Path]:
     path = root.joinpath(*name.split("."))
     own = [file for file in (path.with_suffix(".py"), path / "__init__.py") if file.is_file()]
     return find_module(name.rpartition(".")[0], root) + own
+
+
+def follow_imports(
+    files: Iterable[Path],
+    roots: Iterable[Path],
+    ignored: Collection[Path] = (),
+    *,
+    read: Callable[[Path], Code] = read_code,
+    find: Callable[[str, Path], list[Path]] = find_module,
+) -> list[Path]:
+    """List Python files together with all local modules that they import, even indirectly.
+
+    Args:
+        files: The absolute paths of the files to start from.
+        roots: The folders in which modules are searched. The folders that the code adds to
+            `sys.path` are searched, too.
+        ignored: Files to leave out, and whose imports are not followed.
+        read: The function that parses a file. A caller can pass one with a cache.
+        find: The function that finds a module. A caller can pass one with a cache.
+
+    Returns:
+        The sorted absolute paths.
+    """
+    folders, visited, frontier = set(roots), set[Path](), set(files).difference(ignored)
+    names = set[str]()
+    while frontier:
+        visited |= frontier
+        found = set[Path]()
+        for path in frontier:
+            code = read(path)
+            added = (base / name for name in code.folders for base in (Path.cwd(), path.parent))
+            folders.update(folder.resolve() for folder in added if os.path.isdir(folder))  # noqa: PTH112
+            for name in code.imports:
+                # A relative import begins with a dot for each level.
+                if level := len(name) - len(name.lstrip(".")):
+                    found.update(find(name[level:], path.joinpath(*[".."] * level).resolve()))
+                else:
+                    names.add(name)
+        # A folder that one file has added also serves the imports of the files before.
+        found.update(*(find(name, folder) for name in names for folder in folders))
+        frontier = found.difference(visited, ignored)
+    return sorted(visited)

@@ -28,7 +28,7 @@ from flowpose.flow.networks.opening import Device, Module
 from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.guided.adapt_flow import GuidedFlow
-from flowpose.io.storage.atomic import hash_file
+from flowpose.io.storage.hashes import hash_file
 from flowpose.io.video.frame_selection import MIN_FRAMES, check_crop, select_indices
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings, VideoSettings

@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any, NamedTuple, get_args
 
 from flowpose.errors import advise_key, check
-from flowpose.io.storage.atomic import hash_named_files, read_state, write_text
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.storage.hashes import digest_value, hash_file, list_files_below, read_state
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, Entry, Record, ResultFolder, status
-from flowpose.io.storage.user_files import list_files_below
 from flowpose.io.video.file_names import fold_name, list_frames
 from flowpose.run.inputs import (
     FLOW_EXPORTS,
@@ -29,7 +29,6 @@ from flowpose.run.inputs import (
     Digest,
     Task,
     collect_inputs,
-    digest_value,
     list_results,
     list_used_inputs,
 )
@@ -115,7 +114,7 @@ def read_user_state(path: str) -> str:
 
 def hash_user_files(path: str) -> str:
     """Hash the name and the content of a user's file, or of all files in a folder at any depth."""
-    return hash_named_files(sorted(list_files_below(Path(path))))
+    return hash_file(path)
 
 
 class ClipFolder(ResultFolder):

@@ -8,7 +8,6 @@ them.
 Snakemake imports this module while it plans its jobs, so the module must not import NumPy.
 """
 
-import hashlib
 import json
 from collections.abc import Mapping
 from pathlib import Path
@@ -148,8 +147,3 @@ def collect_inputs(task: Task, digests: Mapping[Digest, str]) -> dict[str, Any]:
         text = json.dumps(inputs["estimator"], sort_keys=True)
         inputs["estimator"] = text.replace("{sequence}", task.name)
     return inputs | {name: digest for name, digest in digests.items() if digest}
-
-
-def digest_value(value: object) -> str:
-    """Hash any JSON-serialisable value with SHA-256, and return the first 16 hexadecimal digits."""
-    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]

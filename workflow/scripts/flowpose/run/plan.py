@@ -16,9 +16,9 @@ from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.errors import check
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS
-from flowpose.io.storage.atomic import hash_named_files
-from flowpose.io.storage.user_files import delete_bytecode, list_files_below, list_user_files
-from flowpose.run.inputs import Digest, digest_value, list_used_inputs
+from flowpose.io.storage.hashes import digest_value, hash_file, list_files_below
+from flowpose.io.storage.user_files import delete_bytecode, list_user_files
+from flowpose.run.inputs import Digest, list_used_inputs
 from flowpose.settings import ExtractionSettings
 
 _CODE = sorted(list_files_below(Path(flowpose.__file__).parent))
@@ -178,7 +178,7 @@ def _digest_files(files: Iterable[Path | str]) -> str:
     The names count because some formats, such as OpenPose's, have the frame number in the name.
     """
     paths = list(map(Path, files))
-    return hash_named_files(paths) if paths else ""
+    return digest_value([(path.name, hash_file(path)) for path in paths]) if paths else ""
 
 
 # The version at the time of the import. A run compares it with the files to notice an update.

@@ -32,7 +32,7 @@ from flowpose.geometry.skeletons import (
 )
 from flowpose.geometry.vectors import bone_lengths, is_finite, mask_points, root_relative
 from flowpose.io.npz import read_npz
-from flowpose.io.storage.atomic import read_state
+from flowpose.io.storage.hashes import read_state
 
 WEIGHTS_FILE = Path(__file__).with_suffix(".npz")
 # The network predicts the joints of the limbs, but not neck and head, the last two of METRO_14.

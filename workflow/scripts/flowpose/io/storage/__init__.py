@@ -14,7 +14,8 @@ The result files, roughly in the order in which they are made:
 The tools that these modules and other packages share:
 
 * `hdf5`, `provenance` and `background_flow`: the common elements of the HDF5 files.
-* `atomic` and `locks`: atomic writes, file hashes, and locks between processes.
+* `atomic` and `locks`: atomic writes, and locks between processes.
+* `hashes`: the hashes of files and settings, with their cache.
 * `result_folder`: an output folder in which the user's own files are never overwritten.
 * `download` and `manifest`: downloads, their checksums, and unpacking.
 * `user_files`: finding and hashing the source files of a user's own model.

@@ -1,18 +1,16 @@
-"""Write files atomically, hash them, and give clear errors for full disks and damaged files.
+"""Write files atomically, and give clear errors for full disks and damaged files.
 
 An atomic write goes to a temporary file that is renamed on success. A crashed or killed job
 therefore never leaves a half-written result that a later run could take for a complete one.
 """
 
-import hashlib
 import io
 import os
 import shutil
 import zipfile
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from errno import EDQUOT, ENOSPC
-from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -20,71 +18,6 @@ from flowpose.errors import FlowposeError, InputError, check
 
 # If a write fails with fewer free bytes than this, the disk is full.
 _MIN_FREE_BYTES = 100_000
-
-
-def sha256(path: Path | str) -> str:
-    """Compute the SHA-256 hash of a file or a folder, without any caching.
-
-    Args:
-        path: A file or a folder. The hash of a folder covers the names and contents of everything
-            in it, recursively, except hidden files.
-
-    Returns:
-        The hash as 64 hexadecimal digits.
-    """
-    if Path(path).is_dir():
-        # Hidden files are skipped, because Snakemake writes one into each output folder.
-        return hash_named_files(sorted(Path(path).glob("[!.]*")), sha256)
-    with Path(path).open("rb") as stream:
-        return hashlib.file_digest(stream, "sha256").hexdigest()
-
-
-def hash_file(file: Path | str) -> str:
-    """Compute the SHA-256 hash of a file, and cache it until the file's metadata changes.
-
-    Repeated calls are cheap, so comparing two results is a fast way to detect a change of content.
-    If only the permissions or the modification time change, the file is read again, but the hash
-    stays equal.
-
-    Args:
-        file: The file to hash. It need not exist.
-
-    Returns:
-        The hash as 64 hexadecimal digits, or an empty string if the file does not exist.
-
-    Raises:
-        FlowposeError: The file cannot be read, because of a disk failure or a missing permission.
-    """
-    return _hash_in_state(Path(file).absolute(), read_state(file))
-
-
-# The cache has room for the images of an hour of video.
-@lru_cache(maxsize=2**17)
-def _hash_in_state(file: Path, state: tuple[int, ...]) -> str:
-    """Compute the SHA-256 hash of a file, cached by its path and its file-system metadata.
-
-    `state` is the file's inode, size and timestamps, and serves as the cache key. An empty tuple
-    means that the file is missing, which gives an empty string.
-    """
-    try:
-        return sha256(file) if state else ""
-    except OSError:
-        check_readable(file)
-        raise
-
-
-def hash_named_files(files: Iterable[Path], digest: Callable[[Path], str] = hash_file) -> str:
-    """Compute a single SHA-256 hash of the names and contents of several files.
-
-    Args:
-        files: The files. Their order affects the result, but the folders that they are in do not.
-        digest: The function that hashes the content of one file.
-
-    Returns:
-        The hash as 64 hexadecimal digits.
-    """
-    listing = "".join(f"{digest(file)}  {file.name}\n" for file in files)
-    return hashlib.sha256(os.fsencode(listing)).hexdigest()
 
 
 @contextmanager
@@ -268,7 +201,9 @@ def check_readable(path: Path | str) -> None:
         FlowposeError: The file cannot be read, because of a disk failure or a missing permission.
     """
     try:
-        sha256(path)
+        with Path(path).open("rb") as stream:
+            while stream.read(2**20):
+                pass
     except FileNotFoundError:
         return
     except OSError as error:
@@ -285,22 +220,3 @@ def measure_free(folder: Path | str) -> int:
 def format_size(n_bytes: float) -> str:
     """Format a number of bytes for a message, such as "250 MB" or "1.5 GB"."""
     return f"{n_bytes / 1e6:.0f} MB" if n_bytes < 1e9 else f"{n_bytes / 1e9:,.1f} GB"
-
-
-def read_state(file: Path | str) -> tuple[int, ...]:
-    """Read the file-system metadata that changes whenever a file is edited.
-
-    Equal results at two times show cheaply that the file is unchanged. Different results do not
-    prove an edit, because a `chmod` or a tag in the macOS Finder also changes the metadata.
-
-    Args:
-        file: A file or folder. It need not exist.
-
-    Returns:
-        The inode, the size in bytes, and the modification and status-change times in nanoseconds.
-        The tuple is empty if the path does not exist.
-    """
-    if not Path(file).exists():
-        return ()
-    status = Path(file).stat()
-    return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns

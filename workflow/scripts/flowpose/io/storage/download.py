@@ -18,7 +18,8 @@ import gdown
 import pooch
 
 from flowpose.errors import FlowposeError, check
-from flowpose.io.storage import atomic
+from flowpose.io.storage import atomic, hashes
+from flowpose.io.storage.hashes import list_files_below
 from flowpose.io.storage.manifest import (
     has_other_source,
     locate_source,
@@ -26,7 +27,6 @@ from flowpose.io.storage.manifest import (
     unzip,
     write_manifest,
 )
-from flowpose.io.storage.user_files import list_files_below
 from flowpose.settings.downloads import TORCHVISION_PORTS
 
 # A server that is silent for this long has failed.
@@ -71,7 +71,7 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
                 file.unlink()
         earlier = None
     write_manifest(manifest, fetch(manifest.parent, **download))
-    digest = atomic.sha256(manifest)
+    digest = hashes.sha256(manifest)
     if earlier and digest != earlier["manifest"]:
         problem = "the files have changed since the first download. The changed files are used"
         _log.warning("%s: %s, so results may differ from earlier ones", manifest.parent, problem)
@@ -154,7 +154,7 @@ def _fetch_from_archives(
     Raises:
         FlowposeError: No source has provided the file. The message gives the reason for each.
     """
-    if path.is_file() and atomic.sha256(path) == sha256:
+    if path.is_file() and hashes.sha256(path) == sha256:
         return path
     path.parent.mkdir(parents=True, exist_ok=True)
     failures: list[str] = []
@@ -165,7 +165,7 @@ def _fetch_from_archives(
             with TemporaryDirectory(dir=path.parent) as folder:
                 (archive,) = fetch(Path(folder), **source)
                 for file in unzip(archive, Path(folder, "extracted")):
-                    if file.name == path.name and atomic.sha256(file) == sha256:
+                    if file.name == path.name and hashes.sha256(file) == sha256:
                         if failures:
                             message = "%s was taken from the fallback %s, with the same SHA-256"
                             _log.warning(message, path.name, *source.values())

@@ -16,7 +16,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from flowpose.errors import FlowposeError, check
-from flowpose.io.storage.atomic import sha256, write_text
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.storage.hashes import sha256
 
 # The manifest of a folder that was unpacked from a download.
 FOLDER_MANIFEST = "FOLDER.sha256"

@@ -18,7 +18,8 @@ from typing import Any, NamedTuple
 
 from flowpose._utils.messages import collect_warnings
 from flowpose.errors import InputError, check
-from flowpose.io.storage.atomic import check_closed, sha256, write_text
+from flowpose.io.storage.atomic import check_closed, write_text
+from flowpose.io.storage.hashes import sha256
 
 HIDDEN = ".flowpose"
 # A result's entry has this suffix while its files are moved in or deleted. If the process is

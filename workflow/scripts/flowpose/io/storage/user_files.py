@@ -6,18 +6,16 @@ statements. The user lists any other files, such as weights, in the config key `
 """
 
 import ast
-import hashlib
 import os
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from difflib import get_close_matches
-from functools import cache
 from importlib.util import cache_from_source
 from pathlib import Path
 
-from flowpose._utils.syntax import digest_tree, find_module
+from flowpose._utils.syntax import follow_imports, read_code
 from flowpose.errors import InputError
-from flowpose.io.storage.atomic import sha256
+from flowpose.io.storage.hashes import hash_file, list_files_below
 from flowpose.settings.fields import is_function
 
 
@@ -78,7 +76,7 @@ def check_function(key: str, function: str) -> None:
 
 
 def digest_network(
-    model: str, files: Iterable[str], digest_file: Callable[[Path], str | None] = sha256
+    model: str, files: Iterable[str], digest_file: Callable[[Path], str] = hash_file
 ) -> dict[str, str]:
     """Hash every file of a user's own model, so that results are recomputed when one changes.
 
@@ -93,11 +91,11 @@ def digest_network(
     Returns:
         The first 12 digits of each file's hash, by its path relative to the working directory.
     """
-    digests = _follow_imports(Path(model.rpartition(":")[0]).resolve())
+    digests = {path: read_code(path).digest for path in _list_code(model)}
     for listed in files:
         for path in list_files_below(Path(listed).resolve()):
             is_code = path.suffix == ".py"
-            digests[path] = _parse(path.read_bytes())[0] if is_code else str(digest_file(path))
+            digests[path] = read_code(path).digest if is_code else digest_file(path)
     return {_shorten_path(path): digests[path][:12] for path in sorted(digests)}
 
 
@@ -126,7 +124,7 @@ def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[s
         files += sorted(list_files_below(Path(path)))
     if is_function(model):
         check_function(key, model)
-        files += sorted(_follow_imports(Path(model.rpartition(":")[0]).resolve()))
+        files += _list_code(model)
     return list(map(_shorten_path, files))
 
 
@@ -153,61 +151,7 @@ def delete_bytecode(paths: Iterable[str]) -> None:
             Path(cache_from_source(path)).unlink()
 
 
-def list_files_below(path: Path) -> list[Path]:
-    """List all files in a folder recursively, except hidden files and `__pycache__` folders.
-
-    If `path` is not a folder, the list contains only `path` itself.
-    """
-    if not path.is_dir():
-        return [path]
-    entries = (entry for entry in path.glob("[!.]*") if entry.name != "__pycache__")
-    return [file for entry in entries for file in list_files_below(entry)]
-
-
-def _follow_imports(file: Path) -> dict[Path, str]:
-    """Find a Python file's local imports recursively, and hash the code of each file found.
-
-    Modules are searched for in the folder of `file`, and in folders that the code adds to
-    `sys.path`. The code is parsed, but never run.
-
-    Returns:
-        The hash of `file` and of each imported local file, by path.
-    """
-    digests, imports, roots, frontier = {}, set(), {file.parent}, {file}
-    while frontier:
-        found = set()
-        for path in frontier:
-            digests[path], names, added = _parse(path.read_bytes())
-            folders = (base / name for base in (Path.cwd(), path.parent) for name in added)
-            roots.update(filter(os.path.isdir, folders))
-            for name in names:
-                # A relative import begins with a dot for each level.
-                if level := len(name) - len(name.lstrip(".")):
-                    found.update(
-                        find_module(name[level:], path.joinpath(*[".."] * level).resolve())
-                    )
-                else:
-                    imports.add(name)
-        found.update(*(find_module(name, root) for name in imports for root in roots))
-        frontier = set(map(Path.resolve, found)) - digests.keys()
-    return digests
-
-
-@cache
-def _parse(source: bytes) -> tuple[str, list[str], list[str]]:
-    """Parse Python source code to hash it and to find what it imports, without running it.
-
-    Returns:
-        A hash that ignores comments and docstrings, the imported names, and the string literals in
-        calls such as `sys.path.append(...)`. Code with a syntax error gives the hash of its bytes
-        and two empty lists.
-    """
-    try:
-        tree = ast.parse(source)
-    except (SyntaxError, ValueError):
-        return hashlib.sha256(source).hexdigest(), [], []
-    calls = (node for node in ast.walk(tree) if isinstance(node, ast.Call))
-    parts = [ast.walk(call) for call in calls if ast.unparse(call.func).startswith("sys.path.")]
-    values = (node.value for nodes in parts for node in nodes if isinstance(node, ast.Constant))
-    texts = [value for value in values if isinstance(value, str)]
-    return *digest_tree(tree), texts
+def _list_code(function: str) -> list[Path]:
+    """List the file of a function such as `my.py:build`, and the local modules that it imports."""
+    file = Path(function.rpartition(":")[0]).resolve()
+    return follow_imports([file], [file.parent])

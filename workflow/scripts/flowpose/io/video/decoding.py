@@ -27,7 +27,8 @@ from av.video.reformatter import Interpolation, VideoReformatter
 from flowpose.arrays import File, RgbImage, Size, VideoTimes
 from flowpose.errors import DecodingError, InputError, advise_key, check, format_count
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.io.storage.atomic import check_readable, read_state
+from flowpose.io.storage.atomic import check_readable
+from flowpose.io.storage.hashes import read_state
 from flowpose.io.video.fingerprint import fingerprint_video
 from flowpose.io.video.image_array import ImageArray, VideoInput
 from flowpose.io.video.image_folder import ImageFolder

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 from pathlib import Path, PurePath
 
-from flowpose.io.storage.atomic import hash_file, hash_named_files
+from flowpose.io.storage.hashes import hash_file, hash_folder
 
 IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 VIDEO_SUFFIXES = (
@@ -108,7 +108,7 @@ def list_frames(video: Path) -> list[Path]:
     return list(filter(is_image_file, list_files(video))) or [video]
 
 
-def hash_video(video: Path) -> str:
+def hash_video(video: Path, cache: Path | None = None) -> str:
     """Hash every byte of a video with SHA-256, to decide whether cached results are still valid.
 
     This detects any edit, but has to read the whole video. `fingerprint_video` is a faster
@@ -117,11 +117,14 @@ def hash_video(video: Path) -> str:
     Args:
         video: A video file, or a folder of images. For a folder, the hash covers the names and the
             contents of its images.
+        cache: A folder that keeps the hash for other processes, as in `hash_file`.
 
     Returns:
         The hash as 64 hexadecimal digits, or an empty string if the path does not exist.
     """
-    return hash_named_files(list_frames(video)) if video.is_dir() else hash_file(video)
+    if video.is_dir():
+        return hash_folder(video, list(filter(is_image_file, list_files(video))), cache)
+    return hash_file(video, cache)
 
 
 def find_break(images: Sequence[Path]) -> str:

@@ -12,7 +12,7 @@ from pathlib import Path
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
-from flowpose.io.storage.atomic import hash_file, read_state
+from flowpose.io.storage.hashes import hash_file, read_state
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.file_names import hash_video, list_frames
 from flowpose.io.video.image_array import ImageArray, VideoInput

@@ -13,7 +13,7 @@ from typing import Any
 from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.networks.disk_cache import Cache, hash_arrays
 from flowpose.flow.networks.int8.compiled import Int8Raft, read_int8_raft, write_int8_raft
-from flowpose.io.storage.atomic import sha256
+from flowpose.io.storage.hashes import sha256
 from flowpose.io.storage.locks import exclusive
 
 _log = logging.getLogger(__name__)
