@@ -62,8 +62,8 @@ def extract_spots(task):
 
 def pretend_version(monkeypatch, version):
     """Let this process act as if it had been started after an update."""
-    monkeypatch.setattr("flowpose.run.video.read_version", lambda: version)
-    for module in "video", "videos", "table":
+    monkeypatch.setattr("flowpose.run.extraction.read_version", lambda: version)
+    for module in "extraction", "videos", "table":
         monkeypatch.setattr(f"flowpose.run.{module}.VERSION", version)
 
 

@@ -16,7 +16,7 @@ import yaml
 from click.testing import CliRunner
 from fake_mediapipe import BODY, FakeMediaPipe
 from page_content import read_data
-from spot_clips import pretend_version
+from spot_clips import pretend_version, write_clip
 from video_files import write_video
 
 import flowpose
@@ -95,11 +95,11 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     size_mb = sum((OUT / name).stat().st_size for name in dates) / 1e6
     assert size_mb < float(re.search(rf"{OUT}: .*?(\d+) MB", caplog.text)[1]) < 2 * size_mb
     with h5py.File(OUT / "flow.h5") as h5:
-        record = json.loads(h5.attrs["parameters"])
-    assert (record["version"], record["flow"]) == (VERSION, "dis")
+        version, settings = h5.attrs["code"].decode(), json.loads(h5.attrs["parameters"])
+    assert (version, settings["flow"]) == (VERSION, "dis")
     run("--page", exports=names.split()[::-1])
     run("--export bvh")
-    assert list_dates() == dates and "trc, c3d," in caplog.text
+    assert list_dates() == dates and "c3d, flo," in caplog.text
 
 
 def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(searches, caplog):
@@ -128,16 +128,39 @@ def test_a_file_in_the_way_is_an_error_also_with_overwrite(name):
     assert (OUT / name).read_text() == "mine"
 
 
-def test_neither_the_same_poses_nor_a_run_that_must_fail_cost_the_flow():
+def test_a_run_that_must_fail_does_not_cost_the_flow():
     run("--end 0.2 --export flo")
-    date = list_dates()["flow.h5"]
-    run("--end 0.2 --people 3")
-    assert (dates := list_dates())["flow.h5"] == date
+    dates = list_dates()
     run("--end 0.3 --page", status=1, flow={"model": "mine.py:missing"})
     assert list_dates() == dates
     (OUT / "people/1/pose.csv").write_text("mine")
     run("--end 0.3", status=1)
     assert list_dates().keys() == dates.keys()
+
+
+def test_a_flow_stays_until_a_run_has_another_value_of_one_of_its_inputs(searches):
+    def list_changed(options):
+        before = list_dates()
+        run(f"--end 0.2 {options}")
+        return {name.split("/")[0] for name, _ in before.items() - list_dates().items()}
+
+    run("--end 0.2 --export flo --export denseflow --max-side 64 --bound 5")
+    # Neither of these runs could be given the earlier value of --bound.
+    assert not list_changed("--export bvh") | list_changed("--export kitti --max-side 64")
+    assert list_changed("--export denseflow --max-side 64") == {"denseflow"}
+    assert list_changed("--export flo") == {"flow.h5", "flo", "kitti", "denseflow"}
+    assert len(searches) == 1
+
+
+@pytest.mark.parametrize("options", ["", "--overwrite", "copy.mkv"])
+def test_a_folder_from_before_the_stamps_is_refused_and_stays_as_it_is(options):
+    run("--end 0.2")
+    entry = OUT / ".flowpose/tracks.h5.json"
+    entry.write_text(entry.read_text().replace('"stamp"', '"video": "two.mkv", "record"'))
+    before = list_dates()
+    shutil.copy("two.mkv", "copy.mkv")
+    assert re.search(f"{OUT}: .*earlier.*another folder", run(f"--end 0.3 {options}", status=1))
+    assert list_dates() == before
 
 
 def test_the_files_of_another_tool_count_with_their_names():
@@ -166,7 +189,7 @@ def test_an_entry_cannot_name_a_file_outside_its_folder_on_any_system(file):
     (OUT / file).write_text("mine")
     listed = [4, (OUT / file).stat().st_mtime_ns, ""]
     results = ResultFolder(OUT)
-    results.entries["a"] = Entry("", {}, {file: listed})
+    results.entries["a"] = Entry({}, {file: listed})
     results.delete("a")
     assert (OUT / file).exists()
 
@@ -428,6 +451,7 @@ def test_the_page_has_a_preview_or_follows_the_size_of_the_exported_flow():
     with h5py.File(OUT / "preview.h5") as h5:
         assert len(h5["flow"]) == 5 and read_data(OUT / "page.html")["flowStep"] == 5
     dates = []
+    write_clip("two.mkv")
     for options in "--max-side 64", "--max-side 96", "--max-side 96":
         run(f"--page --export flo {options}")
         dates.append(list_dates()["page.html"])

@@ -10,11 +10,11 @@ import os
 import random
 import re
 import shutil
+import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
-from typing import get_args
 from unittest.mock import Mock
 
 import cv2
@@ -28,9 +28,10 @@ from spot_clips import pretend_version, write_clip
 import flowpose
 from flowpose._utils.loading import keep_networks
 from flowpose.guided.lifting.network import WEIGHTS_FILE
+from flowpose.io.storage import hashes
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.source import VideoFrames
-from flowpose.run.inputs import MADE_FROM, Key
+from flowpose.run.stamps import CHAIN, list_inputs
 from flowpose.settings import ExtractionSettings
 from flowpose.steps import extract_video, extract_videos, list_videos
 from flowpose.tracking.mediapipe_pose import MediaPipe
@@ -205,7 +206,8 @@ def select(files, clip):
 
 def test_every_key_is_an_input_unless_it_cannot_change_a_clip():
     others = {"jobs", "device", "page"}
-    assert set(get_args(Key)) == ExtractionSettings.model_fields.keys() - others == {*OTHER_VALUES}
+    keys = {*list_inputs(*CHAIN), "exports"} - {"version", "video", "models"}
+    assert keys == ExtractionSettings.model_fields.keys() - others == {*OTHER_VALUES}
 
 
 @pytest.mark.slow
@@ -214,7 +216,7 @@ def test_a_run_with_another_value_of_each_key_equals_a_fresh_one(project):
     project.run(BASE, "base")
     before = read_files("base")
     for key, value in OTHER_VALUES.items():
-        # The states of the inputs stay, so the summary alone would call the clip finished.
+        # The inputs' files stay, so the summary alone would call the clip finished.
         shutil.copytree("base", key)
         table = project.run(BASE | {key: value}, key)
         expected = project.run_fresh(BASE | {key: value})
@@ -271,7 +273,7 @@ def test_finished_clips_stay_after_an_update_also_in_a_copy_but_none_mixes_two(p
 def test_nothing_is_kept_that_an_edit_during_the_run_may_have_reached(project, edited):
     def edit(*_):
         if edited == "flowpose":
-            project.patch.setattr("flowpose.run.video.read_version", lambda: "2")
+            project.patch.setattr("flowpose.run.extraction.read_version", lambda: "2")
         else:
             project.edit_models(2)
         return FakeMediaPipe()
@@ -339,15 +341,45 @@ def test_a_video_that_cannot_be_read_for_a_moment_leaves_nobody_out(project):
 
 
 @pytest.mark.slow
-def test_other_weights_of_the_tracker_count_and_the_same_poses_keep_their_flow(project, caplog):
+def test_other_weights_of_the_tracker_count(project, caplog):
     caplog.set_level("INFO", "flowpose.status")
-    project.run(BASE, clips="clips/golf")
-    files = Path("out/a/tracks.h5"), Path("out/a/denseflow/pixels.csv")
-    dates = [file.stat().st_mtime_ns for file in files]
+    project.run({"page": False}, clips="clips/golf")
+    date = Path("out/a/tracks.h5").stat().st_mtime_ns
     Path("mediapipe.tflite").write_text("heavy")
-    project.run(BASE, clips="clips/golf")
-    assert np.equal([file.stat().st_mtime_ns for file in files], dates).tolist() == [False, True]
-    assert "detector files" in caplog.text
+    project.run({"page": False}, clips="clips/golf")
+    assert Path("out/a/tracks.h5").stat().st_mtime_ns != date and ": detector." in caplog.text
+
+
+def test_a_finished_clip_is_skipped_unread_and_stays_if_the_trackers_weights_have_moved(project):
+    # The hash of a file that has only just been written is not kept.
+    time.sleep(0.15)
+    project.run({"exports": ["bvh"]}, clips="clips/golf")
+    project.update("2")
+    hashes._keep_in_memory.cache_clear()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(hashes, "sha256", read := Mock(side_effect=hashes.sha256))
+        project.run({"page": False}, clips="clips/golf")
+    assert not project.tasks and "a.mkv" not in str(read.call_args_list)
+    Path("mediapipe.tflite").rename("moved.tflite")
+    project.patch.setattr("flowpose.api.clip.locate_file", lambda _: "moved.tflite")
+    for tasks in ["a"], []:
+        assert project.run({"page": False}, clips="clips/golf")["version"]["a"] == "1"
+        assert project.tasks == tasks
+
+
+@pytest.mark.slow
+def test_the_page_of_a_clip_follows_its_exports_and_the_name_of_its_video(project):
+    def run(**keys):
+        project.run(keys, clips="clips/golf")
+        return "".join(path.read_text() for path in Path("out").glob("*/page.html"))
+
+    run(exports=["bvh"])
+    assert "pose.bvh" not in run()
+    assert "pose.bvh" in run(exports=["bvh"], page=True)
+    assert "pose.bvh" not in run()
+    Path("clips/golf/a.mkv").rename("clips/golf/swing.mkv")
+    Path("out/a").rename("out/swing")
+    assert "swing" in run()
 
 
 def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused(
@@ -378,15 +410,16 @@ def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(proj
 
 
 @pytest.mark.slow
-def test_a_run_on_one_clip_deletes_only_the_lists_that_have_it(project, caplog):
-    project.run(BASE)
+def test_an_interrupted_run_leaves_no_table_and_a_finished_one_names_other_clips(project, caplog):
+    project.run({"page": False})
     extract_video("clips/golf/a.mkv", "out/other", {"page": False})
-    extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False})
-    assert Path("out/videos.csv").exists()
-    extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False, "bound": 2})
-    assert not [path for path in Path("out").iterdir() if path.is_file()]
-    project.run(BASE)
-    assert ": other (" in caplog.text
+    project.after_clip = Mock(side_effect=Killed)
+    with pytest.raises(Killed):
+        project.run({"page": False, "people": 1})
+    assert not Path("out/videos.csv").exists()
+    project.after_clip = lambda: None
+    assert project.run({"page": False, "people": 1})["people"].tolist() == [1, 1]
+    assert project.tasks == ["high_jump/b"] and ": other (" in caplog.text
 
 
 @pytest.mark.slow
@@ -400,12 +433,11 @@ def test_a_clip_that_another_run_has_changed_is_an_error(project):
     assert "changed" in errors["golf/a"] and not errors["high_jump/b"]
 
 
-@pytest.mark.parametrize("held", ["out/golf/a", "out"])
 @pytest.mark.slow
-def test_no_clip_changes_while_another_run_has_it_or_gathers_it(project, held):
-    Path(held, ".flowpose").mkdir(parents=True)
+def test_no_clip_changes_while_another_run_has_it(project):
+    Path("out/golf/a/.flowpose").mkdir(parents=True)
     with ThreadPoolExecutor() as pool:
-        with Path(held, ".flowpose/lock").open("w") as lock:
+        with Path("out/golf/a/.flowpose/lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             run = pool.submit(extract_video, "clips/golf/a.mkv", "out/golf/a", {"page": False})
             wait([run], timeout=2)
@@ -521,7 +553,6 @@ def compare_with_fresh_runs(project, keys, table):
         differences = list_differences(select(files, name), select(fresh[row["version"]], name))
         differences = [file for file in differences if not (old_flows and "/denseflow/" in file)]
         assert not set(differences) & fresh[present].keys(), differences
-        kept = MADE_FROM.keys() & differs.replace(",", "").split()
-        assert bool(differences) == bool(kept), differences
+        assert bool(differences) == ("export" in differs), differences
     if not table["differs"].any():
         assert files["videos.csv"] == fresh[present]["videos.csv"]

@@ -168,11 +168,8 @@ def list_code(*files: Path) -> list[Path]:
     """
     ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}
     # A script can also import the files beside it.
-    roots = {
-        SCRIPTS,
-        *(file.parent for file in files if not file.with_name("__init__.py").exists()),
-    }
-    return follow_imports(files, roots, ignored, read=_read_code, find=_find_module)
+    folders = [file.parent for file in files if not file.with_name("__init__.py").exists()]
+    return follow_imports(files, [SCRIPTS, *folders], ignored, read=_read_code, find=_find_module)
 
 
 @cache

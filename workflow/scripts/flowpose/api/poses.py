@@ -1,7 +1,6 @@
 """The processing steps behind `video_poses`, from a video to the 3D pose of every person.
 
-`plan_poses` validates the arguments, and `estimate_poses` runs the steps in their order. The
-command `flowpose` calls the same steps from `run/video.py`, where it saves each step's result.
+`plan_poses` validates the arguments, and `PoseEstimation.run` takes the steps in their order.
 """
 
 import logging
@@ -141,88 +140,79 @@ def check_span(video: Snapshot, settings: VideoSettings) -> range:
     return select_span(settings.frames, video.header.time)
 
 
-def find_shots(video: Snapshot, settings: VideoSettings) -> list[int]:
-    """Find the cuts that divide a video into shots (uninterrupted takes).
+class PoseEstimation:
+    """The steps that estimate the 3D pose of every person in a video, without writing any file.
 
-    The cuts are detected automatically, unless the user has listed them in the settings.
-
-    Args:
-        video: The opened video.
-        settings: The user's settings. `frames` chooses the part of the video, and `cuts` is "auto"
-            or a list of frames.
-
-    Returns:
-        The number of the first frame after each cut, in ascending order. A video of one shot gives
-        an empty list.
-
-    Raises:
-        InputError: The video is damaged, or the frames, the crop or the cuts do not fit it.
-    """
-    span, bar = check_span(video, settings), make_progress_bar("Finding the shots")
-    return find_cuts(video.source, span, settings, threads=count_threads(), progress=bar)
-
-
-def estimate_poses(video: Snapshot, plan: PosePlan) -> VideoPoses:
-    """Estimate the 3D pose of every person in a video, without writing any file.
-
-    The steps are: detect scene cuts, track the people, select the people to process, run the user's
-    own pose models if there are any, and refine each pose. The command-line tool runs the same
-    steps in `run/video.py`, but saves the result of each one.
+    The command `flowpose` overrides the steps to save their results (`run/poses.py`).
 
     Args:
         video: The opened video.
         plan: The user's validated settings for the pose estimation.
-
-    Returns:
-        The people by ID. If the estimation fails for a person, that person is left out, with a
-        warning.
-
-    Raises:
-        InputError: The user's pose files or pose model cannot be used, the requested person does
-            not exist, or the estimation fails for everybody.
     """
-    keys, estimator, cuts = plan.keys, plan.estimator, find_shots(video, plan.video)
-    header = select_used(video.source, video.header, plan.video.frames).with_cuts(cuts)
-    with collect_warnings() as warnings:
-        warn_of_slow_motion(video.source, video.header)
-        files, tracks, chosen = read_estimates(video.source, header, estimator), None, []
-        if estimator.needs_tracks:
+
+    def __init__(self, video: Snapshot, plan: PosePlan) -> None:
+        self.video, self.plan = video, plan
+
+    def run(self) -> VideoPoses:
+        """Find the cuts, track and choose the people, run the user's models, and refine each pose.
+
+        Returns:
+            The people by ID. If the estimation fails for a person, that person is left out, with a
+            warning.
+
+        Raises:
+            InputError: The video is damaged or does not fit the settings, the user's pose files or
+                pose model cannot be used, the requested person does not exist, or the estimation
+                fails for everybody.
+        """
+        video, plan, estimator = self.video, self.plan, self.plan.estimator
+        cuts = self.find_cuts()
+        header = select_used(video.source, video.header, plan.video.frames).with_cuts(cuts)
+        with collect_warnings() as warnings:
+            warn_of_slow_motion(video.source, video.header)
+            files = read_estimates(video.source, header, estimator)
             settings = plan.video.model_copy(update={"cuts": cuts})
-            tracks = find_tracks(video.source, settings, keys.device, allow_nobody=True)
-        if tracks and estimator.has_boxes:
-            chosen = choose_people(tracks, header, keys.people, keys.person)
-        outputs = run_pose_models(video, header, plan, tracks, chosen)
-        keypoints, poses = complete_estimates(outputs | files, estimator, tracks)
-        if not estimator.has_boxes:
-            chosen = choose_people(keypoints, header, keys.people, keys.person)
-        people = refine_poses(video, plan, keypoints, poses, chosen)
-    return VideoPoses(place_people(people, plan.heights), video, header, plan.video, warnings)
+            tracks = self.track(settings) if estimator.needs_tracks else None
+            chosen = self.choose(tracks, header) if tracks and estimator.has_boxes else []
+            outputs = self.run_models(header, tracks, chosen) if estimator.models else {}
+            keypoints, poses = complete_estimates(outputs | files, estimator, tracks)
+            # A model without boxes finds the people itself, so the choice has to wait for it.
+            if not estimator.has_boxes:
+                chosen = self.choose(keypoints, header)
+            people = refine_poses(video, plan, keypoints, poses, chosen)
+        return VideoPoses(place_people(people, plan.heights), video, header, plan.video, warnings)
 
+    def find_cuts(self) -> list[int]:
+        """Return the first frame after each cut, as detected or as the settings list them."""
+        source, settings = self.video.source, self.plan.video
+        span, bar = check_span(self.video, settings), make_progress_bar("Finding the shots")
+        return find_cuts(source, span, settings, threads=count_threads(), progress=bar)
 
-def run_pose_models(
-    video: Snapshot, header: FramesHeader, plan: PosePlan, tracks: People | None, chosen: list[int]
-) -> Estimates:
-    """Run the user's own pose models on a video, with a progress bar.
+    def track(self, settings: VideoSettings) -> People:
+        """Detect and track all people. No track continues across one of the `settings.cuts`."""
+        return find_tracks(self.video.source, settings, self.plan.keys.device, allow_nobody=True)
 
-    Args:
-        video: The opened video.
-        header: The metadata of the frames to process, including the video's scene cuts.
-        plan: The user's validated settings, which specify the pose models.
-        tracks: The people that flowpose's person tracker has found. None if the tracker was not
-            run.
-        chosen: The IDs of the tracked people to process. A top-down model (setting `boxes: true`)
-            receives their bounding boxes.
+    def choose(self, people: People, header: FramesHeader) -> list[int]:
+        """Return the IDs of the people who get a pose in the frames of `header`."""
+        return choose_people(people, header, self.plan.keys.people, self.plan.keys.person)
 
-    Returns:
-        A dictionary with the output of the 2D keypoint model under "keypoints", and that of the 3D
-        pose model under "pose". A key is absent if the user has specified no such model.
+    def run_models(
+        self, header: FramesHeader, tracks: People | None, chosen: list[int]
+    ) -> Estimates:
+        """Run the user's own pose models, with a progress bar.
 
-    Raises:
-        InputError: A model cannot be loaded, or its output is not valid.
-    """
-    run = partial(run_models, video.source, header, plan.estimator, plan.video)
-    bar = make_progress_bar("Running the pose model")
-    return run(tracks=tracks, chosen=chosen, device=plan.keys.device, progress=bar)
+        Args:
+            header: The frames to process, and the video's cuts.
+            tracks: The people that the tracker has found, or None if it has not run.
+            chosen: The IDs of the people whose bounding boxes a model with `boxes: true` gets.
+
+        Returns:
+            The output of the 2D model under "keypoints", and that of the 3D model under "pose". A
+            key is absent if the user has no such model.
+        """
+        plan, bar = self.plan, make_progress_bar("Running the pose model")
+        run = partial(run_models, self.video.source, header, plan.estimator, plan.video)
+        return run(tracks=tracks, chosen=chosen, device=plan.keys.device, progress=bar)
 
 
 def refine_poses(

@@ -20,7 +20,7 @@ from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow
 from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
 from flowpose.api.pose_result import VideoPoses
-from flowpose.api.poses import estimate_poses, plan_poses
+from flowpose.api.poses import PoseEstimation, plan_poses
 from flowpose.api.settings import FlowLike, Keys, list_keys, parse_flow, parse_selection
 from flowpose.arrays import File
 from flowpose.errors import check, format_count
@@ -139,7 +139,7 @@ def video_flow(
             given = PeopleSettings(people=people, frames=frames, cuts=cuts, fps=fps, rotate=rotate)
             plan = plan_poses(given)
             if len(select_indices(plan.video.frames, snapshot.header.time)) >= MIN_FRAMES:
-                poses = estimate_poses(snapshot, plan)
+                poses = PoseEstimation(snapshot, plan).run()
     header = select_flow_frames(snapshot, frames, max_side)
     header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
     flows = make_lazy_flow(snapshot, header, poses, settings, device, keys.jobs, network)

@@ -11,7 +11,7 @@ from numpy.typing import ArrayLike
 from flowpose.api.arrays import parse_source
 from flowpose.api.networks import check_device
 from flowpose.api.pose_result import VideoPoses
-from flowpose.api.poses import estimate_poses, plan_poses
+from flowpose.api.poses import PoseEstimation, plan_poses
 from flowpose.api.settings import EstimatorLike, Keys
 from flowpose.arrays import File
 from flowpose.flow.networks.opening import Device
@@ -109,4 +109,4 @@ def video_poses(
     keywords = {name: value for name, value in locals().items() if name != "video"}
     plan = plan_poses(PeopleSettings.parse(keywords))
     check_device(device, is_used=plan.uses_device)
-    return estimate_poses(parse_source(video, plan.video.fps, plan.video.rotate), plan)
+    return PoseEstimation(parse_source(video, plan.video.fps, plan.video.rotate), plan).run()

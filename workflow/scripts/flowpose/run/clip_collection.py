@@ -6,22 +6,14 @@ Snakemake imports this module while it plans its jobs, so the module must not im
 import logging
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from functools import cache
 from pathlib import Path
 
 from flowpose.errors import FlowposeError, check
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder
-from flowpose.io.video.file_names import hash_video
 from flowpose.io.video.search import list_videos
-from flowpose.run.clip_folder import (
-    ClipFolder,
-    ClipRow,
-    read_summary,
-    read_user_state,
-    read_video_state,
-)
-from flowpose.run.inputs import Task
+from flowpose.run.clip_folder import TABLE, ClipFolder, ClipRow, read_summary, read_video_path
+from flowpose.run.stamps import Task
 from flowpose.settings import ExtractionSettings
 from flowpose.settings.extraction import ShardSettings
 
@@ -86,34 +78,35 @@ class ClipCollection:
         """
         return list(self.tasks)[shard::n_shards]
 
-    def read_finished(self, names: Iterable[str], *, may_hash: bool = False) -> dict[str, ClipRow]:
-        """Find the videos of a data set that are already processed, and read their summaries.
+    def read_finished(self, names: Iterable[str]) -> dict[str, ClipRow]:
+        """Find the clips that need no more work. An update of flowpose alone causes no work.
 
-        A video counts as finished if all requested results exist and are up to date. They are out
-        of date if the video, its settings or an input file of the user has changed. Updating
-        flowpose does not make them out of date. No video is decoded.
+        A clip whose video has been moved counts as unfinished here, because the video must be
+        hashed again. The workers do that in parallel.
 
         Args:
-            names: The names of the videos to check.
-            may_hash: Whether to hash a video whose dates or permissions have changed, to see if its
-                content is still the same. Without this, such a video counts as unfinished.
+            names: The names of the clips to check.
 
         Returns:
-            For each finished video, by name, its row for the summary table videos.csv.
+            The row of each finished clip for videos.csv, by the clip's name. "kept" lists the
+            results that only an earlier run has asked for, and "old flows" the exported flows of
+            another version of flowpose than the clip's "version".
         """
-        rows, read_once = {}, cache(read_user_state)
+        rows = {}
         for task in map(self.tasks.__getitem__, names):
-            if not (summary := read_summary(task.folder)):
+            summary = read_summary(task.folder)
+            if not summary or read_video_path(task.folder) != task.video.resolve():
                 continue
             # A damaged folder counts as unfinished here. Its worker will report the error.
             with suppress(OSError, FlowposeError):
-                is_same = summary.video == read_video_state(task.video) or (
-                    may_hash and summary.digests["video"] == hash_video(task.video)
-                )
-                if is_same and all(read_once(file) == old for file, old in summary.states.items()):
-                    results = ClipFolder(task, summary.digests)
-                    if results.is_finished():
-                        rows[task.name] = summary.row | results.describe_results()
+                results = ClipFolder(task, summary.files, summary.version)
+                if results.is_finished(summary):
+                    rows[task.name] = summary.row | {
+                        "disk_mb": results.measure_mb(),
+                        "version": summary.version,
+                        "kept": " ".join(results.list_retained()),
+                        "old flows": " ".join(results.list_old_flows()),
+                    }
         return rows
 
     def check_folder(self) -> None:
@@ -125,9 +118,15 @@ class ClipCollection:
         with exclusive(self.out / HIDDEN / "lock", quiet=True) as is_locked:
             if not is_locked:
                 warn_of_missing_locks(self.out)
-            lists = ResultFolder(self.out)
-            lists.check_free("videos.csv")
-            lists.check_closed(lists.entries)
+            results = ResultFolder(self.out)
+            results.check_free(TABLE)
+            results.check_closed(results.entries.keys() & {TABLE})
+
+    def delete_table(self) -> None:
+        """Delete an earlier run's videos.csv, which an interrupted run would leave outdated."""
+        with exclusive(self.out / HIDDEN / "lock", quiet=True):
+            results = ResultFolder(self.out)
+            results.delete(*results.entries.keys() & {TABLE})
 
 
 def _check_one_kind(videos: list[Path]) -> None:

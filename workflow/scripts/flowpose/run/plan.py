@@ -1,7 +1,7 @@
-"""Validate the settings of the `flowpose` command line, and hash the code and input files.
+"""Validate the settings of the command `flowpose`, list the user's files, and hash its own code.
 
 The class `Plan` checks the settings before any video is processed, so that a wrong one fails at
-once. A later run compares the hashes to decide whether saved results are still up to date.
+once.
 """
 
 from collections.abc import Iterable
@@ -16,12 +16,13 @@ from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.errors import check
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS
-from flowpose.io.storage.hashes import digest_value, hash_file, list_files_below
-from flowpose.io.storage.user_files import delete_bytecode, list_user_files
-from flowpose.run.inputs import Digest, list_used_inputs
+from flowpose.io.storage.hashes import digest_value, hash_folder, list_files_below
+from flowpose.io.storage.user_files import list_user_files
+from flowpose.run.stamps import list_inputs, list_results
 from flowpose.settings import ExtractionSettings
 
-_CODE = sorted(list_files_below(Path(flowpose.__file__).parent))
+_LIBRARY = Path(flowpose.__file__).parent
+_CODE = sorted(list_files_below(_LIBRARY))
 # The versions of these packages count as part of flowpose's version. They decode the video, find
 # its cuts and its flow, and run MediaPipe.
 _PACKAGES = ("av", "scenedetect-headless", "opencv-python-headless", "ai-edge-litert")
@@ -47,8 +48,8 @@ class Plan:
     Attributes:
         poses: The settings of the pose estimation.
         flow: The settings of the optical flow estimator.
-        paths: The files and folders on which the results depend, apart from the video: for example,
-            weights, the code of a model, and the estimates of another tool.
+        files: The files and folders that each input of the stamps names: for example, weights, the
+            code of a model, and the estimates of another tool.
 
     Raises:
         InputError: A setting is not valid or has no effect, or a file that it names is missing.
@@ -59,22 +60,21 @@ class Plan:
         check_device(keys.device, is_used=self.poses.uses_device or self.flow.is_network)
         given = keys.model_fields_set
         for key, exports in _EXPORTS_OF_KEY.items():
-            has_effect = key in list_used_inputs(keys)
+            has_effect = key in list_inputs(*list_results(keys))
             problem = f"no effect unless you export {exports}"
             check(has_effect or key not in given, key, problem, "remove this setting")
 
-        self._files: dict[Digest, list[str]] = {"flow files": list_network_files(self.flow)}
-        self.paths = [*self.flow.files, *self._files["flow files"]]
+        self.files = {"flow": [*self.flow.files, *list_network_files(self.flow)]}
         detector, lifter = self.poses.video.detector, self.poses.refinement.network
         has_folder = isinstance(detector, str) and "/" in detector and Path(detector).is_dir()
-        self._add("detector files", "detector", detector, [str(detector)] if has_folder else [])
+        self._add("detector", detector, [str(detector)] if has_folder else [])
         if landmarks := self.poses.video.landmarks:
-            self._add("detector files", "landmarks", "", [landmarks])
+            self._add("landmarks", "", [landmarks])
             # Load the network now, so that a wrong file fails before any result is deleted.
             load_mediapipe(landmarks)
-        self._add("lifter", "refinement", "", [lifter] if isinstance(lifter, str) else [])
+        self._add("refinement", "", [lifter] if isinstance(lifter, str) else [])
         for item in self.poses.estimator.models.values():
-            self._add("models", "estimator", item.model, filter(None, [item.weights, *item.files]))
+            self._add("models", item.model, filter(None, [item.weights, *item.files]))
         # A missing file that all videos need is a wrong setting, and not the fault of a video.
         shared = [source[key] for source, key in self._list_estimates()]
         list_user_files("estimator", "", [path for path in shared if "{sequence}" not in path])
@@ -93,11 +93,11 @@ class Plan:
             FlowposeError: A pose or keypoint file is missing, or the weights cannot be downloaded.
         """
         if self.poses.estimator.needs_tracks:
-            self._add("detector files", "detector", "", locate_mediapipe())
-        self._add("flow files", "flow", "", self.locate_flow_weights())
+            self._add("detector", "", locate_mediapipe())
+        self._add("flow", "", self.locate_flow_weights())
         for source, key in self._list_estimates():
             source[key] = source[key].replace("{sequence}", name)
-            self._add("estimates", "estimator", "", [source[key]])
+            self._add("estimator", "", [source[key]])
 
     def locate_flow_weights(self) -> list[str]:
         """Return the path of the flow network's weights, downloading RAFT's default ones if needed.
@@ -110,54 +110,31 @@ class Plan:
         """
         return [str(locate_file(self.flow.weights_file))] if self.flow.weights_file else []
 
-    def read_digests(self) -> dict[Digest, str]:
-        """Hash the run's input files, such as model code and weights, to detect later changes.
-
-        As a side effect, the cached bytecode of the user's Python files is deleted. Python could
-        otherwise run an older version of the code than the one that was hashed.
-
-        Returns:
-            A hash for each group of files, such as "models" or "flow files". A group without files
-            has an empty hash. The hash "models" also covers the settings of the pose models.
-        """
-        delete_bytecode(self.paths)
-        digests = {name: _digest_files(files) for name, files in self._files.items()}
-        keys, estimator = self.poses.keys, self.poses.estimator
-        if models := {kind: dict(item) for kind, item in estimator.models.items()}:
-            chosen = estimator.has_boxes and [keys.people, keys.person]
-            digests["models"] = digest_value([digests["models"], models, chosen])
-        return digests
-
     def _list_estimates(self) -> list[tuple[dict[str, Any], str]]:
         """List the paths of another tool's files, each as its source's settings and its key."""
         sources = filter(None, (self.poses.estimator.pose, self.poses.estimator.keypoints))
         keys = *FILE_KEYS, *FOLDER_KEYS
         return [(source, key) for source in sources for key in filter(source.get, keys)]
 
-    def _add(self, digest: Digest, key: str, model: object, paths: Iterable[str]) -> None:
-        """Register files on which the results depend, and check that they exist.
-
-        The registered files are hashed later, so that results are recomputed when a file has
-        changed.
+    def _add(self, name: str, model: object, paths: Iterable[str]) -> None:
+        """Check that the files of an input exist, and add them to `files`.
 
         Args:
-            digest: The name of the group to add the files to, such as "models". Each group gets one
-                hash.
-            key: The setting that refers to the files, for error messages.
-            model: The name of the model that uses the files, or "". If the name refers to a user's
-                code, as "my.py:build" does, that Python file and the local modules that it imports
-                are registered too.
+            name: The name of the input, such as "detector".
+            model: The name of the model that uses the files, or "". For a user's code, such as
+                "my.py:build", that Python file and the local modules that it imports are added.
             paths: Further files or folders, such as the model's weights.
 
         Raises:
             InputError: A file is missing, or `model` is not a string.
         """
+        key = "estimator" if name == "models" else name
         problem = "a Python object cannot be checked for changes between runs"
         check(isinstance(model, str), key, problem, "give its name, such as my.py:build")
         files = list_user_files(key, str(model), paths := list(paths))
-        self._files.setdefault(digest, []).extend(files)
-        # A folder is watched as a whole, so only imported Python files need their own paths.
-        self.paths += paths + [file for file in files if file.endswith(".py")]
+        # A folder is hashed as a whole, so only Python files need their own paths.
+        own = paths + [file for file in files if file.endswith(".py")]
+        self.files.setdefault(name, []).extend(own)
 
 
 def read_version() -> str:
@@ -168,17 +145,8 @@ def read_version() -> str:
         the versions of the packages that decode the video, find its cuts and its flow, and run
         MediaPipe.
     """
-    files = filter(Path.exists, _CODE)
-    return f"{flowpose.__version__}+{digest_value([_digest_files(files), _VERSIONS])[:8]}"
-
-
-def _digest_files(files: Iterable[Path | str]) -> str:
-    """Compute one hash of the contents and the names of some files, or "" if there are none.
-
-    The names count because some formats, such as OpenPose's, have the frame number in the name.
-    """
-    paths = list(map(Path, files))
-    return digest_value([(path.name, hash_file(path)) for path in paths]) if paths else ""
+    code = hash_folder(_LIBRARY, _CODE)
+    return f"{flowpose.__version__}+{digest_value([code, _VERSIONS])[:8]}"
 
 
 # The version at the time of the import. A run compares it with the files to notice an update.

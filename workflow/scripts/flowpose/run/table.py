@@ -15,7 +15,7 @@ from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
 from flowpose.io.video.file_names import fold_name
 from flowpose.run.clip_collection import ClipCollection
-from flowpose.run.clip_folder import DATA_SET, ClipRow
+from flowpose.run.clip_folder import TABLE, ClipRow
 from flowpose.run.plan import VERSION
 
 # The columns of videos.csv, with their data types.
@@ -45,14 +45,11 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
         FlowposeError: An existing file that flowpose did not write would be overwritten, or the
             disk is full.
     """
-    # A run takes this lock before it changes a clip, so the lists cannot miss a change.
+    rows = data.read_finished(data.tasks)
+    table = _tabulate(data, rows, errors)
+    text = table.to_csv(index=False, lineterminator="\n")
     with exclusive(data.out / HIDDEN / "lock"):
-        rows = data.read_finished(data.tasks, may_hash=True)
-        table = _tabulate(data, rows, errors)
-        lists = ResultFolder(data.out, DATA_SET)
-
-        text = table.to_csv(index=False, lineterminator="\n")
-        lists.write("videos.csv", {"names": list(data.tasks)}, partial(write_text, text=text))
+        ResultFolder(data.out).write(TABLE, {}, partial(write_text, text=text))
     if changed := [name for name in data.tasks if name not in rows and not errors.get(name)]:
         _log.warning("%s: %s", name_some(changed), _CHANGED)
     _warn_of_differences(data, table)

@@ -27,10 +27,11 @@ from flowpose.io.storage.atomic import format_size, write_text
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
 from flowpose.run.clip_collection import ClipCollection
 from flowpose.run.clip_folder import OVERWRITE, read_summary
-from flowpose.run.inputs import Task
+from flowpose.run.extraction import Extraction
 from flowpose.run.plan import VERSION, Plan
+from flowpose.run.stamps import Task
 from flowpose.run.table import gather
-from flowpose.run.video import Extraction
+from flowpose.run.video import run_steps
 from flowpose.settings import ExtractionSettings
 from flowpose.settings.parts import WORKER_MB
 from flowpose.threads import choose_thread_variables
@@ -147,8 +148,9 @@ def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[st
     tasks = sorted((data.tasks[name] for name in names if name not in rows), key=_has_failed)
     if not tasks:
         return {}
+    data.delete_table()
     summaries = filter(None, (read_summary(task.folder) for task in tasks))
-    if n_old := sum(summary.digests["version"] != VERSION for summary in summaries):
+    if n_old := sum(summary.version != VERSION for summary in summaries):
         message = "Another version of flowpose made %s. Where work remains, poses are recomputed."
         status.info(message, format_count(n_old, "clip"))
     # Download MediaPipe's networks now, so that the workers do not all do it at once.
@@ -241,9 +243,10 @@ def _extract_clip(task: Task) -> Outcome:
     extraction = None
     try:
         extraction = Extraction(task)
-        # The loaded networks serve the next clip, too, unless their files or the code change.
-        keep_networks(extraction.digests | {"video": "", "title": "", "estimates": ""})
-        has_people = not extraction.renew_summary() and bool(extraction.run())
+        # The loaded networks serve the next clip, too, unless their files change.
+        estimates = extraction.plan.files.get("estimator", ())
+        keep_networks([sha for path, sha in extraction.hashes.items() if path not in estimates])
+        has_people = not extraction.adopt_finished() and bool(run_steps(extraction))
         outcome = Outcome(has_people=has_people, disk_mb=ResultFolder(task.folder).measure_mb())
     except Exception as error:
         message = "; ".join(map(str.strip, describe_error(error, str(task.video)).splitlines()))

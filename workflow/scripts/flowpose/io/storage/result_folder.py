@@ -1,9 +1,9 @@
 """Manage an output folder of the `flowpose` command without ever touching the user's own files.
 
 A result is a named group of files, such as the BVH files of all people in a video. For each result,
-the hidden subfolder `.flowpose` has a JSON entry that lists its files with their hashes, and the
-inputs that it was made from. Only files that are listed there and are still unchanged are ever
-deleted or replaced.
+the hidden subfolder `.flowpose` has a JSON entry that lists its files with their hashes, and a
+stamp of the inputs that it was made from. Only files that are listed there and are still unchanged
+are ever deleted or replaced.
 """
 
 import json
@@ -30,7 +30,8 @@ _INCOMPLETE = ".incomplete"
 status = logging.getLogger("flowpose.status")
 _log = logging.getLogger(__name__)
 
-Record = dict[str, Any]
+# A hash of each input from which a result was made, by the input's name.
+Stamp = dict[str, str]
 
 
 class Entry(NamedTuple):
@@ -39,16 +40,14 @@ class Entry(NamedTuple):
     flowpose uses it to decide whether the result is up to date, and which files it may delete.
 
     Attributes:
-        video: The path of the video that the result was made from.
-        record: The settings and input hashes that the result was made with. It is empty if the
-            process was killed before the result was complete.
+        stamp: The inputs that the result was made from. The stamp is empty if the process was
+            killed before the result was complete.
         files: For each file, by its path relative to the output folder: the size in bytes, the
             modification time in nanoseconds, and the SHA-256 hash.
         warnings: The warnings that were logged while the result was written.
     """
 
-    video: str
-    record: Record
+    stamp: Stamp
     files: dict[str, list[Any]]
     warnings: Sequence[str] = ()
 
@@ -62,57 +61,52 @@ class ResultFolder:
 
     Args:
         path: The output folder. It need not exist yet.
-        video: The path of the video, which is recorded with each new result.
 
     Attributes:
         hidden: The path of the subfolder `.flowpose`.
         entries: The stored description of each result in the folder, by the result's name.
 
     Raises:
-        InputError: The stored description of a result is damaged.
+        InputError: The stored description of a result is damaged, or has an earlier format.
     """
 
-    def __init__(self, path: Path, video: str = "") -> None:
-        self.path, self.video, self.hidden = path, video, path / HIDDEN
+    def __init__(self, path: Path) -> None:
+        self.path, self.hidden = path, path / HIDDEN
         self.entries: dict[str, Entry] = {}
         for file in [*self.hidden.glob("[!.]*.json"), *self.hidden.glob(f"[!.]*{_INCOMPLETE}")]:
             try:
-                entry = Entry(**json.loads(file.read_bytes()))
+                content = json.loads(file.read_bytes())
+                problem = "an earlier flowpose has recorded these results in another way"
+                check("record" not in content, path, problem, "use another folder for the results")
+                entry = Entry(**content)
             except FileNotFoundError:
                 # Another process has just deleted it.
                 continue
             except (ValueError, TypeError) as error:
                 remedy = "delete this file, and run the same command again"
                 raise InputError(f"{file}: the record of a result is damaged ({remedy})") from error
-            self.entries[file.stem] = entry if file.suffix == ".json" else entry._replace(record={})
+            self.entries[file.stem] = entry if file.suffix == ".json" else entry._replace(stamp={})
 
-    def has(self, name: str, record: Record) -> bool:
-        """Check whether a result in the output folder is up to date, so that it can be reused.
-
-        A result is a named group of output files. It is up to date if it was made with the same
-        settings and inputs, and none of its files has been changed or deleted since.
-
-        Args:
-            name: The name of the result, such as "flow.h5".
-            record: The current settings and input hashes, which must equal those stored with the
-                result.
-        """
-        if name not in self.entries or self.entries[name].record != record:
+    def has(self, name: str) -> bool:
+        """Tell whether a result, such as "flow.h5", exists with all its files unchanged."""
+        if name not in self.entries:
             return False
         return all(self._is_unchanged(*item) for item in self.entries[name].files.items())
 
-    def write(self, name: str, record: Record, write: Callable[[Path], None]) -> None:
+    def write(
+        self, name: str, stamp: Stamp, write: Callable[[Path], None], outdated: Iterable[str] = ()
+    ) -> None:
         """Create a result in a temporary folder, and then move its files into the output folder.
 
-        A result is a named group of one or more output files. An earlier result of the same name is
-        replaced, but only after all new files are complete.
+        Nothing is deleted until all new files are complete. If these equal the earlier files of the
+        result, the earlier files stay, so another program may keep them open.
 
         Args:
             name: The name of the result, such as "flow.h5".
-            record: The settings and input hashes to store with the result, for later checks of
-                whether it is up to date.
+            stamp: The stamp to store with the result.
             write: The function that creates the files. It gets the path `<temporary
                 folder>/<name>`, and may write any files in that temporary folder.
+            outdated: The results to delete before the new files are moved in.
 
         Raises:
             InputError: A new file would replace one that flowpose has not written, or that has been
@@ -127,42 +121,36 @@ class ResultFolder:
             for path in sorted(filter(Path.is_file, draft.rglob("*"))):
                 self.check_free(file := path.relative_to(draft).as_posix())
                 files[file] = [path.stat().st_size, path.stat().st_mtime_ns, sha256(path)]
-            self.make_way(name)
-            self._publish(name, Entry(self.video, record, files, warnings), draft)
+            self.delete(*outdated)
+            entry = Entry(stamp, files, warnings)
+            if self.has(name) and _without_dates(self.entries[name]) == _without_dates(entry):
+                return status.info("Up to date: %s", self.describe(name))
+            self.delete(*self.entries.keys() & {name})
+            self._publish(name, entry, draft)
         finally:
             shutil.rmtree(draft, ignore_errors=True)
         status.info("Written: %s", self.describe(name))
 
-    def make_way(self, name: str) -> None:
-        """Delete the previous version of a result from the output folder, before it is replaced.
-
-        A result is a group of output files with a name, such as "bvh". Subclasses extend this
-        method to also delete other results that would be inconsistent with the new version.
-        """
-        if name in self.entries:
-            self.delete(name)
-
-    def delete(self, name: str) -> None:
-        """Delete the files of a result, except those that the user has edited, which get a warning.
-
-        Args:
-            name: The name of the result, such as "flow.h5".
+    def delete(self, *names: str) -> None:
+        """Delete the files of results, except those that the user has edited, which get a warning.
 
         Raises:
             InputError: Another program has one of the files open. In that case, nothing is deleted.
         """
-        self.check_closed([name])
-        incomplete = self.hidden / f"{name}{_INCOMPLETE}"
-        with suppress(FileNotFoundError):
-            (self.hidden / f"{name}.json").replace(incomplete)
-        for file, listed in self.entries.pop(name).files.items():
-            if self._is_unchanged(file, listed):
-                (self.path / file).unlink(missing_ok=True)
-                with suppress(OSError):
-                    os.removedirs((self.path / file).parent)
-            elif (self.path / file).exists():
-                _log.warning("%s is outdated, but not deleted, as it was edited", self.path / file)
-        incomplete.unlink(missing_ok=True)
+        self.check_closed(names)
+        for name in names:
+            incomplete = self.hidden / f"{name}{_INCOMPLETE}"
+            with suppress(FileNotFoundError):
+                (self.hidden / f"{name}.json").replace(incomplete)
+            for file, listed in self.entries.pop(name).files.items():
+                path = self.path / file
+                if self._is_unchanged(file, listed):
+                    path.unlink(missing_ok=True)
+                    with suppress(OSError):
+                        os.removedirs(path.parent)
+                elif path.exists():
+                    _log.warning("%s is outdated, but not deleted, as it was edited", path)
+            incomplete.unlink(missing_ok=True)
 
     def check_closed(self, names: Iterable[str]) -> None:
         """Check that no other program has opened the output files that are about to be deleted.
@@ -247,3 +235,8 @@ class ResultFolder:
                 has_size = stat.S_ISREG(state.st_mode) and state.st_size == size
                 return has_size and (state.st_mtime_ns == date or sha256(path) == sha)
         return False
+
+
+def _without_dates(entry: Entry) -> Entry:
+    """Reduce the description of each file of an entry to the file's hash."""
+    return entry._replace(files={file: [sha] for file, (*_, sha) in entry.files.items()})
