@@ -138,10 +138,10 @@ def toy(tmp_path_factory):
     [
         ({"algorithm": "filter"}, "filter/own.gaussian", "pose.h5", None),
         (
-            {"algorithm": "guided", "flow": "small", "refinement": "guided", "cycles": 2},
-            "guided/own.small.guided/small",
-            "pose_2.h5",
-            "flow_2.h5",
+            {"algorithm": "guided", "flow": "small", "refinement": "guided"},
+            "guided/own.small.guided",
+            "pose_1.h5",
+            "small/flow_1.h5",
         ),
         (
             PAPER | {"flow": "small", "finetuning": "short"},
@@ -188,11 +188,8 @@ def run_in_python(algorithm, estimator, **parts):
     assert clip.frames[0].shape == (120, 112, 3)
     if algorithm == "guided":
         flows = flowpose.steps.estimate_flow(clip, flow=parts["flow"], device="cpu")
-        for _ in range(parts["cycles"]):
-            pose = flowpose.refine_pose(clip, flows)
-            flows = flowpose.steps.adapt_flow(
-                clip, flows, pose, crop_flow=parts["flow"], device="cpu"
-            )
+        pose = flowpose.refine_pose(clip, flows)
+        flows = flowpose.steps.adapt_flow(clip, flows, pose, crop_flow=parts["flow"], device="cpu")
         return pose, flows, None
     if algorithm == "filter":
         return flowpose.steps.filter_pose(clip), None, None

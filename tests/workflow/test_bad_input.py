@@ -7,7 +7,7 @@ import shutil
 import h5py
 import numpy as np
 import pytest
-from toy import GUIDED, TABLE, VIDEOS
+from toy import GUIDED, PAPER, TABLE, VIDEOS
 from toy_jobs import TABLES, without_settings
 
 pytestmark = pytest.mark.slow
@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 INITIAL_FLOW, POSE = "flows/small/flow_0.h5", "guided/toy.small.guided/pose_1.h5"
 FLOW, SCORES = (
     "guided/toy.small.guided/small/flow_1.h5",
-    "scores/guided.toy.small.guided.small.1.h5",
+    "scores/guided.toy.small.guided.small.h5",
 )
 # What the first job of these sequences does instead of its work.
 FAULTS = {
@@ -126,7 +126,7 @@ def test_the_traceback_of_an_error_that_nobody_expected_is_only_in_the_log(spoil
 
 def test_all_errors_of_the_config_are_reported_at_once(project):
     """The unit tests of the settings have the other messages."""
-    config = project.config | {"mehtods": [], "methods": [GUIDED | {"cycles": -1}]}
+    config = project.config | {"mehtods": [], "methods": [PAPER | {"cycles": -1}]}
     del config["sequences"]["right"]["video"]
     project.write_config(config)
     run = project.snakemake("--dry-run")

@@ -277,7 +277,7 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
 @pytest.mark.slow
 def test_a_rule_can_be_inherited_with_another_output(project):
     add_rules(
-        project, "mine", "use rule refine_pose as mine with:\n    output: GUIDED_1 + '/mine.h5'\n"
+        project, "mine", "use rule refine_pose as mine with:\n    output: GUIDED + '/mine.h5'\n"
     )
     target = f"{RIGHT}/guided/toy.small.guided/mine.h5"
     run = project.snakemake(target=[TABLE, target])

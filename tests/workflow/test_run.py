@@ -46,13 +46,13 @@ STAGES = [
     "scores/initial.toy.small",
     "scores/filter.toy.gaussian",
     "scores/paper.toy.small.fast.paper.2",
-    "scores/guided.toy.small.guided.small.1",
+    "scores/guided.toy.small.guided.small",
 ]
 NETWORK_JOBS = [
     "estimate_flow.small",
     "finetune.toy.small.fast",
     "estimate_finetuned_flow.toy.small.fast.paper.2",
-    "adapt_flow.toy.small.guided.small.1",
+    "adapt_flow.toy.small.guided.small",
 ]
 # All sequences of the project have 3D ground truth, and none has a true flow.
 NAMES = [metric.name for metric in METRICS if metric not in DENSE_METRICS]
@@ -69,7 +69,7 @@ def test_table(finished):
         ["initial estimate", "initial", "toy", "small", "", "", "", ""],
         ["filter", "filter", "toy", "", "", "", "gaussian", ""],
         ["paper", "paper", "toy", "small", "", "fast", "paper", 2],
-        ["guided", "guided", "toy", "small", "small", "", "guided", 1],
+        ["guided", "guided", "toy", "small", "small", "", "guided", ""],
     ]
     with open_flows(finished.folder / "results/toy/right/flows/small/flow_0.h5") as flows:
         expected = [flows.precision, "", flows.precision, flows.precision]

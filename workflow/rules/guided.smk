@@ -1,15 +1,14 @@
-# The guided method. Each cycle refines the pose against the keypoints and the flow, and then
-# estimates the flow again on zoomed crops of the person, with the pose as a guide. No network is
-# trained on the video.
+# The guided method. It refines the pose against the keypoints and the flow, and then estimates the
+# flow again on zoomed crops of the person, with the pose as a guide. No network is trained on the
+# video.
 #
 #     pose_0, flow_0 -> pose_1 -> flow_1
 from flowpose.settings import PoseSettings
 
-# The first refinement precedes the flow on the crops, so its path does not depend on `crop_flow`.
-GUIDED_1 = f"{SEQUENCE}/guided/{{estimator}}.{{flow}}.{{refinement}}"
-GUIDED = f"{GUIDED_1}/{{crop_flow}}"
-GUIDED_POSE = CyclePaths(INITIAL_POSE, f"{GUIDED_1}/pose_1.h5", f"{GUIDED}/pose_{{cycle}}.h5")
-GUIDED_FLOW = CyclePaths(INITIAL_FLOW, f"{GUIDED}/flow_{{cycle}}.h5")
+# The refinement precedes the flow on the crops, so its path does not depend on `crop_flow`.
+GUIDED = f"{SEQUENCE}/guided/{{estimator}}.{{flow}}.{{refinement}}"
+GUIDED_POSE = f"{GUIDED}/pose_1.h5"
+GUIDED_FLOW = f"{GUIDED}/{{crop_flow}}/flow_1.h5"
 
 ALGORITHMS["guided"] = Algorithm(
     parts={
@@ -18,11 +17,10 @@ ALGORITHMS["guided"] = Algorithm(
         "refinement": "guided",
         # None means the same preset as `flow`.
         "crop_flow": None,
-        "cycles": 1,
     },
     refinement=PoseSettings,
-    pose=lambda parts: GUIDED_POSE.after(parts["cycles"]),
-    flow=lambda parts: GUIDED_FLOW.after(0 if parts["crop_flow"] == NONE else parts["cycles"]),
+    pose=GUIDED_POSE,
+    flow=lambda parts: INITIAL_FLOW if parts["crop_flow"] == NONE else GUIDED_FLOW,
 )
 
 
@@ -38,9 +36,9 @@ rule refine_pose:
         keypoints=KEYPOINTS,
         # The sparse flow is in keypoints.h5.
         flow=branch(lambda w: study.refinements[w.refinement].flow == "dense", then=INITIAL_FLOW),
-        trigger=run_if_missing(f"{GUIDED_1}/pose_1.h5"),
+        trigger=run_if_missing(GUIDED_POSE),
     output:
-        f"{GUIDED_1}/pose_1.h5",
+        GUIDED_POSE,
     log:
         f"{LOGS}/refine_pose.{{estimator}}.{{flow}}.{{refinement}}.log",
     priority: INPUT_PRIORITY
@@ -62,15 +60,15 @@ rule adapt_flow:
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
         video=video,
         frames=FRAMES,
-        pose=GUIDED_POSE.current,
-        flow=GUIDED_FLOW.previous,
-        trigger=run_if_missing(f"{GUIDED}/flow_{{cycle}}.h5"),
+        pose=GUIDED_POSE,
+        flow=INITIAL_FLOW,
+        trigger=run_if_missing(GUIDED_FLOW),
     output:
-        f"{GUIDED}/flow_{{cycle}}.h5",
+        GUIDED_FLOW,
     log:
-        f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.log",
+        f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.log",
     benchmark:
-        f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.tsv"
+        f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.tsv"
     priority: by_sequence
     conda:
         environment_of_flow
@@ -80,26 +78,6 @@ rule adapt_flow:
         mem_mb=RESOURCES.adaptation_mb,
         runtime=RESOURCES.flow_minutes,
     params:
-        starts_from_dis=lambda w: w.cycle == "1" and CONFIG.flows[w.flow].model == "dis",
+        starts_from_dis=lambda w: CONFIG.flows[w.flow].model == "dis",
     script:
         "../scripts/stages/adapt_flow.py"
-
-
-# From the second cycle on, the pose is refined against the flow of the previous cycle.
-use rule refine_pose as refine_pose_again with:
-    input:
-        code=code("guided/refine_pose"),
-        refinement=settings("refinements/{refinement}"),
-        height=settings("sequences/{sequence}/height"),
-        error=settings("sequences/{sequence}/errors/{estimator}"),
-        lifter=lambda w: lifter(w.refinement),
-        estimate=INITIAL_POSE,
-        keypoints=KEYPOINTS,
-        flow=GUIDED_FLOW.previous,
-        trigger=run_if_missing(f"{GUIDED}/pose_{{cycle}}.h5"),
-    output:
-        f"{GUIDED}/pose_{{cycle}}.h5",
-    log:
-        f"{LOGS}/refine_pose.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.{{cycle}}.log",
-    wildcard_constraints:
-        cycle=LATER_CYCLES,

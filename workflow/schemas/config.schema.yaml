@@ -1400,14 +1400,15 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: 'The number of cycles. A cycle updates the flow once and the pose once. With two
-          or more
+        description: 'The number of cycles of `paper`. A cycle updates the flow once and the pose once.
+          With two or
 
-          cycles, `paper` skips the last update of the pose, as the paper does: `cycles: 2` updates the
+          more cycles, the last update of the pose is skipped, as in the paper: `cycles: 2` updates the
 
-          flow, the pose, and the flow again. With `finetuning: none` or `crop_flow: none`, the flow never
+          flow, the pose, and the flow again. With `finetuning: none`, the flow never changes, so only
+          one
 
-          changes, so only one cycle is run.'
+          cycle is run.'
       name:
         anyOf:
         - minLength: 1
@@ -2364,8 +2365,8 @@ properties:
               type: number
             flow:
               default: dense
-              description: 'The flow to which the first cycle fits the pose. `dense` is the method''s
-                initial flow, which
+              description: 'The flow to which the refinement fits the pose. `dense` is the method''s initial
+                flow, which
 
                 covers every pixel. `sparse` is a flow that is computed only at the keypoints, so the
                 pose can

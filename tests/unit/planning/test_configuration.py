@@ -110,7 +110,6 @@ def test_a_video_has_the_same_settings_in_any_config_and_in_python(more):
     refinement = parse_part("refinement", defaults["refinement"], PoseSettings).model_dump()
     parts = dataset.study.list_settings(dataset.study.shown)
     assert parts == {"flow": flow, "crop_flow": flow, "refinement": refinement}
-    assert dataset.study.shown.parts["cycles"] == 1
 
 
 def test_sequences_have_the_defaults_for_own_videos_only_without_a_dataset(config):

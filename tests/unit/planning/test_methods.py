@@ -122,11 +122,7 @@ def test_a_name_has_only_the_parts_that_differ(entry, names):
         (PAPER | {"cycles": 3}, "fast/paper/pose_2.h5", "fast/paper/flow_3.h5"),
         (PAPER | {"finetuning": "none"}, "none/paper/pose_1.h5", "flows/raft/flow_0.h5"),
         (GUIDED, "mediapipe.raft-int8.guided/pose_1.h5", ".guided/raft-int8/flow_1.h5"),
-        (
-            GUIDED | {"cycles": 2, "crop_flow": "dis"},
-            ".guided/dis/pose_2.h5",
-            ".guided/dis/flow_2.h5",
-        ),
+        (GUIDED | {"crop_flow": "dis"}, ".guided/pose_1.h5", ".guided/dis/flow_1.h5"),
         (GUIDED | {"crop_flow": "none"}, ".guided/pose_1.h5", "flows/raft-int8/flow_0.h5"),
     ],
 )
@@ -161,13 +157,13 @@ def test_the_rows_of_a_grid_are_not_compared_with_each_other():
 
 
 def test_a_grid_can_be_compared_with_one_of_its_rows():
-    baselines = list_baselines(GUIDED | {"cycles": [1, 2], "compared_with": "guided, 1 cycle"})
-    assert list(baselines.values()) == [None, "initial estimate", "guided, 1 cycle"]
+    baselines = list_baselines(PAPER | {"cycles": [1, 2], "compared_with": "paper, 1 cycle"})
+    assert list(baselines.values()) == [None, "initial estimate", "paper, 1 cycle"]
 
 
 def test_the_baseline_of_a_grid_is_no_control():
-    grid = GUIDED | {"cycles": [1, 2], "compared_with": "guided, 1 cycle"}
-    assert read(FILTER, grid).study.shown.name == "guided, 1 cycle"
+    grid = PAPER | {"cycles": [1, 2], "compared_with": "paper, 1 cycle"}
+    assert read(FILTER, grid).study.shown.name == "paper, 1 cycle"
 
 
 def test_the_estimator_decides_however_many_other_parts_are_equal():
@@ -267,7 +263,8 @@ def test_a_new_algorithm_needs_no_built_in_refinement():
         ([GUIDED | {"estimator": "metro"}], {}, "methods.0.estimator: .*mediapipe, mine.*'metro'"),
         ([GUIDED | {"flow": ["dis", "none"]}], {}, "methods.0.flow: .*gma.*'none'"),
         ([GUIDED | {"flow": {"model": "dis"}}], {}, "methods.0.flow: .*'model': 'dis'"),
-        ([GUIDED | {"cycles": 0}], {}, r"methods.0.cycles: .*\b1\b.*\b0\b"),
+        ([GUIDED | {"cycles": 1}], {}, "methods.0.cycles: guided .*crop_flow"),
+        ([PAPER | {"cycles": 0}], {}, r"methods.0.cycles: .*\b1\b.*\b0\b"),
         ([PAPER | {"flow": "dis"}], {}, "methods.0.flow: .*dis.*finetuning: none"),
         ([PAPER | {"refinement": "guided"}], {}, "methods.0.refinement: .*paper, .*'guided'"),
         ([PAPER | {"refinement": "close"}], {}, "refinements.close.sigma_flow_m: "),

@@ -11,7 +11,7 @@ CONFIG = {
     "dataset": "mine",
     "human36m": None,
     "sequences": {"walk": {}, "run": {}},
-    "rows": {"initial estimate": {"estimator": "my_"}, "guided": {"crop_flow": "dis", "cycles": 2}},
+    "rows": {"initial estimate": {"estimator": "my_"}, "paper": {"flow": "raft", "cycles": 2}},
 }
 
 

@@ -295,10 +295,10 @@ class MethodEntry(Model):
     """The preset with the settings of the pose refinement."""
 
     cycles: Counts | None = None
-    """The number of cycles. A cycle updates the flow once and the pose once. With two or more
-    cycles, `paper` skips the last update of the pose, as the paper does: `cycles: 2` updates the
-    flow, the pose, and the flow again. With `finetuning: none` or `crop_flow: none`, the flow never
-    changes, so only one cycle is run.
+    """The number of cycles of `paper`. A cycle updates the flow once and the pose once. With two or
+    more cycles, the last update of the pose is skipped, as in the paper: `cycles: 2` updates the
+    flow, the pose, and the flow again. With `finetuning: none`, the flow never changes, so only one
+    cycle is run.
     """
 
     name: Text | None = None

@@ -78,7 +78,7 @@ class Method:
         label: The base name: the `name` that the config gives, or else the algorithm's name.
             Several methods can have the same label.
         name: The unique name in the table. It is the label, followed by the options that
-            distinguish this method from others with that label, as in "guided, 2 cycles".
+            distinguish this method from others with that label, as in "paper, 2 cycles".
         compared_with: The name of the method to use as this one's baseline, if the config gives
             one.
     """
@@ -302,15 +302,13 @@ class Study:
 
         * `crop_flow`, the flow estimator for crops of the person, defaults to the value of `flow`.
           It defaults to `none` if `flow` is a folder of precomputed flows.
-        * `cycles`, how often flow and pose are improved in turn, becomes 1 if `finetuning` or
-          `crop_flow` is `none`. The flow then never changes, so further cycles would only repeat
-          the first.
+        * `cycles`, how often flow and pose are improved in turn, becomes 1 if `finetuning` is
+          `none`. The flow then never changes, so further cycles would only repeat the first.
         """
         if parts.get("crop_flow", NONE) is None:
             flow = self._config.flows.get(parts["flow"])
             parts["crop_flow"] = NONE if flow and flow.folder else parts["flow"]
-        # If the flow stays as it is, further cycles would only repeat the first.
-        if "cycles" in parts and NONE in (parts.get("finetuning"), parts.get("crop_flow")):
+        if "cycles" in parts and parts.get("finetuning") == NONE:
             parts["cycles"] = 1
         return parts
 
@@ -369,7 +367,7 @@ class Study:
         If `method` itself represents such an input, the default is None.
 
         The config key `compared_with` selects another method as the baseline, by its name. A
-        shortened name, such as "guided" for "guided, 2 cycles", is accepted if it matches exactly
+        shortened name, such as "paper" for "paper, 2 cycles", is accepted if it matches exactly
         one method with the same pose estimator as `method`.
         """
         name, where = method.compared_with, f"{method.name}: compared_with"
@@ -453,7 +451,7 @@ def _free_baseline_of_grid(method: Method, methods: list[Method]) -> Method:
     """Clear a method's baseline (`compared_with`) if it would be compared with itself.
 
     This happens when one config entry expands into several methods. For example, `{cycles: [1, 2],
-    compared_with: "guided, 1 cycle"}` gives both "guided, 1 cycle" and "guided, 2 cycles" the same
+    compared_with: "paper, 1 cycle"}` gives both "paper, 1 cycle" and "paper, 2 cycles" the same
     baseline. For the first of them, a copy without `compared_with` is returned. The second is
     returned unchanged.
     """
@@ -465,7 +463,7 @@ def _name_methods(methods: list[Method]) -> list[Method]:
     """Give each method a unique name for the results table.
 
     If several methods have the same base name, the options in which they differ are appended, as in
-    "guided, 1 cycle" and "guided, 2 cycles". The name of each method's output folder is derived
+    "paper, 1 cycle" and "paper, 2 cycles". The name of each method's output folder is derived
     from its name.
 
     Raises:

@@ -121,10 +121,10 @@ def refine_pose(
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
-        flows: The dense flow to fit the pose to, such as the result of `estimate_flow` or
-            `adapt_flow`: an `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either
-            the original video or the clip's frames. With None, the sparse flow that the clip
-            already stores for its keypoints is used. The resulting pose is just as accurate.
+        flows: The dense flow to fit the pose to, such as the result of `estimate_flow`: an
+            `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either the original
+            video or the clip's frames. With None, the sparse flow that the clip already stores for
+            its keypoints is used. The resulting pose is just as accurate.
         refinement: The settings of the refinement: a dictionary, `PoseSettings`, or the name of
             built-in settings. "guided" (the default) is the full refinement. "guided-without-flow"
             skips the repairs and ignores the flow, for comparison.

@@ -29,6 +29,5 @@ The steps, in their order:
    other candidate flows, by how well they explain the images.
 
 There are two entry points: `refine_pose.refine_pose` runs steps 2 to 4, and `adapt_flow.GuidedFlow`
-runs step 6. One run of both is a *cycle*, and the adapted flow can be the input of another cycle.
-docs/explanations/method.md describes the method and its accuracy.
+runs step 6. docs/explanations/method.md describes the method and its accuracy.
 """

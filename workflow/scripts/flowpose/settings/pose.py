@@ -91,7 +91,7 @@ class PoseSettings(EnergySettings):
     """
 
     flow: Literal["dense", "sparse"] = "dense"
-    """The flow to which the first cycle fits the pose. `dense` is the method's initial flow, which
+    """The flow to which the refinement fits the pose. `dense` is the method's initial flow, which
     covers every pixel. `sparse` is a flow that is computed only at the keypoints, so the pose can
     be refined without computing the dense flow.
     """
