@@ -237,7 +237,6 @@ def test_actions(project, table):
         assert found["mean over frames"] == pytest.approx(overall, rel=1e-4)
         assert found["mean over actions"] == pytest.approx(found.iloc[:2].mean(), rel=1e-4)
     folder = project.folder / "results" / "h36m"
-    assert "mean over frames" in (folder / "by_action.tex").read_text()
     assert "| Photo" in (folder / "by_action.md").read_text().replace("  ", "")
 
 

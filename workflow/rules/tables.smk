@@ -84,9 +84,9 @@ rule make_tables:
             f"{DATASET}/table.tex",
             caption="../report/summary.rst",
             category="Dataset",
-            labels={"shows": "the tables as LaTeX"},
+            labels={"shows": "the main table as LaTeX"},
         ),
-        by_action=multiext(f"{DATASET}/by_action", ".csv", ".md", ".tex") if CONFIG.human36m else [],
+        by_action=multiext(f"{DATASET}/by_action", ".csv", ".md") if CONFIG.human36m else [],
     log:
         f"{DATASET_LOGS}/make_tables.log",
     # This job is too short for the queue of a cluster.

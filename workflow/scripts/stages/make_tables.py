@@ -3,7 +3,11 @@
 from flowpose.evaluation.tables.action_table import write_action_table
 from flowpose.evaluation.tables.csv_tables import build_sequences, build_summary, build_table
 from flowpose.evaluation.tables.study import StudyDescription, read_means
-from flowpose.evaluation.tables.text_tables import format_main_table, write_text_tables
+from flowpose.evaluation.tables.text_tables import (
+    format_all_tables,
+    format_main_latex,
+    format_main_table,
+)
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
 from running.job import job
@@ -17,7 +21,8 @@ with job(snakemake):
     summary = build_summary(study, means)
     write_csv(build_table(study, summary), output.csv)
     write_csv(build_sequences(study, means), output.sequences)
-    write_text_tables(study, means, summary, output.md, output.tex)
+    write_text(output.md, format_all_tables(study, means, summary))
     write_text(output.main, format_main_table(study, means, summary))
+    write_text(output.tex, format_main_latex(study, means, summary))
     if output.get("by_action"):
         write_action_table(study, means, *output.by_action)

@@ -1,3 +1,5 @@
+import re
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -19,7 +21,7 @@ def paths(write_study, tmp_path):
     ]
     recordings = {name: ["S9", action] for name, action in ACTIONS.items()}
     study, files = write_study(results, n_frames=[10, 30, 10, 10], recordings=recordings)
-    paths = [tmp_path / f"by_action.{kind}" for kind in ("csv", "md", "tex")]
+    paths = [tmp_path / f"by_action.{kind}" for kind in ("csv", "md")]
     write_action_table(study, read_means(study, files), *paths)
     return paths
 
@@ -36,15 +38,14 @@ def test_each_main_metric_has_a_table_in_which_cells_may_be_empty(paths):
     assert pose[0][:4] == ["method", "Eating", "Sitting", "Walking"]
     assert pose[1] == [INITIAL, "4.0", "1.0", "7.0", "5.5", "4.0", "7.5"]
     assert flow[1:] == [[INITIAL, "3.000", "", "1.000", "1.400", "2.000"]]
-    assert r"initial estimate & 4.0 & \textbf{1.0} & 7.0" in paths[2].read_text()
     assert not any("nan" in path.read_text().lower() for path in paths)
 
 
-def test_each_mean_states_its_sequences_and_a_partial_one_does_not_win(paths):
+def test_each_mean_states_its_sequences_and_a_partial_one_is_marked(paths):
     pose, _ = parse_tables(paths[1].read_text())
     assert pose[-1][1:6] == ["3.0", "1.0", "3.0† (n = 1)", "2.3† (n = 3)", "2.3† (n = 3)"]
-    tex = paths[2].read_text()
-    assert "n = 1 & n = 1 & n = 2 & n = 4 & n = 4" in tex and "3 actions" in tex
-    assert r"filter & \textbf{2.0} & \textbf{1.0} & 3.5 & 2.8 & 2.2 &" in tex
+    md = paths[1].read_text()
+    assert re.findall(r"\| +n = (\d)", md)[:5] == list("11244") and "3 actions" in md
+    assert pose[2][:6] == ["filter", "2.0", "1.0", "3.5", "2.8", "2.2"]
     counts = pd.read_csv(paths[0]).loc[:, "partial":].to_numpy().tolist()
     assert counts[2:] == [[True, 3, 3, 1, 1, 1], [False, 2, 3, 1, 0, 2]]

@@ -20,7 +20,11 @@ from flowpose.evaluation.tables.csv_tables import (
     build_table,
 )
 from flowpose.evaluation.tables.study import read_means
-from flowpose.evaluation.tables.text_tables import format_main_table, write_text_tables
+from flowpose.evaluation.tables.text_tables import (
+    format_all_tables,
+    format_main_latex,
+    format_main_table,
+)
 from flowpose.io.storage.tables import read_csv, write_csv
 
 ERRORS = np.array([10, 20, 90])
@@ -32,22 +36,21 @@ def tabulate(tmp_path):
 
     def run(study, files):
         (folder := tmp_path / study.dataset).mkdir(exist_ok=True)
-        csv, md, tex = (folder / name for name in ("sequences.csv", "table.md", "table.tex"))
+        csv = folder / "sequences.csv"
         means = read_means(study, files)
         summary = build_summary(study, means)
         write_csv(build_sequences(study, means), csv)
         write_csv(build_table(study, summary), folder / "table.csv")
-        write_text_tables(study, means, summary, md, tex)
-        (folder / "main_table.md").write_text(format_main_table(study, means, summary))
+        md = format_all_tables(study, means, summary)
         return SimpleNamespace(
             csv=csv,
             means=folder / "table.csv",
             table=pd.read_csv(csv),
             summary=summary.set_index("method"),
-            md=md.read_text(),
-            main=(folder / "main_table.md").read_text(),
-            prose=" ".join(re.sub(r"(?m)^\|.*", "", md.read_text()).split()),
-            tex=tex.read_text(),
+            md=md,
+            main=format_main_table(study, means, summary),
+            prose=" ".join(re.sub(r"(?m)^\|.*", "", md).split()),
+            tex=format_main_latex(study, means, summary),
         )
 
     return run
@@ -62,14 +65,14 @@ def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
 
 
 @pytest.mark.parametrize(("others", "last"), [(["filter"], "filter"), ([], "drawn")])
-def test_the_main_table_has_controls_only_in_an_ablation(write_study, tmp_path, others, last):
+def test_the_main_table_has_controls_only_in_an_ablation(write_study, tabulate, others, last):
     rows = [*map(make_row, others), make_row("drawn", compared_with="guided")]
     unchanged = [(row, {"mpjpe_mm": ERRORS}) for row in rows]
-    study, files = write_study([*compare(-6, ["mpjpe_mm"]), *unchanged])
-    means = read_means(study, files)
-    (tmp_path / "main.md").write_text(format_main_table(study, means, build_summary(study, means)))
-    (table,) = parse_tables((tmp_path / "main.md").read_text())
+    result = tabulate(*write_study([*compare(-6, ["mpjpe_mm"]), *unchanged]))
+    (table,) = parse_tables(result.main)
     assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"], [last, "40.0"]]
+    in_latex = re.findall(r"(?m)^(.+) & [^\d\n]*([\d.]+)}? \\\\$", result.tex)
+    assert list(map(list, in_latex)) == table[1:]
 
 
 def test_the_main_table_has_an_own_variant_and_its_difference(write_study):
@@ -203,28 +206,27 @@ def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, ta
 
 
 @pytest.mark.parametrize(
-    ("metric", "change", "cell"),
+    ("change", "cell"),
     [
-        ("mpjpe_mm", 0, "0"),
-        ("mpjpe_mm", [-1, 0, 1], "+0.0 [-2.5, +2.5]"),
-        ("mpjpe_mm", [-0.4, -0.2, -0.3], r"\textbf{-0.3} [-0.5, -0.1]"),
-        ("mpjpe_mm", [0.4, 0.2, 0.3], "+0.3 [+0.1, +0.5]"),
-        ("pck_150_percent", [0.4, 0.2, 0.3], r"\textbf{+0.3} [+0.1, +0.5]"),
-        ("mpjpe_mm", -0.02, "+0.0 [+0.0, +0.0]"),
-        ("mpjpe_mm", [-9, 0, 0], "-3.0 [-15.9, +9.9]"),
-        ("mpjpe_mm", [-1, np.nan, -3], "-2.0"),
+        (0, "0"),
+        ([-1, 0, 1], "+0.0 [-2.5, +2.5]"),
+        ([-0.4, -0.2, -0.3], "-0.3 [-0.5, -0.1]"),
+        ([0.4, 0.2, 0.3], "+0.3 [+0.1, +0.5]"),
+        (-0.02, "+0.0 [+0.0, +0.0]"),
+        ([-9, 0, 0], "-3.0 [-15.9, +9.9]"),
+        ([-1, np.nan, -3], "-2.0"),
     ],
 )
-def test_a_gain_is_bold_if_its_interval_excludes_0(write_study, tabulate, metric, change, cell):
-    tex = tabulate(*write_study(compare(change, [metric]))).tex
-    assert rf"guided & its initial estimate & {cell} \\" in tex.replace("$-$", "-")
+def test_a_difference_has_its_sign_and_its_interval(write_study, tabulate, change, cell):
+    md = tabulate(*write_study(compare(change, ["mpjpe_mm"]))).md
+    assert parse_tables(md.replace("−", "-"))[1][1] == ["guided", "its initial estimate", cell]
 
 
 def test_the_best_mean_is_bold_even_if_it_is_the_initial_estimate(write_study, tabulate):
     metrics = ["mpjpe_mm", "pck_150_percent"]
     tex = tabulate(*write_study(compare(4, [*metrics, "epe_px"]), metrics=metrics)).tex
     assert r"estimate & \textbf{40.0} & 40.0 \\" in tex and r"guided & 44.0 & \textbf{44.0}" in tex
-    assert re.findall(r"\\label{(.*)}", tex) == ["tab:my-set-means", "tab:my-set-differences"]
+    assert re.findall(r"\\label{(.*)}", tex) == ["tab:my-set-means"]
 
 
 def test_a_control_without_flow_is_compared_with_the_row_that_it_names(write_study, tabulate):
@@ -279,7 +281,7 @@ def test_nothing_counts_the_sequences_without_labels(write_study, tabulate):
 def test_columns_over_different_sequences_state_their_numbers(write_study, tabulate):
     result = tabulate(*write_study(label_three_of_five(), metrics=["mpjpe_mm", "bone_sd_mm"]))
     assert len(re.findall(r"n = 3 \| +n = 5 \|", result.md)) == 2
-    assert result.tex.count("n = 3 & n = 5") == 2 and result.prose.count(" n sequences") == 2
+    assert result.tex.count("n = 3 & n = 5") == 1 and result.prose.count(" n sequences") == 2
     assert r"guided & \textbf{38.0} & \textbf{7.0}" in result.tex
     assert pd.read_csv(result.means)["n_sequences"].tolist() == [3, 3]
 
@@ -319,7 +321,7 @@ def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, 
     assert means[-1] == parse_tables(result.main)[0][-1]
     assert means[-1] == ["guided", "9.0†", "39.000"]
     assert differences[-1][2] == "−1.0† [−1.0, −1.0]"
-    assert re.findall(r"textbf{(.*?)}", result.tex) == ["39.000", "$-$1.000"]
+    assert re.findall(r"textbf{(.*?)}", result.tex) == ["39.000"]
     assert result.prose.count("†") == 2
     assert result.table["partial"].fillna("").tolist() == [""] * 3 + ["mpjpe_mm"] * 3
     partial = pd.read_csv(result.means)["partial"].fillna("")
@@ -427,7 +429,7 @@ def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabula
     assert list(result.table)[-1] == "missing" and ",2,run,S9,Run," in result.csv.read_text()
     assert re.match(r"\*\*INCOMPLETE.* run\*\*\n", result.md)
     assert re.search(r"\bsit\b", result.prose)
-    assert len(re.findall(r"\\caption{INCOMPLETE[^.]* run\b", result.tex)) == 2
+    assert len(re.findall(r"\\caption{INCOMPLETE[^.]* run\b", result.tex)) == 1
 
 
 def test_frames_are_counted_and_a_sequence_without_a_person_is_named(write_study, tabulate):

@@ -1,7 +1,7 @@
 """Result tables with one column per action, as papers on Human3.6M show them.
 
-The files are by_action.csv, by_action.md and by_action.tex. Recordings of one action, such as
-"Walking" and "Walking 1", share a column.
+The files are by_action.csv and by_action.md. Recordings of one action, such as "Walking" and
+"Walking 1", share a column.
 """
 
 from collections.abc import Mapping
@@ -21,17 +21,18 @@ from flowpose.evaluation.tables.columns import (
 )
 from flowpose.evaluation.tables.csv_tables import summarise
 from flowpose.evaluation.tables.study import StudyDescription, mean_with_interval, pool
-from flowpose.evaluation.tables.text_tables import TextTable, write_tables
+from flowpose.evaluation.tables.text_tables import TextTable, join_tables
 from flowpose.io.datasets.h36m_names import ACTIVITIES, get_activity
+from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
 
 _OVER_FRAMES, _OVER_ACTIONS = "mean over frames", "mean over actions"
 
 
 def write_action_table(
-    study: StudyDescription, means: pd.DataFrame, csv: File, markdown: File, latex: File
+    study: StudyDescription, means: pd.DataFrame, csv: File, markdown: File
 ) -> None:
-    """Write tables of each method's errors per Human3.6M action, as CSV, Markdown and LaTeX.
+    """Write tables of each method's errors per Human3.6M action, as CSV and Markdown.
 
     Each action has a column with the mean over its frames. Two more columns summarise all actions.
     In "mean over frames", every frame has the same weight. In "mean over actions", every action has
@@ -43,7 +44,6 @@ def write_action_table(
         csv: The CSV file to write. It has all metrics, the bounds `low` and `high` of the 95 %
             confidence interval of "mean over actions", and the numbers of actions and sequences.
         markdown: The Markdown file to write, with one table for each metric selected for display.
-        latex: The LaTeX file to write, with the same tables as the Markdown file.
     """
     groups = dict(list(means.groupby(lambda index: get_activity(study.recordings[index[1]][1]))))
     actions = {action: groups[action] for action in ACTIVITIES if action in groups}
@@ -53,7 +53,7 @@ def write_action_table(
     write_csv(pd.concat(tables.values()), csv)
     metrics = select_main_metrics(list(means), study.metrics)
     texts = [_format(study, tables[item.name], means, actions, item) for item in metrics]
-    write_tables(study, texts, markdown, latex)
+    write_text(markdown, join_tables(study, texts))
 
 
 def _tabulate(
@@ -86,7 +86,7 @@ def _format(
     actions: Mapping[str, pd.DataFrame],
     metric: Metric,
 ) -> TextTable:
-    """Format one metric's means per action as a text table with a caption, for Markdown and LaTeX.
+    """Format one metric's means per action as a text table with a caption.
 
     A last column "±" gives the half-width of the 95 % confidence interval of the mean over the
     actions. It is omitted if no interval could be computed.
@@ -103,5 +103,4 @@ def _format(
         sentences.append(f"± gives the 95 % confidence interval of the mean over {counts} actions.")
     sentences += explain_partial(numbers, ABOUT_PARTIAL_MEANS)
     caption = " ".join([*sentences, study.note]).strip()
-    kind = f"by-action-{metric.name}"
-    return TextTable(kind, metric.heading, table[["method"]], numbers, caption)
+    return TextTable(metric.heading, table[["method"]], numbers, caption)

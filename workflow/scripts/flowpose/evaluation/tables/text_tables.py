@@ -14,7 +14,6 @@ import numpy as np
 import pandas as pd
 
 from flowpose import __version__
-from flowpose.arrays import File
 from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
 from flowpose.evaluation.metrics.sequence import WITHOUT_TRUTH, select_main_metrics
@@ -38,7 +37,6 @@ from flowpose.evaluation.tables.study import (
     StudyDescription,
     find_varied,
 )
-from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import format_markdown_table, name_missing
 
 # Markdown is also read in a terminal. The columns of a wider table continue in a block below.
@@ -57,22 +55,16 @@ class TextTable:
     """A result table whose cells are already text, ready to be written as Markdown or LaTeX.
 
     Attributes:
-        kind: A short identifier, such as "means". It is the last part of the LaTeX label, as in
-            "tab:h36m-means".
         title: The section heading above the table in Markdown.
         texts: The left-aligned columns that name each row.
         numbers: The right-aligned columns with the formatted values.
         caption: The explanatory text that accompanies the table.
-        about_bold: A sentence that says what bold type means. Only the LaTeX caption gets it,
-            because the Markdown has no bold numbers.
     """
 
-    kind: str
     title: str
     texts: pd.DataFrame
     numbers: Sequence[Column]
     caption: str
-    about_bold: str = "The best result is bold."
 
     @property
     def cells(self) -> pd.DataFrame:
@@ -111,10 +103,8 @@ class TextTable:
         return format_markdown_table(cells, self.texts.shape[1])
 
 
-def write_text_tables(
-    study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame, markdown: File, latex: File
-) -> None:
-    """Write an experiment's result tables as Markdown and LaTeX.
+def format_all_tables(study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame) -> str:
+    """Format an experiment's result tables as Markdown, for table.md.
 
     One table has each method's mean errors. Another has the paired differences: a method's errors
     minus those of the method that it is compared with, on the same videos.
@@ -123,39 +113,71 @@ def write_text_tables(
         study: The description of the experiment, with its methods and videos.
         means: The mean of each metric for each method and video, from `read_means`.
         summary: Each method's statistics over the videos, from `build_summary`.
-        markdown: The Markdown file to write, usually table.md.
-        latex: The LaTeX file to write, usually table.tex.
     """
     metrics = select_main_metrics(list(means), study.metrics)
     tables = _tabulate_means(study, means, summary, metrics)
     if study.compared:
         tables.append(_tabulate_differences(study, study.compared, summary, metrics))
-    write_tables(study, tables, markdown, latex)
+    return join_tables(study, tables)
 
 
 def format_main_table(study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame) -> str:
     """Format a short Markdown table of the methods' mean errors, to print during or after a run.
 
-    To keep the table short, controls are left out, unless they are at least half of the methods. A
-    control with `finetuning.max_steps: 0` is always shown, because the effect of finetuning the
-    flow network is measured against it. A researcher's own variants of a method get a second table,
-    with their paired differences from that method.
+    To keep the table short, most controls are left out. A researcher's own variants of a method get
+    a second table, with their paired differences from that method.
 
     Args:
         study: The description of the experiment, with its methods and videos.
         means: The mean of each metric for each method and video, from `read_means`.
         summary: Each method's statistics over the videos, from `build_summary`.
     """
-    own = [row for row in study.variants if row not in study.controls]
+    metrics = select_main_metrics(list(means), study.metrics)
+    tables = _tabulate_means(study, means, _select_main_rows(study, summary), metrics)
+    if own := _list_own_variants(study):
+        tables.append(_tabulate_differences(study, own, summary, metrics))
+    return _join_markdown(study, [table.to_markdown() for table in tables])
+
+
+def format_main_latex(study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame) -> str:
+    """Format the mean errors of `format_main_table` as LaTeX, for table.tex.
+
+    The caption warns if some videos have no results, or if the experiment has logged a warning.
+
+    Args:
+        study: The description of the experiment, with its methods and videos.
+        means: The mean of each metric for each method and video, from `read_means`.
+        summary: Each method's statistics over the videos, from `build_summary`.
+    """
+    metrics = select_main_metrics(list(means), study.metrics)
+    tables = _tabulate_means(study, means, _select_main_rows(study, summary), metrics)
+    notice = f"{name_missing(study.missing)}. " if study.missing else ""
+    if study.warnings:
+        notice += "WARNING: some results may be invalid; see table.md. "
+    floats = [f"% {notice}Written by flowpose {__version__}. It needs booktabs and graphicx."]
+    for kind, table in zip(("means", "pooled"), tables, strict=False):
+        label = f"tab:{study.dataset}-{kind}".lower().replace(" ", "-")
+        caption = f"{notice}{table.caption} The best result is bold."
+        floats.append(format_latex_table(table.texts, table.cells, caption, label))
+    return "\n".join(floats)
+
+
+def _list_own_variants(study: StudyDescription) -> list[MethodRow]:
+    """List a researcher's own variants of a method, as opposed to its controls."""
+    return [row for row in study.variants if row not in study.controls]
+
+
+def _select_main_rows(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
+    """Leave the controls out of `summary`, unless they are at least half of the methods.
+
+    A control with `finetuning.max_steps: 0` always stays, because the effect of finetuning the flow
+    network is measured against it. So does the baseline of a researcher's own variant.
+    """
+    own = _list_own_variants(study)
     hidden = {row.name for row in study.controls if row.settings.get("finetuning.max_steps") != 0}
     hidden -= {row.compared_with for row in own}
     is_ablation = 2 * len(hidden) >= len(study.compared) - len(own)
-    main = summary if is_ablation else summary[~summary["method"].isin(hidden)]
-    metrics = select_main_metrics(list(means), study.metrics)
-    tables = _tabulate_means(study, means, main, metrics)
-    if own:
-        tables.append(_tabulate_differences(study, own, summary, metrics))
-    return _join_markdown(study, [table.to_markdown() for table in tables])
+    return summary if is_ablation else summary[~summary["method"].isin(hidden)]
 
 
 def _tabulate_means(
@@ -185,43 +207,21 @@ def _tabulate_means(
         *_describe_precisions(study, summary),
     ]
     title = f"Main errors of {study.dataset}"
-    tables = [TextTable("means", title, texts, numbers, " ".join(sentences))]
+    tables = [TextTable(title, texts, numbers, " ".join(sentences))]
     if any(metric.name == "epe_reference" for metric in metrics):
         precise = [replace(metric, digits=max(2, metric.digits)) for metric in metrics]
         numbers = [format_means(summary, metric, f"{metric.name}_pooled") for metric in precise]
         caption = " ".join([_ABOUT_POOLED.format(name_sequences(numbers)), *about_partial])
         title = "Errors as the authors' code prints them"
-        tables.append(TextTable("pooled", title, texts, numbers, caption))
+        tables.append(TextTable(title, texts, numbers, caption))
     return tables
 
 
-def write_tables(
-    study: StudyDescription, tables: Sequence[TextTable], markdown: File, latex: File
-) -> None:
-    """Write formatted result tables to a Markdown file and to a LaTeX file.
-
-    Both files get a warning if some videos of the experiment have no results. They also get one if
-    an input file does not match its video, or if a finetuning has raised its loss.
-
-    Args:
-        study: The description of the experiment, with the data set's name and the content of these
-            warnings.
-        tables: The tables, in the order in which they appear.
-        markdown: The Markdown file to write.
-        latex: The LaTeX file to write, with one `table*` environment for each table.
-    """
+def join_tables(study: StudyDescription, tables: Sequence[TextTable]) -> str:
+    """Join result tables to the text of a Markdown file, with the experiment's warnings."""
     sections = [table.to_markdown() for table in tables]
     sections.append("All metrics of each single sequence are in sequences.csv.")
-    write_text(markdown, _join_markdown(study, sections))
-    notice = f"{name_missing(study.missing)}. " if study.missing else ""
-    if study.warnings:
-        notice += "WARNING: some results may be invalid; see table.md. "
-    floats = [f"% {notice}Written by flowpose {__version__}. It needs the package booktabs."]
-    for table in tables:
-        label = f"tab:{study.dataset}-{table.kind}".lower().replace(" ", "-")
-        caption = f"{notice}{table.caption} {table.about_bold}".strip()
-        floats.append(format_latex_table(table.texts, table.cells, caption, label))
-    write_text(latex, "\n".join(floats))
+    return _join_markdown(study, sections)
 
 
 def _join_markdown(study: StudyDescription, sections: list[str]) -> str:
@@ -278,17 +278,14 @@ def _tabulate_differences(
         "Each value is the method's result minus that of the row it is compared with,",
         f"averaged over {sequences} of the dataset {study.dataset}.",
     ]
-    about_bold = ""
     if max(counts, default=0) >= MIN_SEQUENCES:
         sentences.append("Brackets give the 95 % confidence interval of this mean.")
-        about_bold = "An improvement is bold if its interval does not contain 0."
     if min(counts, default=0) < MIN_SEQUENCES:
         sentences.append(f"A 95 % confidence interval needs at least {MIN_SEQUENCES} sequences.")
     sentences += explain_partial(numbers, ABOUT_PARTIAL_DIFFERENCES)
     if any(_NO_BASELINE in column.cells for column in numbers):
         sentences.append(f"{_NO_BASELINE} means that the other row has no value for this metric.")
-    caption = " ".join(sentences)
-    return TextTable("differences", "Paired differences", texts, numbers, caption, about_bold)
+    return TextTable("Paired differences", texts, numbers, " ".join(sentences))
 
 
 def _format_differences(summary: pd.DataFrame, metric: Metric) -> Column:
@@ -312,9 +309,8 @@ def _format_difference(
 ) -> str:
     """Format the mean difference between two methods' errors, such as "−4.0 [−9.0, +1.0]".
 
-    The brackets hold the confidence interval from `low` to `high`. A significant improvement is
-    marked as bold. `is_partial` means that the two methods were scored on different frames or
-    joints; the value then gets a dagger (†) and is never bold.
+    The brackets hold the confidence interval from `low` to `high`. `is_partial` means that the two
+    methods were scored on different frames or joints; the value then gets a dagger (†).
     """
     mark = PARTIAL * is_partial
     # An exact 0 shows identical results, such as the poses of methods that differ only in the flow.
@@ -323,8 +319,6 @@ def _format_difference(
     text = metric.format(mean, "+") + mark
     if np.isnan(low):
         return text
-    if round(-high if metric.better == "lower" else low, metric.digits) > 0 and not is_partial:
-        text = f"**{text}**"
     return f"{text} [{metric.format(low, '+')}, {metric.format(high, '+')}]"
 
 
