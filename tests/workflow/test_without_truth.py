@@ -17,7 +17,6 @@ from flowpose.io.storage.pose_file import read_pose
 pytestmark = pytest.mark.slow
 
 PLAUSIBLE = ["pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3"]
-AGREEMENT = ["pose_flow_px", "pose_flow_height_percent"]
 
 
 def list_metrics(table):
@@ -42,8 +41,8 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     jobs = {"assemble_truth": 1, "score": 2, **TABLES, "draw_methods": 1, "all": 1}
     assert without_settings(run.jobs()) == jobs
     table = project.read_table()
-    assert list_metrics(table) == [*PLAUSIBLE, "photometric_error", *AGREEMENT]
-    assert np.isfinite(table[[*PLAUSIBLE, "photometric_error", *AGREEMENT]]).all(axis=None)
+    assert list_metrics(table) == [*PLAUSIBLE, "photometric_error", "pose_flow_px"]
+    assert np.isfinite(table[[*PLAUSIBLE, "photometric_error", "pose_flow_px"]]).all(axis=None)
     # The refinement makes the pose smoother, its bones more constant, and its motion like the flow.
     rows = table.set_index("method")
     for name in ("bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3", "pose_flow_px"):
@@ -73,7 +72,7 @@ def test_with_joints_marked_in_the_picture_errors_are_those_there(project):
     run = project.snakemake()
     assert run.ok, run.text
     table = project.read_table()
-    flow = ["epe_px", "epe_height_percent", "photometric_error", "epe_reference", *AGREEMENT]
+    flow = ["epe_px", "photometric_error", "epe_reference", "pose_flow_px"]
     errors = ["motion_px", "error_2d_px", "pck_2d_percent"]
     assert list_metrics(table) == [*errors, *PLAUSIBLE, *flow]
     last = table[table["sequence"] == "right"].iloc[-1]

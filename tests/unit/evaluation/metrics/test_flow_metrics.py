@@ -17,7 +17,6 @@ from flowpose.evaluation.metrics.flow import (
 )
 from flowpose.evaluation.metrics.sequence import read_scores, write_scores
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.geometry.vectors import person_height
 from flowpose.io.storage import hdf5
 from flowpose.people.initial_estimate import make_empty_estimates
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
@@ -62,24 +61,6 @@ def test_joints_off_the_image_or_unknown_do_not_count(joints):
     expected[[0, 1], 0] = False
     expected[2, 1] = expected[3, 2] = False
     np.testing.assert_array_equal(end_point_errors(constant_flow(1, 0), joints).valid, expected)
-
-
-def per_height(flows, joints):
-    return flow_metrics(flows, true_joints=joints)["epe_height_percent"]
-
-
-def test_error_per_height_does_not_depend_on_the_width_of_the_frames(joints):
-    """In frames of half the width, joints move and flows err by half the px."""
-    result = per_height(constant_flow(4, -3.5), joints)
-    half = per_height(constant_flow(2, -1.75), joints / 2)
-    assert result.mean() == pytest.approx(100 * 5 / person_height(joints), rel=1e-5)
-    assert half.mean() == pytest.approx(result.mean(), rel=1e-5)
-
-
-def test_without_a_height_there_is_no_error_per_height(joints):
-    points = np.tile(joints[:, :1], (1, 3, 1))
-    errors = end_point_errors(constant_flow(4, -3.5), points)
-    assert errors.valid.all() and not per_height(constant_flow(4, -3.5), points).valid.any()
 
 
 def error_sum(points, motion, flow=FLOW):
@@ -182,7 +163,6 @@ def test_the_file_has_all_metrics(tmp_path, truth, evaluate):
     assert result["epe_px"].mean() == pytest.approx(4)
     assert result["epe_px"].values.shape == (T - 1, 14)
     assert result["epe_reference"].values.shape == (T - 1,)
-    assert result["epe_height_percent"].values.shape == (T - 1, 14)
     with hdf5.open_file(tmp_path / "scores.h5") as h5:
         assert hdf5.read_text_attribute(h5["epe_px"], "unit") == "px"
         assert hdf5.read_joint_names(h5, "epe_px") == METRO_14.joints
@@ -212,9 +192,6 @@ def test_pose_and_flow_agree_where_the_pose_moves_as_the_flow_says(tmp_path, tru
     expected[2, 2] = 5
     np.testing.assert_allclose(result["pose_flow_px"].values[1:], expected[1:], atol=1e-4)
     assert not result["pose_flow_px"].valid[0].any() and result["pose_flow_px"].valid[1:].all()
-    # All joints but one are one point: its box is 4 px high from then on.
-    per_person_height = result["pose_flow_height_percent"].values[2, 2]
-    assert per_person_height == pytest.approx(100 * 5 / 4, rel=1e-4)
     with hdf5.open_file(tmp_path / "scores.h5") as h5:
         assert hdf5.read_joint_names(h5, "pose_flow_px") == METRO_14.joints
 

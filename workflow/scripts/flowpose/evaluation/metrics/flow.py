@@ -25,7 +25,7 @@ from flowpose.evaluation.metrics.metric import MetricList, MetricValues
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
+from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.geometry.warping import flow_to_video, photometric_error
 from flowpose.guided.adaptation.limbs import draw_person_masks
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
@@ -226,14 +226,6 @@ def _epe(case: FlowCase) -> np.ndarray:
     return case.joint_errors[1]
 
 
-@FLOW_METRICS.define(
-    "epe_height_percent", "Normalized EPE", "%", digits=2, span=2, at_true_joints=True
-)
-def _relative_epe(case: FlowCase) -> np.ndarray:
-    """End-point error of the flow at the ground-truth joints, in percent of the person's size."""
-    return np.asarray(100 * _epe(case) / person_height(case.crop.to_video(case.true_joints)))
-
-
 @FLOW_METRICS.define("photometric_error", "Photometric error", "grey levels", digits=2, span=2)
 def _photometric_error(case: FlowCase) -> np.ndarray:
     """Mean colour difference on the person between a frame and the flow-warped next frame.
@@ -262,19 +254,6 @@ def _distance_from_pose(case: FlowCase) -> np.ndarray:
     This measures how well a method's flow and pose agree. No ground truth is needed.
     """
     return case.joint_errors[0]
-
-
-@FLOW_METRICS.define(
-    "pose_flow_height_percent", "Normalized flow–pose consistency", "%", digits=2, span=2
-)
-def _relative_distance_from_pose(case: FlowCase) -> np.ndarray:
-    """Disagreement between the flow and the estimated pose, in percent of the person's size.
-
-    The disagreement is the mean distance between the flow at each estimated joint and that joint's
-    estimated motion. No ground truth is needed.
-    """
-    height_px = person_height(case.crop.to_video(case.pose_joints))
-    return np.asarray(100 * _distance_from_pose(case) / height_px)
 
 
 def score_flow(

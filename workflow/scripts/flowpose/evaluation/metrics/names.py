@@ -32,9 +32,7 @@ METRIC_NAMES = [
     "epe_below_5_percent",
     "fl_percent",
     "epe_px",
-    "epe_height_percent",
     "photometric_error",
     "epe_reference",
     "pose_flow_px",
-    "pose_flow_height_percent",
 ]
