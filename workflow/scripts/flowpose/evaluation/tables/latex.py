@@ -13,6 +13,7 @@ _FLOAT = r"""\begin{table*}[t]
 \centering
 \caption{%s}
 \label{%s}
+\smallskip
 \footnotesize\setlength{\tabcolsep}{3pt}
 \resizebox{\ifdim\width>\linewidth\linewidth\else\width\fi}{!}{%%
 %s}
