@@ -240,17 +240,6 @@ def test_actions(project, table):
     assert "| Photo" in (folder / "by_action.md").read_text().replace("  ", "")
 
 
-def test_all_joints_are_projected_on_request(project, finished_errors, tmp_path):
-    more = project.copy(tmp_path / "project")
-    config = more.config
-    config["human36m"]["joints_2d"] = 32
-    more.write_config(config)
-    run = more.snakemake(target=f"{LABELS}/data_2d_h36m_gt.npz")
-    assert run.ok and run.jobs() == {"write_settings": 1, "prepare_videopose3d_npz": 1}, run.text
-    labels = read_pickled(more.folder / LABELS / "data_2d_h36m_gt.npz", "positions_2d")
-    assert {view.shape for view in labels["S9"]["Walking 1"]} == {(30, 32, 2)}
-
-
 def test_a_changed_raw_file_runs_again_what_is_made_from_it(project, finished_errors, tmp_path):
     changed = project.copy(tmp_path / "project")
     assert changed.planned() == {}

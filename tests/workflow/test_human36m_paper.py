@@ -25,7 +25,6 @@ from torchvision.models.optical_flow import raft_large
 from toy import ONE_THREAD, ROOT, TABLE, Run, copy_sources
 from web import serving
 
-from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.datasets.h36m_raw import read_raw, write_labels
 from tools.h36m_demo import Recording
 
@@ -83,7 +82,7 @@ def write_licensed_files(folder, downloads) -> list[float]:
     write_users_files(folder, downloads, RECORDINGS)
     data = folder / "data" / "h36m"
     raw = {subject: read_raw(data / subject, subject, on_bad_file=print) for subject in SUBJECTS}
-    write_labels(data / "data_3d_h36m.npz", data / "data_2d_h36m_gt.npz", raw, HUMAN36M_17)
+    write_labels(data / "data_3d_h36m.npz", data / "data_2d_h36m_gt.npz", raw)
     return list(map(compute_mpjpe, RECORDINGS))
 
 

@@ -1247,13 +1247,6 @@ $defs:
 
           and `labels_3d` and `labels_2d` are not used.'
         type: object
-      joints_2d:
-        default: 17
-        description: 'Number of joints in the 2D ground truth that is generated from `raw`: 17 or 32.'
-        enum:
-        - 17
-        - 32
-        type: integer
       subjects:
         default:
         - S9

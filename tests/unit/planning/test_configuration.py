@@ -177,6 +177,19 @@ def test_all_errors_of_sequences_are_named(config):
     ]
 
 
+@pytest.mark.parametrize(
+    ("keys", "message"),
+    [
+        ({"human36m": {"joints_2d": 32}}, "human36m.joints_2d: unknown key"),
+        ({"metrics": ["epe_height_percent"]}, "metrics.0: .*'epe_height_percent'"),
+        ({"metrics": ["epe_px", "pose_flow_height_percent"]}, "metrics.1: .*'pose_flow_height"),
+    ],
+)
+def test_an_unknown_key_or_metric_is_named(keys, message):
+    with pytest.raises(InputError, match=f"^{message}"):
+        Config.read({"dataset": "h36m", "human36m": {}} | keys)
+
+
 def test_an_excluded_sequence_is_named_for_the_tables(config):
     config["sequences"]["other"] = {"video": "other.mp4"}
     contents = read_dataset(config | {"exclude": ["walk"]}).describe_tables()

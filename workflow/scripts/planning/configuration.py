@@ -168,9 +168,6 @@ class Human36m(Model):
     and `labels_3d` and `labels_2d` are not used.
     """
 
-    joints_2d: Literal[17, 32] = 17
-    """Number of joints in the 2D ground truth that is generated from `raw`: 17 or 32."""
-
     subjects: Annotated[list[Subject], Field(min_length=1)] = ["S9", "S11"]
     """Subjects to use."""
 
@@ -485,12 +482,9 @@ class Config(SequenceSettings):
             unused |= dict.fromkeys(TRUTH_KEYS, "no effect, as the dataset has its own labels")
         if self.threedpw and self.person != "largest":
             unused["person"] = "no effect with threedpw, whose labels select the person"
-        if self.human36m:
-            if self.human36m.raw:
-                names = ["human36m.labels_3d", "human36m.labels_2d"]
-                unused |= dict.fromkeys(names, "no effect with human36m.raw")
-            else:
-                unused["human36m.joints_2d"] = "no effect without human36m.raw"
+        if self.human36m and self.human36m.raw:
+            names = ["human36m.labels_3d", "human36m.labels_2d"]
+            unused |= dict.fromkeys(names, "no effect with human36m.raw")
         return unused
 
     def _find_replaced_by_sequences(self) -> dict[str, str]:

@@ -148,7 +148,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
         case ["sequences", name, *rest]:
             return _describe_sequence(dataset, dataset[name], rest)
         case ["labels"]:
-            return Content({"joints_2d": config.human36m.joints_2d}, config.human36m.locate_raw())
+            return Content(paths=config.human36m.locate_raw())
         case ["tables"]:
             # Only a hash: the names of a thousand sequences would not fit on a command line.
             return Content({"digest": digest_value(dataset.describe_tables())})

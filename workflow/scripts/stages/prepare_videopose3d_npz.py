@@ -1,11 +1,10 @@
 """Convert Human3.6M's original 3D joint positions to VideoPose3D's 3D and 2D label files."""
 
 from flowpose.io.datasets.h36m_raw import write_label_files
-from running.job import job, read_settings
+from running.job import job
 
 with job(snakemake):
     inputs, output = snakemake.input, snakemake.output
     others = "code", "settings", "trigger"
     raw = {name: path for name, path in inputs.items() if name not in others}
-    joints_2d = read_settings(inputs.settings)["joints_2d"]
-    write_label_files(raw, output.labels_3d, output.labels_2d, joints_2d)
+    write_label_files(raw, output.labels_3d, output.labels_2d)

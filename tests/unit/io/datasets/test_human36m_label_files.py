@@ -6,9 +6,7 @@ from human36m_files import ACTIONS, GOLDEN, POSITIONS, save
 from malicious_pickle import Command
 
 from flowpose.errors import InputError
-from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.datasets.h36m_labels import (
-    H36M_32,
     _read_labels_2d,
     _read_labels_3d,
     infer_coordinate_frame,
@@ -22,8 +20,8 @@ CAMERA = CAMERAS[3]
 WALKING_IN_CAMERA = GOLDEN["cam3d_32/S9/Walking/3"]
 
 
-def write(folder, positions, skeleton=HUMAN36M_17):
-    write_labels(folder / "3d.npz", folder / "2d.npz", positions, skeleton)
+def write(folder, positions):
+    write_labels(folder / "3d.npz", folder / "2d.npz", positions)
 
 
 def test_3d_labels_are_those_of_videopose3d(tmp_path):
@@ -52,14 +50,6 @@ def test_2d_labels_are_those_of_videopose3d(tmp_path):
                 assert view.dtype == np.float32 and view.shape == (9, 17, 2)
                 golden = GOLDEN[f"pos2d/{subject}/{action}/{i}"]
                 np.testing.assert_allclose(view, golden, atol=1e-3)
-
-
-def test_all_32_joints_are_projected_where_asked_for(tmp_path):
-    write(tmp_path, POSITIONS, H36M_32)
-    views = _read_labels_2d(tmp_path / "2d.npz", "S9", "Walking")
-    for i, camera in enumerate(CAMERAS):
-        golden = GOLDEN[f"pos2d_32/S9/Walking/{i}"]
-        np.testing.assert_allclose(views[camera], golden, atol=1e-3)
 
 
 def test_a_failure_leaves_the_old_file(tmp_path, monkeypatch):

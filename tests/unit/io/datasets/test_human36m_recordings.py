@@ -30,7 +30,7 @@ BY_CAMERA = {f"Walking.{CAMERAS[3]}": JOINTS_CAMERA}
 @pytest.fixture
 def files(tmp_path):
     """Both label files as VideoPose3D makes them."""
-    write_labels(tmp_path / "3d.npz", tmp_path / "2d.npz", POSITIONS, HUMAN36M_17)
+    write_labels(tmp_path / "3d.npz", tmp_path / "2d.npz", POSITIONS)
     return tmp_path / "3d.npz", tmp_path / "2d.npz"
 
 
@@ -76,7 +76,8 @@ def test_truth_has_the_frames_that_are_used_under_their_joints_names(files):
 
 
 def test_all_32_joints_keep_their_names(files):
-    write_labels(*files, POSITIONS, H36M_32)
+    views = [GOLDEN[f"pos2d_32/S9/Walking/{n}"] for n in range(4)]
+    np.savez(files[1], positions_2d={"S9": {"Walking": views}})
     truth = assemble_truth(read(files), header(0, 1))
     assert truth.names_2d == H36M_32.joints
     golden = GOLDEN["pos2d_32/S9/Walking/3"][:2]

@@ -22,14 +22,9 @@ from scipy.io import loadmat
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
-from flowpose.geometry.skeletons import Skeleton
+from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.datasets.h36m_cameras import H36mCamera
-from flowpose.io.datasets.h36m_labels import (
-    H36M_32,
-    SKELETONS_BY_SIZE,
-    RawJoints,
-    infer_coordinate_frame,
-)
+from flowpose.io.datasets.h36m_labels import H36M_32, RawJoints, infer_coordinate_frame
 from flowpose.io.datasets.h36m_names import (
     CAMERAS,
     RAW_FOLDERS,
@@ -71,7 +66,7 @@ class _RawFile(NamedTuple):
     where: str
 
 
-def write_label_files(raw: Mapping[str, File], path_3d: File, path_2d: File, n_joints: int) -> None:
+def write_label_files(raw: Mapping[str, File], path_3d: File, path_2d: File) -> None:
     """Convert Human3.6M's original 3D joint positions to VideoPose3D's 3D and 2D label files.
 
     An action whose file is damaged or of the wrong kind is left out with a warning.
@@ -80,8 +75,7 @@ def write_label_files(raw: Mapping[str, File], path_3d: File, path_2d: File, n_j
         raw: For each subject, such as "S9", the folder or the official `.tgz` archive with the
             subject's 3D positions.
         path_3d: The npz file to write with the 3D joints in world coordinates, in metres.
-        path_2d: The npz file to write with their projections into the four cameras, in pixels.
-        n_joints: The number of joints in the 2D labels: 17 or 32.
+        path_2d: The npz file to write with 17 of these joints in the four cameras, in pixels.
 
     Raises:
         InputError: No 3D positions are found for a subject, or an archive is damaged or unsafe.
@@ -90,7 +84,7 @@ def write_label_files(raw: Mapping[str, File], path_3d: File, path_2d: File, n_j
     for name, actions in subjects.items():
         names = ", ".join(sorted(actions))
         _log.info("%s: read %d of %d actions: %s", name, len(actions), ACTIONS_PER_SUBJECT, names)
-    write_labels(path_3d, path_2d, subjects, SKELETONS_BY_SIZE[n_joints])
+    write_labels(path_3d, path_2d, subjects)
 
 
 def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> Actions:
@@ -128,21 +122,18 @@ def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> A
     return positions
 
 
-def write_labels(
-    path_3d: File, path_2d: File, subjects: Mapping[str, Actions], skeleton: Skeleton
-) -> None:
+def write_labels(path_3d: File, path_2d: File, subjects: Mapping[str, Actions]) -> None:
     """Write Human3.6M's 3D joints and their 2D projections in VideoPose3D's two label files.
 
     Like VideoPose3D, this leaves out the action "Directions" of S11, which has a damaged video.
 
     Args:
         path_3d: The npz file to write with the 3D joints in world coordinates, in metres.
-        path_2d: The npz file to write with their projections into the four cameras, in pixels.
+        path_2d: The npz file to write with 17 of these joints in the four cameras, in pixels.
         subjects: By subject and then by action, the 32 joints in metres in world coordinates, shape
             (F, 32, 3).
-        skeleton: The joints to include in the 2D labels: `HUMAN36M_17` or `H36M_32`.
     """
-    joint_indices = [H36M_32.index[joint] for joint in skeleton.joints]
+    joint_indices = [H36M_32.index[joint] for joint in HUMAN36M_17.joints]
     labels_3d: dict[str, Actions] = {}
     labels_2d: dict[str, dict[str, list[np.ndarray]]] = {}
     for subject, actions in subjects.items():
@@ -155,9 +146,9 @@ def write_labels(
                 views = [camera.project(camera.from_world(points)) for camera in cameras]
                 labels_3d[subject][action] = joints
                 labels_2d[subject][action] = views
-    left = [i for i, name in enumerate(skeleton.joints) if name.startswith("l_")]
-    right = [i for i, name in enumerate(skeleton.joints) if name.startswith("r_")]
-    metadata = {"num_joints": len(skeleton), "keypoints_symmetry": [left, right]}
+    left = [i for i, name in enumerate(HUMAN36M_17.joints) if name.startswith("l_")]
+    right = [i for i, name in enumerate(HUMAN36M_17.joints) if name.startswith("r_")]
+    metadata = {"num_joints": len(HUMAN36M_17), "keypoints_symmetry": [left, right]}
     with atomic_write(path_3d) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(stream, positions_3d=np.array(labels_3d))
     with atomic_write(path_2d) as temporary, temporary.open("wb") as stream:
