@@ -13,13 +13,8 @@ from toy import PAPER, ROOT, Project, copy_sources, new_project
 
 from flowpose.io.datasets.h36m_names import ACTIVITIES
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.cost import (
-    Extent,
-    describe_disk,
-    estimate_flow_bytes,
-    limit_finetuning_minutes,
-    limit_flow_minutes,
-)
+from planning.checks import describe_disk, estimate_flow_bytes
+from planning.cost import Extent, limit_finetuning_minutes, limit_flow_minutes
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174

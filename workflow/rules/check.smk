@@ -1,7 +1,6 @@
 # Checks to run before a long experiment: the disk space that it needs, and for Human3.6M the errors
 # of the initial estimates, which should match the published ones.
 from planning import checks
-from planning.cost import needs_scratch
 
 CHECKED = f"{DATASET}/check.{{estimator}}"
 
@@ -19,7 +18,7 @@ rule check:
     conda:
         ENVIRONMENT
     params:
-        needs_scratch=lambda w: needs_scratch(dataset),
+        needs_scratch=lambda w: checks.needs_scratch(dataset),
         sequences=lambda w: checks.describe_videos(dataset),
     script:
         "../scripts/stages/check.py"

@@ -7,7 +7,7 @@ fails if the report lists missing or invalid files.
 from pathlib import Path
 
 from flowpose.evaluation.tables.check_table import show_check
-from planning.cost import describe_disk
+from planning.checks import describe_disk
 from running.job import job
 
 with job(snakemake):
