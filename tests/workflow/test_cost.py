@@ -14,7 +14,7 @@ from toy import PAPER, ROOT, Project, copy_sources, new_project
 from flowpose.io.datasets.h36m_names import ACTIVITIES
 from flowpose.settings import FinetuningSettings, FlowSettings
 from planning.checks import describe_disk, estimate_flow_bytes
-from planning.cost import Extent, limit_finetuning_minutes, limit_flow_minutes
+from planning.cost import Extent, estimate_finetuning_job, estimate_flow_job
 
 # Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
@@ -89,10 +89,11 @@ def test_a_mean_video_asks_for_two_to_four_times_its_expected_gpu_hours():
     control = FinetuningSettings(mode="exact", max_steps=0)
 
     def ask(n_pairs, gpu=True):
-        extent, options = Extent(n_pairs, 1_002_000), {"threads": 4, "gpu": gpu}
+        extent, options = Extent(n_pairs + 1, (1002, 1000)), {"threads": 4, "gpu": gpu}
         trainings = (exact, exact, control)
-        minutes = [limit_finetuning_minutes(extent, flow, item, **options) for item in trainings]
-        return minutes + 4 * [limit_flow_minutes(extent, flow, **options)]
+        jobs = [estimate_finetuning_job(extent, flow, item, **options) for item in trainings]
+        jobs += 4 * [estimate_flow_job(extent, flow, **options)]
+        return [job.minutes for job in jobs]
 
     mean = ask(N_PAIRS // 59)
     assert 2 < sum(mean) / (60 * 100 / 59) < 4

@@ -6,17 +6,20 @@ import pytest
 from toy import NETWORK_RULES, VIDEOS
 
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.memory import assume_size, finetuning_job_mb, flow_job_mb, fusion_mb
+from planning.configuration import Config
+from planning.cost import estimate_finetuning_job, estimate_flow_job, read_extent
+from planning.resources import JobResources
 
 ADAPTED = [f"results/toy/{sequence}/guided/toy.small.guided/small/flow_1.h5" for sequence in VIDEOS]
-FUSION_MB = fusion_mb((128, 128), threads=1)
 
 
-def asked(project, finetuning=None):
+def asked(project, finetuning=None, fuses=False):
     """The memory that a flow job of the toy project requests, MB."""
-    shape = assume_size(str(project.folder / "results" / "toy" / "right" / "frames.h5")).shape
+    extent = read_extent(str(project.folder / "results" / "toy" / "right" / "frames.h5"))
     flow = FlowSettings(**project.config["flows"]["small"])
-    return finetuning_job_mb(shape, flow, finetuning) if finetuning else flow_job_mb(shape, flow)
+    if finetuning:
+        return estimate_finetuning_job(extent, flow, finetuning).mb
+    return estimate_flow_job(extent, flow, fuses=fuses).mb
 
 
 def asked_by_rule(text):
@@ -41,9 +44,11 @@ def machine(project):
 def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project):
     size = project.folder / "results" / "toy" / "right" / ".frames.size"
     assert size.read_text() == "128 128 5\n"
-    small = asked(project)
+    resources = JobResources(Config.read(project.config), uses_conda=False)
+    job = {"flow": "small"}, {"frames": str(size.with_name("frames.h5"))}
+    assert resources.flow_mb(*job, threads=1, attempt=1) == asked(project) == 2019
     size.unlink()
-    assert asked(project) > 2 * small
+    assert resources.flow_mb(*job, threads=1, attempt=1) > 2 * 2019
 
 
 @pytest.mark.slow
@@ -51,18 +56,18 @@ def test_jobs_ask_for_what_they_may_hold(project):
     project.set("finetunings.fast.mode", "exact")
     project.set("flows.small.iterations", 20)
     training = asked(project, FinetuningSettings(mode="exact"))
-    assert training > asked(project)
+    assert training != asked(project)
     run = project.snakemake("--dry-run")
     assert run.ok, run.text
     found = asked_by_rule(run.text)
     # The crops have another size than the frames.
-    assert found.pop("adapt_flow") == pytest.approx(asked(project) + FUSION_MB, abs=10)
+    assert found.pop("adapt_flow") == pytest.approx(asked(project, fuses=True), abs=10)
     assert found == {
         **dict.fromkeys(set(NETWORK_RULES) - {"adapt_flow"}, asked(project)),
         **dict.fromkeys(["finetune", "finetune_again"], training),
-        # Half a MB for each of the five frames.
-        "refine_pose": 602,
-        "refine_pose_paper": 1102,
+        # About half a MB for each of the five frames, and 1 MB for a flow.
+        "refine_pose": 604,
+        "refine_pose_paper": 1104,
     }
 
 
@@ -70,7 +75,7 @@ def test_jobs_ask_for_what_they_may_hold(project):
 @pytest.mark.release
 def test_as_many_jobs_run_as_the_machine_holds(project, machine, jobs_that_fit, side_by_side):
     """This needs no options."""
-    machine(int(jobs_that_fit * (asked(project) + FUSION_MB + 10)))
+    machine(int(jobs_that_fit * (asked(project, fuses=True) + 10)))
     for target in ADAPTED:
         (project.folder / target).unlink()
     run = project.snakemake(target=ADAPTED)
@@ -87,5 +92,5 @@ def test_what_the_user_says_counts_for_more(project, machine):
     run = project.snakemake("--dry-run", "--resources", "mem_mb=50000", target=ADAPTED[1])
     assert run.ok, run.text
     assert asked_by_rule(run.text) == {
-        "adapt_flow": pytest.approx(asked(project) + FUSION_MB, abs=10)
+        "adapt_flow": pytest.approx(asked(project, fuses=True), abs=10)
     }

@@ -163,7 +163,7 @@ def test_edits_that_change_no_result(project):
         ("people/sources/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("io/datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
-        ("../planning/memory.py", "_GPU_JOB_MB = 4000", "_GPU_JOB_MB = 9000"),
+        ("../planning/cost.py", "_MAX_STORED_MB = 4000", "_MAX_STORED_MB = 9000"),
         ("errors.py", ": {problem}", " has {problem}"),
         ("io/storage/atomic.py", "the disk is full", "no space is left"),
         ("geometry/sampling.py", "import numpy as np", "import numpy as np  # arrays"),

@@ -1,7 +1,6 @@
 # The paths and constants that the rules share. README.md shows how to add an algorithm or a rule.
 from flowpose.settings.parts import NONE
 from planning.dataset import any_of
-from planning.memory import SMALL_JOB_MB
 from planning.methods import INITIAL, Algorithm
 from planning.resources import READER_MB, USER_MODEL_MB, JobResources, per_attempt, refinement_mb
 from planning.stage_settings import locate_settings

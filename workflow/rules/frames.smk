@@ -1,5 +1,5 @@
 # Frame extraction: a video, or a folder of images, becomes one HDF5 file.
-from planning.memory import locate_size
+from planning.cost import locate_extent
 
 
 rule extract_frames:
@@ -15,7 +15,7 @@ rule extract_frames:
     log:
         f"{LOGS}/extract_frames.log",
         # The size and the number of the frames as text, for the resources of the flow jobs.
-        size_px=locate_size(FRAMES),
+        size_px=locate_extent(FRAMES),
     priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT

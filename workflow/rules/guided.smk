@@ -45,7 +45,7 @@ rule refine_pose:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=refinement_mb(SMALL_JOB_MB, FRAMES),
+        mem_mb=refinement_mb("guided refinement", FRAMES),
     script:
         "../scripts/stages/refine_pose.py"
 
@@ -75,7 +75,7 @@ rule adapt_flow:
     threads: threads_of_flow
     resources:
         gpu=RESOURCES.flow_gpus,
-        mem_mb=RESOURCES.adaptation_mb,
+        mem_mb=RESOURCES.flow_mb,
         runtime=RESOURCES.flow_minutes,
     params:
         starts_from_dis=lambda w: CONFIG.flows[w.flow].model == "dis",

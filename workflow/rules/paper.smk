@@ -107,7 +107,7 @@ rule refine_pose_paper:
     conda:
         TORCH_ENVIRONMENT
     resources:
-        mem_mb=refinement_mb(1100, FRAMES),
+        mem_mb=refinement_mb("paper refinement", FRAMES),
     script:
         "../scripts/stages/refine_pose_paper.py"
 

@@ -1,6 +1,7 @@
 # flowpose's own person tracker, which provides the initial pose and keypoints unless another tool
 # does.
 from flowpose.settings import DETECTOR, LANDMARKS
+from planning.resources import TRACKER_MB
 
 
 rule find_people:
@@ -23,7 +24,7 @@ rule find_people:
     threads: threads_of_video
     resources:
         gpu=lambda w: RESOURCES.gpus_if(has_own_detector(w)),
-        mem_mb=lambda w, attempt: attempt * (USER_MODEL_MB if has_own_detector(w) else SMALL_JOB_MB),
+        mem_mb=lambda w, attempt: attempt * (USER_MODEL_MB if has_own_detector(w) else TRACKER_MB),
         runtime=per_attempt(30),
     script:
         "../scripts/stages/find_people.py"

@@ -10,7 +10,7 @@ A run uses the modules in this order:
    that a job reruns when they change. The hashes come from `code_digest`, `rule_digest` and
    `given_files`.
 5. `rows` chooses what is scored, drawn and exported, and `checks` what the rule `check` reads.
-6. `resources` requests what the jobs need, by the estimates of `memory`, `gpus` and `cost`.
+6. `resources` requests what the jobs need, by the estimates of `cost` and the test in `gpus`.
 
 `shards` plans the jobs of the rule `extract`, which processes a large collection of videos. An edit
 of this package does not by itself rerun any job. Snakemake's own environment may lack NumPy, h5py

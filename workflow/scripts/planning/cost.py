@@ -1,54 +1,184 @@
-"""Estimates of the disk space and the time that a run of the Snakemake workflow needs.
+"""The main memory and the time that a job needs: one formula, and a table of its constants.
 
-The rule `check` prints the disk estimate. The times give the jobs' limits on a cluster, and stop a
-training that would take hours because no GPU was found.
+Snakemake uses the estimates to decide how many jobs run at once, and as the requests on a cluster.
+They also stop a training that would take hours because no GPU was found.
 """
 
 import math
 from contextlib import suppress
-from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
 
+from flowpose._utils.memory import estimate_training_mb
 from flowpose.errors import FlowposeError, check
 from flowpose.paper.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, FlowSettings, VideoSettings
-from planning.memory import is_fast
 
-# The CPU time of one optimiser step on a whole network, in seconds per million pixels.
-_WHOLE_STEP_S = 120
-# One flow takes this fraction of such a step (`make results-cost`), and so does at most one of
-# RAFT's steps in the fast mode.
-_FLOW_PER_STEP = 0.35
-# These times are for RAFT with this many iterations. Other networks are assumed to be as fast.
+
+class Cost(NamedTuple):
+    """The constants of one kind of job. "mpx" stands for a million pixels of one frame.
+
+    A step is one flow in one direction, or one step of the optimiser.
+
+    Attributes:
+        mb: The memory of the process, including the Snakemake that starts it on a cluster.
+        mb_per_mpx: The memory of the images, or of a network's activations.
+        mb_per_mpx2: The memory of RAFT's correlation volume, which grows quadratically.
+        thread_mb_per_mpx: The memory of each thread's own buffers.
+        frame_mb: The memory for each frame of the video, and for each mpx of a larger frame.
+        s: The seconds of a step, whatever the size of the frames.
+        s_per_mpx: The seconds of a step that more threads do not shorten.
+        core_s_per_mpx: The seconds of a step that the threads share.
+    """
+
+    mb: float
+    mb_per_mpx: float
+    mb_per_mpx2: float
+    thread_mb_per_mpx: float
+    frame_mb: float
+    s: float
+    s_per_mpx: float
+    core_s_per_mpx: float
+
+
+# * Every network is assumed to cost as much as the large RAFT, whose tensors were counted.
+# * The `mb` of a network has room to compile RAFT to int8, or for several small pairs at once.
+# * The rows for a GPU are guesses: 10 TFLOP/s (`make results-cost`), and a wait for Python.
+# fmt: off
+COSTS = {
+    #                                  memory in MB                       seconds of a step
+    #                                  mb    mpx    mpx2  thread  frame   s     mpx   core
+    "DIS":                       Cost( 600,    100,     0,   100,  0,     0,    1,      0),
+    "DIS and fusion":            Cost( 600,    100,     0,  1000,  0,     0.5,  1,      0),
+    "network":                   Cost(2000,   1100,  1470,     0,  0,     0,    0,     42),
+    "network and fusion":        Cost(2000,   1100,  1470,  1000,  0,     1,    0,     42),
+    "GPU network":               Cost(4000,      0,     0,     0,  0,     0.08, 0.3,    0),
+    "GPU network and fusion":    Cost(4000,      0,     0,  1000,  0,     1,    0.3,    0),
+    "training":                  Cost(1400,  10500,  4650,     0,  0,     0,    0,    120),
+    "recomputing training":      Cost(1400,   1600,  4650,     0,  0,     0,    0,    120),
+    "GPU training":              Cost(4000,      0,     0,     0,  0,     0.2,  0.84,   0),
+    "guided refinement":         Cost( 600,     50,     0,     0,  0.5,   0,    0,      0),
+    "paper refinement":          Cost(1100,     50,     0,     0,  0.6,   0,    0,      0),
+}
+# fmt: on
+# The table is for a network with up to this many iterations.
 _ITERATIONS = 20
-# A step on a GPU in seconds per million pixels: 8.4 TFLOP at an assumed 10 TFLOP/s.
-_GPU_STEP_S = 0.84
-# A GPU is no faster on frames below this size, because it waits for Python.
-_MIN_GPU_PX = 250_000
-# The CPU time of dense inverse search in seconds per million pixels, and of the guided method's
-# fusion in seconds per pair.
-_DIS_S, _FUSION_S = 1, 1
 # A time limit is this multiple of the expected time, plus some minutes for the start of the job.
 _TIME_MARGIN, _START_MINUTES = 2, 10
+# If RAFT needs more than this to store the activations of a training step, the job reserves only
+# what it needs to recompute them. That takes 1.3 to 1.4 times as long.
+_MAX_STORED_MB = 4000
 # With `device: auto`, exact finetunings may take this long without a GPU.
 _MAX_EXACT_HOURS = 2
 
 
-@dataclass(frozen=True)
-class Extent:
-    """The number and the size of a video's frames, for estimating run time and disk space.
-
-    The values may be upper bounds, because the video may later be cropped and trimmed to the
-    person.
+class Extent(NamedTuple):
+    """The number and the size of a video's processed frames.
 
     Attributes:
-        n_pairs: The number of pairs of consecutive frames, which is the number of flow fields.
-        frame_px: The number of pixels in one frame, after cropping and scaling.
+        n_frames: The number of frames.
+        shape: The height and the width of a frame in px, after cropping and scaling.
         is_jpeg: Whether the frames are stored with JPEG compression.
     """
 
-    n_pairs: int
-    frame_px: int
+    n_frames: int
+    shape: tuple[int, int]
     is_jpeg: bool = False
+
+    @property
+    def n_pairs(self) -> int:
+        """The number of pairs of consecutive frames, which is the number of flow fields."""
+        return self.n_frames - 1
+
+    @property
+    def frame_px(self) -> int:
+        """The number of pixels in one frame."""
+        return math.prod(self.shape)
+
+
+class Request(NamedTuple):
+    """The memory in MB, and the time limit in minutes, of a job's first attempt."""
+
+    mb: int
+    minutes: int
+
+
+def estimate_job(
+    kind: str, extent: Extent, *, n_steps: int = 0, threads: int = 1, iterations: int | None = None
+) -> Request:
+    """Estimate the memory and the time that a job should request.
+
+    Args:
+        kind: The job's row in `COSTS`.
+        extent: The number and the size of the frames.
+        n_steps: The number of flows and optimiser steps that the job computes.
+        threads: The job's number of threads.
+        iterations: The number of the network's iterations, if it is known.
+    """
+    cost, mpx = COSTS[kind], extent.frame_px / 1e6
+    depth = max(1, (iterations or 0) / _ITERATIONS)
+    mb = (
+        cost.mb
+        + (cost.mb_per_mpx * depth + cost.thread_mb_per_mpx * threads) * mpx
+        + cost.mb_per_mpx2 * mpx**2
+        + cost.frame_mb * extent.n_frames * max(1, mpx)
+    )
+    step_s = depth * (cost.s + (cost.s_per_mpx + cost.core_s_per_mpx / threads) * mpx)
+    return Request(math.ceil(mb), _START_MINUTES + math.ceil(_TIME_MARGIN * n_steps * step_s / 60))
+
+
+def estimate_flow_job(
+    extent: Extent, flow: FlowSettings, *, threads: int = 1, gpu: bool = False, fuses: bool = False
+) -> Request:
+    """Estimate the request of a job that computes the optical flow of a video.
+
+    Args:
+        extent: The number and the size of the images.
+        flow: The settings of the flow estimator.
+        threads: The job's number of threads.
+        gpu: Whether the job has a GPU.
+        fuses: Whether the job is the guided method's, which also fuses several flows.
+    """
+    kind = "GPU network" if gpu else "network" if flow.is_network else "DIS"
+    if fuses:
+        kind += " and fusion"
+    # Only the exact inference has no backward flow.
+    n_steps = extent.n_pairs * (1 if flow.inference == "exact" else 2)
+    return estimate_job(kind, extent, n_steps=n_steps, threads=threads, iterations=flow.iterations)
+
+
+def estimate_finetuning_job(
+    extent: Extent,
+    flow: FlowSettings,
+    finetuning: FinetuningSettings,
+    *,
+    threads: int = 1,
+    gpu: bool = False,
+) -> Request:
+    """Estimate the request of a job that finetunes a flow network on a video.
+
+    Args:
+        extent: The number and the size of the frames.
+        flow: The settings of the network.
+        finetuning: The settings of the training.
+        threads: The job's number of threads.
+        gpu: Whether the job has a GPU.
+    """
+    is_raft, iterations = flow.kind.is_optimised, flow.iterations
+    if is_raft and finetuning.mode == "fast":
+        # A step of the fast mode costs at most as much as a flow.
+        kind = "GPU network" if gpu else "network"
+    elif gpu:
+        kind = "GPU training"
+    elif is_raft and estimate_training_mb(*extent.shape, iterations=iterations) > _MAX_STORED_MB:
+        kind = "recomputing training"
+    else:
+        kind = "training"
+    n_steps = count_steps(finetuning, extent.n_pairs)
+    if finetuning.batch_norm == "train":
+        # The job first estimates its own flows.
+        n_steps += extent.n_pairs
+    return estimate_job(kind, extent, n_steps=n_steps, threads=threads, iterations=iterations)
 
 
 def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:
@@ -61,59 +191,8 @@ def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> fl
     Returns:
         The processor time in seconds, summed over all cores.
     """
-    return count_steps(finetuning, extent.n_pairs) * _WHOLE_STEP_S * extent.frame_px / 1e6
-
-
-def limit_flow_minutes(
-    extent: Extent, flow: FlowSettings, *, threads: int, gpu: bool, on_crops: bool = False
-) -> int:
-    """Choose the time limit in minutes for the first attempt of a job that estimates a flow.
-
-    Args:
-        extent: The number and the size of the images.
-        flow: The settings of the flow estimator.
-        threads: The job's number of threads.
-        gpu: Whether the network runs on a GPU.
-        on_crops: Whether the job is the guided method's, which also fuses several flows.
-    """
-    if flow.is_network:
-        flow_s = _FLOW_PER_STEP * _guess_step_s(extent, flow, threads, gpu)
-    else:
-        flow_s = _DIS_S * extent.frame_px / 1e6
-    # Only the exact inference has no backward flow.
-    pair_s = flow_s * (1 if flow.inference == "exact" else 2) + _FUSION_S * on_crops
-    return _limit_minutes(extent.n_pairs * pair_s)
-
-
-def limit_finetuning_minutes(
-    extent: Extent, flow: FlowSettings, finetuning: FinetuningSettings, *, threads: int, gpu: bool
-) -> int:
-    """Choose the time limit in minutes for the first attempt of a finetuning.
-
-    Args:
-        extent: The number and the size of the frames.
-        flow: The settings of the network.
-        finetuning: The training settings, which determine the number of optimiser steps.
-        threads: The job's number of threads.
-        gpu: Whether the training runs on a GPU.
-    """
-    n_steps = count_steps(finetuning, extent.n_pairs)
-    n_whole_steps = n_steps * (_FLOW_PER_STEP if is_fast(flow, finetuning) else 1)
-    if finetuning.batch_norm == "train":
-        n_whole_steps += _FLOW_PER_STEP * extent.n_pairs
-    return _limit_minutes(n_whole_steps * _guess_step_s(extent, flow, threads, gpu))
-
-
-def _guess_step_s(extent: Extent, flow: FlowSettings, threads: int, gpu: bool) -> float:
-    """Estimate the seconds on the clock for one optimiser step on a whole network."""
-    factor = max(1, (flow.iterations or 0) / _ITERATIONS)
-    if gpu:
-        return factor * _GPU_STEP_S * max(extent.frame_px, _MIN_GPU_PX) / 1e6
-    return factor * _WHOLE_STEP_S * extent.frame_px / 1e6 / threads
-
-
-def _limit_minutes(expected_s: float) -> int:
-    return _START_MINUTES + math.ceil(_TIME_MARGIN * expected_s / 60)
+    step_s = COSTS["training"].core_s_per_mpx * extent.frame_px / 1e6
+    return count_steps(finetuning, extent.n_pairs) * step_s
 
 
 def check_time_without_gpu(seconds: float) -> None:
@@ -137,6 +216,26 @@ def check_time_without_gpu(seconds: float) -> None:
     )
 
 
+def locate_extent(frames: str) -> str:
+    """Return the path of the text file that stores the width, height and number of the frames.
+
+    For example, the frames `a/frames.h5` give `a/.frames.size`.
+    """
+    return str(Path(frames).with_name(f".{Path(frames).stem}.size"))
+
+
+def read_extent(frames: str) -> Extent | None:
+    """Read the extent of the frames in frames.h5, or return None if it has not been noted.
+
+    The HDF5 file itself is not opened, because Snakemake's environment may lack h5py.
+    """
+    try:
+        width, height, n_frames = map(int, Path(locate_extent(frames)).read_text().split())
+    except (OSError, ValueError):
+        return None
+    return Extent(n_frames, (height, width))
+
+
 def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
     """Determine how many frames of a video will be processed, and their size, from its metadata.
 
@@ -158,6 +257,7 @@ def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
         crop = None if settings.crop == "person" else settings.crop
         used = select_frames(video, whole, settings.frames, crop)
         is_jpeg = settings.frames.jpeg and not whole.video.filenames
-        return Extent(len(used.time) - 1, math.prod(used.crop.size), is_jpeg)
+        width, height = used.crop.size
+        return Extent(len(used.time), (height, width), is_jpeg)
     # The job that reads the video will say what is wrong with it.
     return None

@@ -1,6 +1,6 @@
 """The GPUs, threads, memory and time that the jobs ask for.
 
-`memory` and `cost` have the estimates. This module applies them to a job's wildcards and inputs.
+`cost` has the estimates. This module applies them to a job's wildcards and inputs.
 Each new attempt of a job gets more memory and time.
 """
 
@@ -11,26 +11,29 @@ from functools import cache
 from pathlib import Path
 
 from planning.configuration import Config
-from planning.cost import Extent, limit_finetuning_minutes, limit_flow_minutes
+from planning.cost import (
+    Extent,
+    Request,
+    estimate_finetuning_job,
+    estimate_flow_job,
+    estimate_job,
+    read_extent,
+)
 from planning.dataset import Dataset
 from planning.gpus import has_gpu
-from planning.memory import (
-    assume_size,
-    finetuning_job_mb,
-    flow_job_mb,
-    fusion_mb,
-    has_compiled_raft,
-    read_size,
-)
 
 # A job's wildcards, or its inputs by their names.
 Named = Mapping[str, str]
 
+# These jobs run before the frames are extracted, so their memory is a constant.
+TRACKER_MB = 600
 # Nothing is known about a user's model or detector, so its memory is a guess.
 USER_MODEL_MB = 3000
 # Some formats hold the labels or the estimates of all sequences, which a reader must load at once.
 READER_MB = 1000
 _MAX_THREADS = 4
+# For frames whose extent was not noted: the longest video of Human3.6M's test set.
+_ASSUMED_EXTENT = Extent(1200, (1002, 1000))
 
 
 def per_attempt(amount: int) -> Callable[[Named, int], int]:
@@ -52,21 +55,16 @@ def rank_sequences(dataset: Dataset) -> dict[str, int]:
     return {name: -rank for rank, name in enumerate(dataset.sequences)}
 
 
-def refinement_mb(process_mb: int, frames: str) -> Callable[[Named, Named, int], int]:
-    """Make the memory function of a pose refinement, which keeps a part of its input `flow`.
+def refinement_mb(kind: str, frames: str) -> Callable[[Named, int], int]:
+    """Make the memory function of a pose refinement.
 
     Args:
-        process_mb: The memory of the job without a flow.
+        kind: The job's row in `cost.COSTS`.
         frames: The path of frames.h5, with wildcards.
     """
 
-    def memory(w: Named, input: Named, attempt: int) -> int:
-        if not input["flow"]:
-            return attempt * process_mb
-        # A coarse step shrinks the file, but not the flow around the joints that the job keeps.
-        size = read_size(frames.format(**w))
-        flow_mb = max(Path(input["flow"]).stat().st_size // 2**20, size.n_frames if size else 0)
-        return attempt * (process_mb + flow_mb // 2)
+    def memory(w: Named, attempt: int) -> int:
+        return attempt * estimate_job(kind, read_extent(frames.format(**w)) or _ASSUMED_EXTENT).mb
 
     return memory
 
@@ -100,53 +98,39 @@ class JobResources:
 
     def flow_mb(self, w: Named, input: Named, threads: int, attempt: int) -> int:
         """Estimate the memory of a job that computes optical flow."""
-        return attempt * flow_job_mb(
-            self._choose_shape(w, input),
-            self.config.flows[name_flow(w)],
-            self.config.finetunings.get(w.get("finetuning")),
-            threads=threads,
-            gpu=bool(self.flow_gpus(w)),
-            is_compiled=has_compiled_raft(self.config.results),
-        )
-
-    def adaptation_mb(self, w: Named, input: Named, threads: int, attempt: int) -> int:
-        """Estimate the memory of the guided method's flow on the crops, with its fusion."""
-        fusion = attempt * fusion_mb(self._choose_shape(w, input), threads)
-        return self.flow_mb(w, input, threads, attempt) + fusion
-
-    def finetuning_mb(self, w: Named, input: Named, attempt: int) -> int:
-        """Estimate the memory of a job that finetunes a flow network."""
-        presets = self.config.flows[w["flow"]], self.config.finetunings[w["finetuning"]]
-        shape = assume_size(input["frames"]).shape
-        return attempt * finetuning_job_mb(shape, *presets, gpu=bool(self.flow_gpus(w)))
+        return attempt * self._estimate_flow(w, input, threads).mb
 
     def flow_minutes(self, w: Named, input: Named, threads: int, attempt: int) -> int:
         """Choose the time limit of a job that computes optical flow."""
-        return attempt * limit_flow_minutes(
-            self._measure(w, input),
-            self.config.flows[name_flow(w)],
-            threads=threads,
-            gpu=bool(self.flow_gpus(w)),
-            on_crops=bool(w.get("crop_flow")),
-        )
+        return attempt * self._estimate_flow(w, input, threads).minutes
+
+    def finetuning_mb(self, w: Named, input: Named, threads: int, attempt: int) -> int:
+        """Estimate the memory of a finetuning."""
+        return attempt * self._estimate_finetuning(w, input, threads).mb
 
     def finetuning_minutes(self, w: Named, input: Named, threads: int, attempt: int) -> int:
         """Choose the time limit of a finetuning."""
-        presets = self.config.flows[w["flow"]], self.config.finetunings[w["finetuning"]]
-        return attempt * limit_finetuning_minutes(
-            self._measure(w, input), *presets, threads=threads, gpu=bool(self.flow_gpus(w))
-        )
+        return attempt * self._estimate_finetuning(w, input, threads).minutes
 
-    def _measure(self, w: Named, input: Named) -> Extent:
-        """Count the job's pairs of frames, and the pixels of an image."""
-        n_pairs = assume_size(input["frames"]).n_frames - 1
-        return Extent(n_pairs, math.prod(self._choose_shape(w, input)))
+    def _estimate_flow(self, w: Named, input: Named, threads: int) -> Request:
+        flow, extent = self.config.flows[name_flow(w)], _read_input_extent(input)
+        on_crops, gpu = bool(w.get("crop_flow")), bool(self.flow_gpus(w))
+        if on_crops and (flow.crop_area_px or 0) > extent.frame_px:
+            side = math.isqrt(flow.crop_area_px)
+            extent = Extent(extent.n_frames, (side, side))
+        return estimate_flow_job(extent, flow, threads=threads, gpu=gpu, fuses=on_crops)
 
-    def _choose_shape(self, w: Named, input: Named) -> tuple[int, int]:
-        """Return the height and width in px of the frames, or of the zoomed crops if larger."""
-        crop_area_px = w.get("crop_flow") and self.config.flows[w["crop_flow"]].crop_area_px
-        side = math.isqrt(crop_area_px or 0)
-        return max(assume_size(input["frames"]).shape, (side, side), key=math.prod)
+    def _estimate_finetuning(self, w: Named, input: Named, threads: int) -> Request:
+        flow, finetuning = self.config.flows[w["flow"]], self.config.finetunings[w["finetuning"]]
+        extent, gpu = _read_input_extent(input), bool(self.flow_gpus(w))
+        return estimate_finetuning_job(extent, flow, finetuning, threads=threads, gpu=gpu)
+
+
+def _read_input_extent(input: Named) -> Extent:
+    """Read the extent of a job's input `frames`."""
+    # If the frames do not exist yet, the FileNotFoundError makes Snakemake ask again later.
+    Path(input["frames"]).stat()
+    return read_extent(input["frames"]) or _ASSUMED_EXTENT
 
 
 def name_flow(w: Named) -> str:

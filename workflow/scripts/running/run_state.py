@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import mean, median_high
 
-from planning.memory import read_size
+from planning.cost import read_extent
 from running.records import KILLED, Record, read_error, read_records
 
 FINISHED, RUNNING, FAILED, WAITING = STATES = "finished", "running", "failed", "waiting"
@@ -91,7 +91,7 @@ class RunState:
         }
         if not (finished := [name for name in self.list_sequences(FINISHED) if spent_s[name] > 0]):
             return None
-        sizes = {name: read_size(f"{self._folder}/{name}/frames.h5") for name in self.states}
+        sizes = {name: read_extent(f"{self._folder}/{name}/frames.h5") for name in self.states}
         known = {name: size.n_frames for name, size in sizes.items() if size}
         # The length of a video is unknown until its frames are extracted.
         n_frames = dict.fromkeys(sizes, mean(known.values() or [1])) | known

@@ -60,7 +60,7 @@ with (
         ) as options:
             lacks_gpu = snakemake.config["device"] == "auto" and device == "cpu"
             if settings.mode == "exact" and lacks_gpu and not options.is_finished:
-                extent = Extent(len(frames) - 1, frames[0][..., 0].size)
+                extent = Extent(len(frames), frames[0].shape[:2])
                 check_time_without_gpu(guess_exact_finetuning(settings, extent))
             with timed():
                 loss = finetune(frames, pose, network, settings, options, flows, header)

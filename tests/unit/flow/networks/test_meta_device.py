@@ -13,7 +13,7 @@ from guided_scene import make_scene
 from meta_device import Audit, audit_finetuning
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose._utils.memory import estimate_inference_mb, estimate_training_mb
+from flowpose._utils.memory import estimate_training_mb
 from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.raft.network import RaftNetwork
@@ -25,11 +25,17 @@ from flowpose.paper.finetune import finetune
 from flowpose.paper.training import finetuning
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings
+from planning.cost import COSTS, Extent, estimate_job
 
 # These use the large RAFT.
 pytestmark = pytest.mark.slow
 
 PAPER_SHAPE = 1002, 1000
+
+
+def estimate_tensors_mb(kind):
+    """The memory that a job requests for its tensors, beyond that of its process."""
+    return estimate_job(kind, Extent(2, PAPER_SHAPE)).mb - COSTS[kind].mb
 
 
 @pytest.fixture
@@ -46,26 +52,26 @@ def test_inference(model, scene):
     with Audit() as audit:
         ((flow, _),) = estimate_flow(scene.frames, TorchEstimator(RaftNetwork(model, 2)))
     assert flow.shape == (*PAPER_SHAPE, 2) and not audit.mixed
-    assert 1000 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
+    assert 1000 < audit.peak_mb < estimate_tensors_mb("network")
 
 
 def test_adaptation(model, scene):
     with Audit() as audit:
         (result,) = scene.make_guide()(TorchEstimator(RaftNetwork(model, 1)))
     assert result.flow.shape == (*PAPER_SHAPE, 2) and not audit.mixed
-    assert 100 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
+    assert 100 < audit.peak_mb < estimate_tensors_mb("network")
 
 
 @pytest.mark.parametrize("iterations", [2, pytest.param(20, marks=pytest.mark.release)])
 def test_the_exact_finetuning_fits_into_5_gb_if_memory_is_short_and_never_waits(iterations):
     audit, n_waits = audit_finetuning("exact", PAPER_SHAPE, iterations, memory_mb=8000)
     assert 100 < audit.peak_mb < 5000 and not audit.mixed and n_waits == 0
-    assert audit.peak_mb < estimate_training_mb(*PAPER_SHAPE, iterations=iterations, recompute=True)
+    assert audit.peak_mb < estimate_tensors_mb("recomputing training")
 
 
 def test_the_fast_finetuning_fits_into_3_gb_and_never_waits():
     audit, n_waits = audit_finetuning("fast", PAPER_SHAPE, iterations=20)
-    assert 100 < audit.peak_mb < min(3000, estimate_inference_mb(*PAPER_SHAPE))
+    assert 100 < audit.peak_mb < min(3000, estimate_tensors_mb("network"))
     assert not audit.mixed and n_waits == 0
 
 
@@ -142,7 +148,7 @@ def test_storing_all_activations_takes_13_6_gb_as_estimated(model):
         images = torch.empty(2, 3, 1008, 1000, device="meta")
         predict_flow(model.train(), images, iterations=20, recompute=False).mean().backward()
     assert audit.peak_mb == pytest.approx(13_600, rel=0.02)
-    estimate = estimate_training_mb(*PAPER_SHAPE, iterations=20, recompute=False)
+    estimate = estimate_training_mb(*PAPER_SHAPE, iterations=20)
     assert audit.peak_mb < estimate < 1.3 * audit.peak_mb
 
 

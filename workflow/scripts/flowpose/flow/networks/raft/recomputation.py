@@ -44,7 +44,7 @@ def should_recompute(
         available_mb = memory_mb - PROCESS_MB
     else:
         return False
-    needed_mb = estimate_training_mb(*image_shape, iterations=iterations, recompute=False)
+    needed_mb = estimate_training_mb(*image_shape, iterations=iterations)
     if needed_mb > available_mb:
         _log.info(
             "gradient checkpointing, which is slower but gives the same weights: storing all "
