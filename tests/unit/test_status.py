@@ -10,8 +10,7 @@ import pytest
 
 from running import records
 from running.records import Record, Recorder, locate_record, read_records
-from running.run_state import RunState
-from running.status import _describe_job
+from running.status import RunState, _describe_job
 
 NOW = time.time() + 1
 START = NOW - 1000
@@ -34,31 +33,35 @@ def write(path, text="", date=NOW):
     os.utime(path, (date, date))
 
 
-def write_job(sequence, start, end, last_line="finished", n_frames=100):
-    """A job on another machine that makes the only score of a sequence."""
-    log, score = Path(f"results/a/{sequence}/logs/score.log"), f"results/a/{sequence}/score.h5"
-    facts = {"name": sequence, "rule": "score", "sequence": sequence, "log": str(log)}
-    facts |= {"inputs": [SETTINGS, MADE, "my.mp4"], "outputs": [score], "loss": "loss.csv"}
-    record = {"host": "node", "pid": 1, "started": start, "facts": facts}
-    write(locate_record(log), json.dumps(record | {"has_ended": bool(last_line)}), end)
-    write(log, f"date time {last_line or 'working'}\n", end)
+def write_job(sequence, start, end, error="", n_frames=100):
+    """A job on another machine that makes a sequence's only score. With None, it has not ended."""
+    log = Path(f"results/a/{sequence}/logs/score.log")
+    facts = {"name": sequence, "sequence": sequence, "log": str(log), "loss": "loss.csv"}
+    inputs = [os.path.relpath(path, log.parent) for path in (SETTINGS, MADE, "my.mp4")]
+    facts |= {"rule": "score", "inputs": inputs, "outputs": ["../score.h5"]}
+    lines = [{"host": "node", "pid": 1, "started": start, "facts": facts}]
+    if error is not None:
+        lines.append({"has_ended": True, "error": error})
+    write(locate_record(log), "\n".join(map(json.dumps, lines)), end)
+    write(log, "TensorRT initialisation failed: falling back to the CPU\n")
     write(f"results/a/{sequence}/.frames.size", f"9 9 {n_frames}")
-    if last_line == "finished":
-        write(score, date=end)
+    if error == "":
+        write(f"results/a/{sequence}/score.h5", date=end)
 
 
 def read_state(sequences, last_seen=NOW, old_date=None):
     scores = {name: [f"results/a/{name}/score.h5"] for name in sequences}
-    facts = {"folder": "results/a", "logs": [], "settings": {SETTINGS: old_date}, "scores": scores}
-    return RunState(Record("login", 1, START, facts | {"results": "results"}, last_seen))
+    facts = {"results": "results", "folder": "results/a", "logs": ["results/a"]}
+    facts |= {"settings": {SETTINGS: old_date}, "scores": scores}
+    return RunState(Record("login", 1, START, facts, Path(), last_seen))
 
 
-def test_jobs_on_other_machines_are_judged_by_their_logs_and_their_heartbeat():
+def test_jobs_on_other_machines_are_judged_by_their_records_and_their_heartbeat():
     write_job("done", START, NOW - 900)
-    write_job("bad", START, NOW - 900, "failed: no video")
-    write_job("bad before", START - 100, START - 90, "failed: no video")
-    write_job("alive", START, NOW - 30, "")
-    write_job("killed", START, NOW - 300, "")
+    write_job("bad", START, NOW - 900, "no video")
+    write_job("bad before", START - 100, START - 90, "no video")
+    write_job("alive", START, NOW - 30, None)
+    write_job("killed", START, NOW - 300, None)
     names = ["done", "bad", "bad before", "alive", "killed", "new"]
     states = ["finished", "failed", "waiting", "running", "failed", "waiting"]
     assert list(read_state(names).states.values()) == states
@@ -69,6 +72,17 @@ def test_jobs_on_other_machines_are_judged_by_their_logs_and_their_heartbeat():
     # Snakemake deletes the log when it submits the second attempt.
     Path("results/a/bad/logs/score.log").unlink()
     assert read_state(names).states["bad"] == "waiting"
+
+
+def test_a_job_that_finishes_while_it_is_looked_at_has_not_failed(monkeypatch):
+    def finish(record):
+        if record.host == "node":
+            write_job("a", START, NOW)
+        return record.host == "login"
+
+    write_job("a", START, NOW, None)
+    monkeypatch.setattr(Record, "is_running", finish)
+    assert read_state(["a"]).failed == []
 
 
 def test_a_score_of_older_settings_is_not_finished():
@@ -87,7 +101,7 @@ def test_a_score_of_older_settings_is_not_finished():
 
 def test_the_remaining_time_follows_from_the_frames_and_the_jobs_at_once():
     """A frame takes 10 s, and two jobs have run at all times."""
-    write_job("long", START, NOW, "", n_frames=400)
+    write_job("long", START, NOW, None, n_frames=400)
     write_job("earlier run", START - 400, START - 100)
     assert read_state(["long", "earlier run"]).estimate_remaining_s() is None
     write_job("short", START, NOW)
@@ -97,22 +111,22 @@ def test_the_remaining_time_follows_from_the_frames_and_the_jobs_at_once():
 
 
 def test_the_loss_is_a_mean_over_the_pairs():
-    write_job("a", START, NOW, "")
+    write_job("a", START, NOW, None)
     write("loss.csv", "step,epoch,pair,loss\n1,1,0,8\n2,1,1,2\n3,2,0,4\n4,2,")
-    (job,) = read_state(["a"]).jobs
-    assert _describe_job(job).endswith("epoch 2, step 3, loss 3 (5 in epoch 1)")
+    (job,) = read_state(["a"]).running
+    assert _describe_job(job, 1).endswith("epoch 2, step 3, loss 3 (5 in epoch 1)")
 
 
 def test_a_process_on_this_machine_is_alive_until_it_ends_and_touches_its_record(monkeypatch):
     monkeypatch.setattr(records, "_HEARTBEAT_S", 0.01)
-    recorder = Recorder(path := Path("job.json"))
+    recorder = Recorder(path := Path("job.jsonl"))
     os.utime(path, (0, 0))
     deadline = time.monotonic() + 30
     while path.stat().st_mtime == 0:
         assert time.monotonic() < deadline
-    assert read_records([path])[0].is_running()
+    assert read_records([Path()])[0].is_running()
     with chdir("results"):
         recorder.end()
-    assert not read_records([path])[0].is_running()
+    assert not read_records([Path()])[0].is_running()
     # Another process has got the ID of one that was killed long ago.
-    assert not Record(records._name_host(), os.getpid(), 1e9, {}, 1e9).is_running()
+    assert not Record(records._name_host(), os.getpid(), 1e9, {}, Path(), 1e9).is_running()

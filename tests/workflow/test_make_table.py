@@ -118,7 +118,7 @@ def test_an_error_of_yaml_has_its_file_and_line(project):
         ("import nmpy", "pass", "No module named 'nmpy'\n    filter_pose.py: import nmpy"),
         ("os.kill(os.getpid(), 9)", "pass", "filter_pose: .*Killed"),
         ("", "os.kill(os.getpid(), 9)", r"\.log: .*memory"),
-        ("", "os.kill(os.getpid(), 4)", r"\.log: .*Illegal instruction"),
+        ("", "os.kill(os.getpid(), 4)", "filter_pose: .*Illegal instruction"),
         ("exit()", "pass", "MissingOutputException in rule filter_pose"),
     ],
 )

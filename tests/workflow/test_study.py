@@ -1,5 +1,6 @@
 """A study of several methods: its rows, their differences, and the files of each."""
 
+import json
 import re
 
 import cv2
@@ -200,11 +201,13 @@ def test_the_profile_for_slurm_keeps_its_time_limits(project, option):
 @pytest.mark.slow
 def test_the_table_repeats_the_warnings_about_its_own_inputs(project):
     logs = project.folder / "results/toy/right/logs"
-    used = "extract_frames", "assemble_truth", "assemble_estimates.toy"
+    used = "extract_frames", "assemble_truth", "assemble_estimates.toy", "finetune.toy.small.fast"
+    # This job has made the estimates of an estimator that the config no longer has.
+    former = (logs / ".assemble_estimates.toy.jsonl").read_text().replace("/toy/", "/former/")
+    (logs / ".assemble_estimates.former.jsonl").write_text(former)
     for job in *used, "assemble_estimates.former":
-        log = logs / f"{job}.log"
-        assert log.exists() == (job in used)
-        log.write_text(f"2027-01-01 12:00:00 {job}: {DOES_NOT_FIT}\n")
+        with (logs / f".{job}.jsonl").open("a") as record:
+            record.write(json.dumps({"warnings": [f"{job}: {DOES_NOT_FIT}"]}))
     assert project.snakemake("--forcerun", "make_tables").ok
     table = (project.folder / "results/table.md").read_text()
     assert set(re.findall(rf"right: (\S+): {DOES_NOT_FIT}", table)) == set(used)

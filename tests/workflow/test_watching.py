@@ -78,6 +78,18 @@ def test_a_job_has_failed_only_if_its_last_attempt_has(project):
     assert "2 finished, 0 running, 0 failed" in read_status(project)
 
 
+def test_a_job_that_only_prints_of_a_failure_has_not_failed(project):
+    """The scores are not computed, so that the sequence still lacks a result."""
+    text = "TensorRT initialisation failed: falling back to the CPU"
+    add_to_filter(project, f"print({text!r}, file=open(snakemake.log[0], 'a'), flush=True)")
+    score = "workflow/scripts/stages/score.py"
+    project.edit(score, "import job\n", "import job\n\nexit(3)\n")
+    run = project.snakemake()
+    assert not run.ok and text in next(project.folder.glob("**/right/logs/filter*.log")).read_text()
+    status = read_status(project)
+    assert "0 failed, 2 waiting" in status and "TensorRT" not in status + run.text, status
+
+
 def test_a_sequence_is_scored_before_the_next_begins_and_its_flows_have_the_step(project):
     project.set("flow_step_px", "1/16")
     run = project.snakemake("--cores", "1", *ONE_THREAD)

@@ -5,7 +5,12 @@ import time
 from urllib.parse import quote
 
 from running.records import RUNS, Recorder
-from running.end_of_run import describe_results, report_failures, tidy_openpose_folders
+from running.end_of_run import (
+    describe_results,
+    list_log_folders,
+    report_failures,
+    tidy_openpose_folders,
+)
 from planning.gpus import has_gpu
 from running.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
@@ -20,10 +25,10 @@ def record_run():
     """Write what `make status` needs to know of this run, which it cannot plan itself."""
     scored = [name for name in dataset.sequences if f"sequences/{name}/truth" in needed_settings]
     recorder = Recorder(
-        RUNS / f"{quote(DATASET, safe='')}.json",
+        RUNS / f"{quote(DATASET, safe='')}.jsonl",
         results=CONFIG.results,
         folder=DATASET,
-        logs=[DATASET_LOGS, f"{DOWNLOADS}/logs"],
+        logs=list_log_folders(dataset),
         settings={settings(key): old_date for key, old_date in needed_settings.items()},
         scores={name: scores_of(name) for name in scored},
         tables=dataset.describe_tables(),

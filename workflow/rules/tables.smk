@@ -1,6 +1,4 @@
 # Stage 5: compute each method's errors per frame and joint, and average them into the result tables.
-from running.logged_warnings import list_logs
-
 GATHERED = f"{SEQUENCE}/scores/.gathered"
 # The tables of the last run are copied to the top of the results.
 COPIED_TABLES = "table.csv", "table.md", "sequences.csv"
@@ -95,7 +93,6 @@ rule make_tables:
         ENVIRONMENT
     params:
         contents=lambda w: dataset.describe_tables(),
-        logs=lambda w: list_logs(dataset),
     script:
         "../scripts/stages/make_tables.py"
 

@@ -53,7 +53,7 @@ COSTS = {
     "network":                   Cost(2000,   1100,  1470,     0,  0,     0,    0,     42),
     "network and fusion":        Cost(2000,   1100,  1470,  1000,  0,     1,    0,     42),
     "GPU network":               Cost(4000,      0,     0,     0,  0,     0.08, 0.3,    0),
-    "GPU network and fusion":    Cost(4000,      0,     0,  1000,  0,     1,    0.3,    0),
+    "GPU network and fusion":    Cost(4000,      0,     0,  1000,  0,     1.1,  0.3,    0),
     "training":                  Cost(1400,  10500,  4650,     0,  0,     0,    0,    120),
     "recomputing training":      Cost(1400,   1600,  4650,     0,  0,     0,    0,    120),
     "GPU training":              Cost(4000,      0,     0,     0,  0,     0.2,  0.84,   0),

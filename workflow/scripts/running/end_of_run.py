@@ -7,7 +7,7 @@ from pathlib import Path
 from flowpose.errors import advise_key
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
-from running.records import read_error
+from running.records import read_records
 
 
 def describe_results(dataset: Dataset, since: float, needs_table: bool = False) -> str:
@@ -77,30 +77,31 @@ def tidy_openpose_folders(dataset: Dataset) -> None:
         stamp.unlink(missing_ok=True)
 
 
+def list_log_folders(dataset: Dataset) -> list[str]:
+    """List the folders in which the jobs of a run leave their logs and records."""
+    shared = [f"{dataset.config.results}/logs/{dataset.config.dataset}", f"{DOWNLOADS}/logs"]
+    return [*shared, *(f"{item.folder}/logs" for item in dataset.sequences.values())]
+
+
 def report_failures(dataset: Dataset, since: float) -> str:
-    """Collect the error messages of a Snakemake run's failed jobs from their log files.
+    """Collect the error messages of a Snakemake run's failed jobs from their records.
 
     Snakemake itself only reports that a job has failed, but not why.
 
     Args:
         dataset: The videos and the compared methods, as the workflow's config defines them.
-        since: The time at which the run started, as from `time.time()`. Older logs are ignored.
+        since: The time at which the run started, as from `time.time()`. Older jobs are ignored.
 
     Returns:
         A text with the log's path and the error message for each failed job, or "" if no job has
         failed. If only some of the videos have failed, a last line says how to leave them out of
         the next run.
     """
-    logs = [
-        *Path(dataset.folder).glob("*/logs/**/*.log"),
-        *Path(dataset.config.results, "logs", dataset.config.dataset).rglob("*.log"),
-        *Path(DOWNLOADS, "logs").rglob("*.log"),
-    ]
-    new = sorted(log for log in logs if log.stat().st_mtime >= since)
-    errors = {log: error for log in new if (error := read_error(log))}
-    folders = {folder for log in errors for folder in log.parents}
-    failed = [name for name, item in dataset.sequences.items() if Path(item.folder) in folders]
-    lines = [f"{_show(log)}: {error}" for log, error in errors.items()]
+    jobs = read_records(map(Path, list_log_folders(dataset)))
+    jobs = [job for job in jobs if job.last_seen >= since and job.explain_failure()]
+    lines = sorted(f"{_show(Path(job.facts['log']))}: {job.explain_failure()}" for job in jobs)
+    names = {job.facts["sequence"] for job in jobs}
+    failed = [name for name in dataset.sequences if name in names]
     if 0 < len(failed) < len(dataset.sequences):
         option = shlex.quote(f"exclude=[{', '.join([*dataset.config.exclude, *failed])}]")
         lines.append(f"For tables without these sequences, add {option} to --config.")

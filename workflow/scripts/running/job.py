@@ -20,7 +20,7 @@ import sys
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from functools import partial
 from itertools import product
 from pathlib import Path
@@ -294,7 +294,7 @@ def log_terms(pose) -> None:
 
 
 def _raise_on_sigterm(*_: object) -> None:
-    """Turn the signal SIGTERM into an error, so that the job's log says why the job ended.
+    """Turn the signal SIGTERM into an error, so that the job can say why it has ended.
 
     A cluster sends SIGTERM when a job reaches its time limit, for example.
     """
@@ -303,42 +303,59 @@ def _raise_on_sigterm(*_: object) -> None:
 
 @contextmanager
 def logged(snakemake) -> Iterator[None]:
-    """Log to the job's log file, and end it with "finished", "interrupted" or "failed: ...".
+    """Log to the job's log file, and write the job's outcome into its record.
 
     An exception in the enclosed code exits the process with a short message. The traceback of an
     unexpected exception goes to the log only. Most scripts use `job`, which includes this context.
     """
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     _start_log(snakemake, log := Path(snakemake.log[0]))
-    recorder = _start_record(snakemake, log)
+    recorder, warnings = _start_record(snakemake, log), _WarningList()
+    logging.getLogger().addHandler(warnings)
     try:
         yield
         logging.info("finished")
+        recorder.end(warnings=warnings.messages)
     except KeyboardInterrupt:
         logging.error("interrupted")
+        recorder.end()
         sys.exit(130)
     except Exception as error:
         message = str(error)
         if not isinstance(error, FlowposeError):
             logging.error(traceback.format_exc())
             message = f"{type(error).__name__}: {error} (traceback: {log})"
-        logging.error("failed: %s: %s", _describe_job(snakemake), message)
-        sys.exit(f"\n{_describe_job(snakemake)}: {message}\n")
-    finally:
-        recorder.end()
+        message = f"{_describe_job(snakemake)}: {message}"
+        logging.error("failed: %s", message)
+        recorder.end(error=message)
+        sys.exit(f"\n{message}\n")
+
+
+class _WarningList(logging.Handler):
+    """A logging handler that keeps the text of each warning in `messages`."""
+
+    def __init__(self) -> None:
+        super().__init__(logging.WARNING)
+        self.messages: list[str] = []
+
+    def emit(self, record: logging.LogRecord) -> None:
+        # As in other handlers, a faulty call of `logging` must not fail the job.
+        with suppress(TypeError, ValueError):
+            self.messages.append(record.getMessage())
 
 
 def _start_record(snakemake, log: Path) -> Recorder:
-    """Write what `make status` needs to know of a job."""
+    """Write what `make status` and the tables need to know of a job."""
     return Recorder(
         locate_record(log),
         name=_describe_job(snakemake),
         rule=snakemake.rule,
         sequence=snakemake.wildcards.get("sequence"),
-        inputs=list(snakemake.input),
-        outputs=list(snakemake.output),
         log=str(log),
         loss=snakemake.log.get("loss"),
+        # Relative to the record, so that the tables still find the warnings of a moved folder.
+        inputs=[os.path.relpath(path, log.parent) for path in snakemake.input],
+        outputs=[os.path.relpath(path, log.parent) for path in snakemake.output],
     )
 
 

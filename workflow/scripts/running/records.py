@@ -1,34 +1,35 @@
-"""The files in which Snakemake and each of its jobs say what they do, and that they are alive.
+"""The files in which Snakemake and each of its jobs say what they do, and how they have ended.
 
-A process cannot report that it has been killed. So a record has the machine and the process ID,
-and the process touches its record regularly, for readers on other machines.
+A record has one line of JSON from the start of the process, and one from its end. A process cannot
+report that it has been killed. So a record has the machine and the process ID, and the process
+touches its record regularly, for readers on other machines.
 """
 
 import json
 import os
 import platform
-import re
 import threading
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from flowpose.errors import DOES_NOT_FIT, LOSS_HAS_RISEN
+
 # The records of Snakemake's runs, one for each data set. A job's record is beside its log.
 RUNS = Path(".snakemake/flowpose/runs")
-KILLED = "killed, probably because the machine ran out of memory (try a smaller frames.max_side)"
 
+_KILLED = (
+    "killed, probably because the machine ran out of memory (try a smaller frames.max_side), "
+    "unless this log shows a crash"
+)
 _HEARTBEAT_S = 20
 # A network file system may show an old date for a minute.
 _MAX_SILENCE_S = 120
 # The start time of a process is known only this precisely.
 _START_TOLERANCE_S = 2
-# The last lines of the log of a job that was not killed; see `job.logged`.
-_LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
-# This is how `faulthandler` logs an illegal instruction, a segmentation fault and the like.
-_CRASH = re.compile(r"^Fatal Python error: (.*)", re.M)
 
 
 class Recorder:
@@ -43,24 +44,21 @@ class Recorder:
         # With --directory, Snakemake returns to the caller's directory before it exits.
         self._path, self._has_ended = path.absolute(), threading.Event()
         process = {"host": _name_host(), "pid": os.getpid(), "started": time.time()}
-        self._content = process | {"facts": facts}
-        self._write()
+        self._write("w", process | {"facts": facts})
         threading.Thread(target=self._keep_touching, daemon=True).start()
 
-    def end(self) -> None:
-        """Note that the process has ended by itself, with or without an error."""
+    def end(self, error: str = "", warnings: Sequence[str] = ()) -> None:
+        """Note that the process has ended by itself, with its error if it has failed."""
         self._has_ended.set()
-        self._write(has_ended=True)
+        # A full disk has no room for a new file, but usually for one more line.
+        self._write("a", {"has_ended": True, "error": error, "warnings": warnings})
 
-    def _write(self, **more: Any) -> None:
+    def _write(self, mode: str, content: dict[str, Any]) -> None:
         # A record is no result, so a full disk must not fail the job here.
-        temporary = self._path.with_suffix(".part")
         with suppress(OSError):
             self._path.parent.mkdir(parents=True, exist_ok=True)
-            temporary.write_text(json.dumps(self._content | more))
-            temporary.replace(self._path)
-        with suppress(OSError):
-            temporary.unlink()
+            with self._path.open(mode) as file:
+                file.write(f"{json.dumps(content)}\n")
 
     def _keep_touching(self) -> None:
         while not self._has_ended.wait(_HEARTBEAT_S):
@@ -73,16 +71,22 @@ class Record:
     """What a `Recorder` has written. Times are seconds since the epoch.
 
     Attributes:
+        folder: The folder of the record.
         last_seen: When the process has last written or touched its record.
         has_ended: Whether the process has ended by itself. False if it runs, or was killed.
+        error: The message with which a job has failed. Ctrl-C is no failure.
+        warnings: The warnings that a job has logged.
     """
 
     host: str
     pid: int
     started: float
     facts: dict[str, Any]
+    folder: Path
     last_seen: float
     has_ended: bool = False
+    error: str = ""
+    warnings: Sequence[str] = ()
 
     def is_running(self) -> bool:
         """Tell whether the process still runs. On another machine, a kill shows after 2 min."""
@@ -102,6 +106,16 @@ class Record:
         except psutil.Error:
             return False
 
+    def list_files(self, kind: str) -> list[str]:
+        """List a job's "inputs" or "outputs", which its record has relative to its own folder."""
+        return [os.path.normpath(self.folder / path) for path in self.facts[kind]]
+
+    def explain_failure(self) -> str:
+        """Say why a job that no longer runs has failed, or return "" if it has not."""
+        if not has_record(Path(self.facts["log"])):
+            return ""
+        return self.error if self.has_ended else _KILLED
+
 
 def _name_host() -> str:
     """Name this machine. A container with its own process IDs counts as another machine."""
@@ -109,33 +123,67 @@ def _name_host() -> str:
     return f"{platform.node()} {namespace.readlink() if namespace.is_symlink() else ''}"
 
 
-def read_records(paths: Iterable[Path]) -> list[Record]:
-    """Read records in the order in which their processes started, and skip damaged ones."""
+def locate_record(log: Path) -> Path:
+    """Return the path of the record of the job with this log."""
+    return log.with_name(f".{log.stem}.jsonl")
+
+
+def has_record(log: Path) -> bool:
+    """Tell whether the latest attempt of the job with this log has written a record."""
+    # Before each attempt, Snakemake deletes the log, but leaves the record of the attempt before.
+    try:
+        return log.stat().st_size > 0 and locate_record(log).exists()
+    except FileNotFoundError:
+        return False
+
+
+def read_records(folders: Iterable[Path]) -> list[Record]:
+    """Read all records in and below some folders, in the order in which their processes started."""
     records = []
-    for path in paths:
-        with suppress(OSError, ValueError):
-            records.append(Record(**json.loads(path.read_bytes()), last_seen=path.stat().st_mtime))
+    for path in (path for folder in folders for path in folder.rglob("*.jsonl")):
+        # A record is incomplete while it is written, or if the disk is full.
+        with suppress(OSError, ValueError, TypeError):
+            content = {"folder": path.parent, "last_seen": path.stat().st_mtime}
+            for line in path.read_bytes().splitlines():
+                content |= json.loads(line)
+            records.append(Record(**content))
     return sorted(records, key=lambda record: record.started)
 
 
-def locate_record(log: Path) -> Path:
-    """Return the path of a job's record. It outlives the log, which Snakemake deletes."""
-    return log.with_name(f".{log.stem}.job")
+def map_makers(jobs: Iterable[Record]) -> dict[str, Record]:
+    """Map each output of some jobs to the last of these jobs that has it."""
+    return {output: job for job in jobs for output in job.list_files("outputs")}
 
 
-def read_error(log: Path) -> str:
-    """Read from its log why a job that no longer runs has failed.
+def trace_jobs(results: Iterable[str], makers: Mapping[str, Record]) -> Iterator[Record]:
+    """Yield the jobs that have made some results, the jobs that have made their inputs, etc."""
+    paths, seen = list(results), set()
+    while paths:
+        if (path := paths.pop()) in makers and path not in seen:
+            seen.add(path)
+            yield makers[path]
+            paths += makers[path].list_files("inputs")
+
+
+def read_warnings(scores: Iterable[str]) -> list[str]:
+    """List the warnings that can invalidate a table, from the jobs that have led to its scores.
+
+    These warnings say that an input, such as ground truth, does not match its video, or that a
+    finetuning has raised its loss.
+
+    Args:
+        scores: The paths of the scores, such as `results/demo/cam01/scores/truth.h5`.
 
     Returns:
-        The job's error message, or `KILLED` if the log just stops. The text is empty if the job has
-        finished or was interrupted with Ctrl-C, and if the log is empty or missing.
+        The distinct warnings, sorted. Each begins with its sequence, as in "Warning for cam01: ".
     """
-    try:
-        text = log.read_text(errors="replace")
-    except FileNotFoundError:
-        return ""
-    if crash := _CRASH.search(text):
-        return f"crashed: {crash[1]} (this log shows where)"
-    if end := _LOG_END.search(text):
-        return (end[2] or "").strip()
-    return KILLED if text else ""
+    paths = list(map(os.path.normpath, scores))
+    makers = map_makers(read_records({Path(path).parents[1] / "logs" for path in paths}))
+    return sorted(
+        {
+            f"Warning for {job.folder.parent.name}: {warning}"
+            for job in trace_jobs(paths, makers)
+            for warning in job.warnings
+            if DOES_NOT_FIT in warning or LOSS_HAS_RISEN in warning
+        }
+    )

@@ -6,12 +6,15 @@ FOLDER is the directory in which Snakemake works, by default the current one. If
 are running there, all are shown.
 """
 
+import math
 import os
 import signal
 import sys
 import time
 from collections import Counter
+from functools import cache
 from pathlib import Path
+from statistics import mean, median_high
 
 import pandas as pd
 
@@ -19,9 +22,110 @@ from flowpose.errors import InputError, format_count
 from flowpose.evaluation.tables.csv_tables import build_summary
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import format_main_table
-from running.logged_warnings import read_warnings
-from running.records import RUNS, read_records
-from running.run_state import FINISHED, STATES, Job, RunState
+from planning.cost import read_extent
+from running.records import RUNS, Record, map_makers, read_records, read_warnings, trace_jobs
+
+FINISHED, RUNNING, FAILED, WAITING = STATES = "finished", "running", "failed", "waiting"
+# The rule, and the file, of the one input that is marked as ancient: its date does not count.
+_ANCIENT_INPUT = "assemble_estimates", "height.json"
+
+
+class RunState:
+    """The state of one run of Snakemake at this moment. Nothing is planned or written.
+
+    Args:
+        run: Snakemake's record. messages.smk lists its facts, and `job._start_record` those of the
+            jobs.
+
+    Attributes:
+        is_running: Whether Snakemake still runs.
+        running: The jobs that run now, even if they have outlived an earlier Snakemake.
+        failed: The jobs of this run whose latest attempt has failed.
+        states: One of `STATES` for each sequence of the run, by name.
+    """
+
+    def __init__(self, run: Record) -> None:
+        self.run, self.is_running = run, run.is_running()
+        jobs = read_records(map(Path, run.facts["logs"]))
+        self.running = [job for job in jobs if job.is_running()]
+        # This run repeats the jobs that have failed in an earlier one.
+        self._jobs = [job for job in jobs if job.started >= run.started]
+        self.failed = list(filter(self._has_failed, self._jobs))
+        self._makers = map_makers(jobs)
+        self._old_dates = {os.path.normpath(p): date for p, date in run.facts["settings"].items()}
+        self._get_date = cache(self._read_date)
+        self.states = {name: self._find_state(name) for name in run.facts["scores"]}
+
+    def list_sequences(self, *states: str) -> list[str]:
+        """List the names of the sequences that are in any of the given states."""
+        return [name for name, state in self.states.items() if state in states]
+
+    def estimate_remaining_s(self) -> float | None:
+        """Estimate the seconds until the run ends, or return None before it finishes a sequence.
+
+        The sequences that this run has finished give the jobs' time for each frame. An earlier run
+        may have had another machine, or other work. The remaining work is divided by the number of
+        jobs that have run at once so far, so the estimate also suits a cluster.
+        """
+        spent_s = dict.fromkeys(self.states, 0.0)
+        for job in self._jobs:
+            if job.facts["sequence"] in spent_s:
+                spent_s[job.facts["sequence"]] += self.measure_s(job)
+        if not (finished := [name for name in self.list_sequences(FINISHED) if spent_s[name] > 0]):
+            return None
+        folder = self.run.facts["folder"]
+        sizes = {name: read_extent(f"{folder}/{name}/frames.h5") for name in self.states}
+        known = {name: size.n_frames for name, size in sizes.items() if size}
+        # The length of a video is unknown until its frames are extracted.
+        n_frames = dict.fromkeys(sizes, mean(known.values() or [1])) | known
+        # A median, because an earlier run may have done a part of a sequence.
+        frame_s = median_high(spent_s[name] / n_frames[name] for name in finished)
+        unfinished = self.list_sequences(RUNNING, WAITING)
+        work_s = sum(max(0, frame_s * n_frames[name] - spent_s[name]) for name in unfinished)
+        return work_s * (time.time() - self.run.started) / sum(spent_s.values())
+
+    def measure_s(self, job: Record) -> float:
+        """Return the seconds that a job has taken so far."""
+        return (time.time() if job in self.running else job.last_seen) - job.started
+
+    def _has_failed(self, job: Record) -> bool:
+        # A job that was killed together with Snakemake is not at fault.
+        is_victim = not (job.has_ended or self.run.has_ended or self.is_running)
+        if job in self.running or is_victim or not job.explain_failure():
+            return False
+        # The job only seems killed if it has finished just after its record was read.
+        return job in read_records([job.folder])
+
+    def _find_state(self, sequence: str) -> str:
+        scores = map(os.path.normpath, self.run.facts["scores"][sequence])
+        if all(map(self._is_up_to_date, scores)):
+            return FINISHED
+        for state, jobs in (FAILED, self.failed), (RUNNING, self.running):
+            if any(job.facts["sequence"] == sequence for job in jobs):
+                return state
+        return WAITING
+
+    def _is_up_to_date(self, score: str) -> bool:
+        """Tell whether a score is at least as new as all results and settings that lead to it."""
+        # The dates of downloads and of the user's files do not count. Settings stand for them.
+        results = os.path.normpath(self.run.facts["results"])
+        dates = [
+            self._get_date(path)
+            for job in trace_jobs([score], self._makers)
+            for path in job.list_files("inputs")
+            if (path in self._old_dates or path.startswith(f"{results}/"))
+            and (job.facts["rule"], Path(path).name) != _ANCIENT_INPUT
+        ]
+        return bool(dates) and max(dates) <= self._get_date(score) < math.inf
+
+    def _read_date(self, path: str) -> float:
+        """Return the date of a file, or infinity if the run has yet to write it."""
+        try:
+            date = Path(path).stat().st_mtime
+        except FileNotFoundError:
+            return math.inf
+        # The run notes the dates of the settings files that it has to rewrite.
+        return math.inf if date == self._old_dates.get(path) else date
 
 
 def describe_run(state: RunState) -> str:
@@ -33,9 +137,9 @@ def describe_run(state: RunState) -> str:
         seconds = state.estimate_remaining_s()
         estimate = f"about {_format_duration(seconds)}" if seconds else "not known yet"
         lines.append(f"Remaining time, by this run's finished sequences: {estimate}")
-    if running := [_describe_job(job) for job in state.jobs if job.is_running]:
+    if running := [_describe_job(job, state.measure_s(job)) for job in state.running]:
         lines += ["", "Running jobs:", *running]
-    if failed := [f"  {job['log']}: {job.error}" for job in state.jobs if job.error]:
+    if failed := [f"  {job.facts['log']}: {job.explain_failure()}" for job in state.failed]:
         lines += ["", "Failed jobs:", *failed]
     if counts[FINISHED]:
         lines += ["", _tabulate_finished(state)]
@@ -57,9 +161,9 @@ def _describe_snakemake(state: RunState) -> str:
     return f"{run.facts['folder']}: the run of {start} {what}"
 
 
-def _describe_job(job: Job) -> str:
-    line = f"  {job['name']}: {_format_duration(job.seconds)}"
-    return f"{line}, {loss}" if job["loss"] and (loss := _describe_loss(job["loss"])) else line
+def _describe_job(job: Record, seconds: float) -> str:
+    line, csv = f"  {job.facts['name']}: {_format_duration(seconds)}", job.facts["loss"]
+    return f"{line}, {loss}" if csv and (loss := _describe_loss(csv)) else line
 
 
 def _describe_loss(csv: str) -> str:
@@ -79,11 +183,11 @@ def _describe_loss(csv: str) -> str:
 def _tabulate_finished(state: RunState) -> str:
     """Format the main table for the finished sequences, marked as partial if there are others."""
     facts, finished = state.run.facts, state.list_sequences(FINISHED)
-    logs = [log for name in finished for log in state.list_logs(name)]
-    so_far = {"sequences": finished, "warnings": read_warnings(logs)}
+    scores = [path for name in finished for path in facts["scores"][name]]
+    so_far = {"sequences": finished, "warnings": read_warnings(scores)}
     study = StudyDescription.from_dict(facts["tables"] | so_far)
     try:
-        means = read_means(study, [path for name in finished for path in facts["scores"][name]])
+        means = read_means(study, scores)
     except InputError as error:
         return f"No table: {error}"
     table = format_main_table(study, means, build_summary(study, means))
@@ -103,7 +207,7 @@ def _format_duration(seconds: float) -> str:
 
 def main(folder: str = ".") -> None:
     """Print the state of the runs that are going on in a working directory, or of the latest."""
-    runs = read_records(Path(folder, RUNS).glob("*.json"))
+    runs = read_records([Path(folder, RUNS)])
     if not runs:
         problem = "no run that makes a table has started here"
         sys.exit(f"{Path(folder).resolve()}: {problem} (for another folder, add DIRECTORY=...)")

@@ -30,6 +30,8 @@ _REPETITIONS = (
     "Error in rule",
     "Error in group",
 )
+# How a job has ended if no signal has ended it.
+_FAILED = "failed"
 # A shell reports a signal as this exit status plus its number.
 _SIGNAL_STATUS = 128
 
@@ -38,7 +40,7 @@ class LogHandler(LogHandlerBase):
     """A handler for Snakemake's log that shows one progress bar for all jobs of a run.
 
     When the run ends, the handler prints Snakemake's own errors, and the errors of jobs that failed
-    before they wrote a log file. For jobs with a log file, the workflow prints the error instead.
+    before they wrote their record. The workflow prints the errors in the records.
 
     Attributes:
         bar: The progress bar, or None before the first job starts.
@@ -151,17 +153,22 @@ class LogHandler(LogHandlerBase):
         self.bar.update(0)
 
     def _explain_job(self, rule: str, logs: list[str]) -> str:
-        """Compose an error message for a Snakemake job that failed before its script began to log.
+        """Say about a failed job what the workflow cannot tell from the job's record.
 
-        The message is empty for a job that failed later, because the workflow reports that error
-        from the job's log. `logs` are the paths of the job's log files.
+        That is the signal that has ended the job, or the error of a job that has failed before it
+        wrote a record. `logs` are the paths of the job's log files.
         """
+        # Only now has the Snakefile put its own scripts on Python's path.
+        from running.records import has_record
+
         self._show()
+        if not self.last_exit:
+            return ""
+        if logs and has_record(Path(logs[0])):
+            return "" if self.last_exit == _FAILED else f"{rule}: {self.last_exit}"
         texts = [Path(log).read_text(errors="replace") for log in logs[:1] if Path(log).is_file()]
-        if self.last_exit and not any(" threads: " in text for text in texts):
-            details = "".join(texts)[-500:].strip() or self.output.explain_failure()
-            return f"{rule}: {self.last_exit}. {details}".strip()
-        return ""
+        details = "".join(texts)[-500:].strip() or self.output.explain_failure()
+        return f"{rule}: {self.last_exit}. {details}".strip()
 
 
 def _describe_exit(message: str) -> str:
@@ -174,7 +181,7 @@ def _describe_exit(message: str) -> str:
     number = int(found[2] or int(found[1]) - _SIGNAL_STATUS) if found else 0
     if number in signal.valid_signals():
         return f"ended by a signal ({signal.strsignal(number)})"
-    return "failed"
+    return _FAILED
 
 
 def _shorten_error(message: str) -> str:

@@ -11,11 +11,11 @@ from flowpose.evaluation.tables.text_tables import (
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
 from running.job import job
-from running.logged_warnings import read_warnings
+from running.records import read_warnings
 
 with job(snakemake):
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    warnings = read_warnings(params.logs)
+    warnings = read_warnings(inputs.scores)
     study = StudyDescription.from_dict(params.contents | {"warnings": warnings})
     means = read_means(study, list(inputs.scores))
     summary = build_summary(study, means)
