@@ -1,8 +1,8 @@
 """Plausibility checks of ground-truth joint labels.
 
 There are two kinds of check. Anatomical checks find joints in the wrong order, and swapped left and
-right sides. Photometric checks find labels of another camera, person or time, by testing whether
-the image content moves together with the labelled joints.
+right sides. The optical flow reveals labels of another camera, person or time, because such labels
+do not move with the image.
 
 No pose estimate is used. So a bad estimator cannot raise a false alarm, and the checks need not run
 again when the estimator changes.
@@ -10,14 +10,13 @@ again when the estimator changes.
 
 import logging
 from itertools import compress
-from typing import NamedTuple
 
-import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Frame, Frames, Joints2D, Joints3D
+from flowpose.arrays import Frames, Joints2D, Joints3D
 from flowpose.errors import DOES_NOT_FIT
+from flowpose.flow.sparse.lucas_kanade import build_image_pyramid, track_points
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.interpolation import resample_linear
@@ -29,6 +28,12 @@ from flowpose.geometry.vectors import (
     norm,
     person_height,
     subtract_mean,
+)
+from flowpose.people.image_motion import (
+    LABELS,
+    Following,
+    is_mismatch,
+    measure_following,
 )
 from flowpose.people.plausibility import ADULT_LIMB_M, is_mirrored, measure_limb_length
 from flowpose.types.ground_truth import GroundTruth
@@ -54,23 +59,12 @@ _MAX_WRONG_FRACTION = 0.3
 # The tolerated distance of a 2D label from its projected 3D label, relative to the person's height.
 _MAX_DISTANCE = 0.1
 
-# --- Photometric checks ---
-# The number of evenly spaced frame pairs that are tested, and the time between their two frames.
-_N_PAIRS, _INTERVAL_S = 60, 0.1
-# A point is tested only if it moves this far within a pair, relative to the person's height.
-_MIN_MOTION = 0.045
-# With fewer tested motions, the statistics are too noisy for a warning.
-_MIN_MOTIONS = 40
-# The offsets of a 5 x 5 patch, relative to the person's height. It is about as wide as a limb.
-_PATCH = 0.025 * np.mgrid[-1:1:5j, -1:1:5j].reshape(2, -1).T
-_BLUR_SIGMA_PX = 1
-# A point moves over a static background if the image changes, at both its start and its end, by
-# less than `_STILL_RATIO` times the change of the patch that follows the point. Labels are rejected
-# if more than `_MAX_STILL_FRACTION` of their motions do so. Correct labels reach at most 0.02.
-_STILL_RATIO, _MAX_STILL_FRACTION = 0.3, 0.2
-# Labels are out of sync if a shift by one of these multiples of `_INTERVAL_S` raises `_Fit.gain` by
-# more than `_MAX_GAIN_OF_SHIFT`.
-_SHIFTS, _MAX_GAIN_OF_SHIFT = (-5, -4, -3, -2, -1, 1, 2, 3, 4, 5), 0.1
+# --- Comparing the labels with the optical flow ---
+# The number of evenly spaced frame pairs that are tested.
+_N_PAIRS = 60
+# Labels are out of sync if a shift by one of these multiples of `LABELS.interval_s` raises the
+# fraction of their motion that the flow explains by more than `_MAX_GAIN_OF_SHIFT`.
+_SHIFTS, _MAX_GAIN_OF_SHIFT = (-5, -4, -3, -2, -1, 1, 2, 3, 4, 5), 0.05
 # Without 2D labels, the 3D ones are projected with these multiples of the assumed focal length.
 _FOCAL_FACTORS = np.geomspace(0.3, 6, 100)
 
@@ -78,28 +72,6 @@ _FOCAL_FACTORS = np.geomspace(0.3, 6, 100)
 _Candidates = Float[np.ndarray, "candidates T 14 2"]
 
 _log = logging.getLogger(__name__)
-
-
-class _Fit(NamedTuple):
-    """Statistics of how well the image content moves together with ground-truth 2D joints.
-
-    Several versions of the joints can be tested at once, such as projections with different focal
-    lengths. Each array has one value for each version.
-
-    Attributes:
-        n_motions: The number of tested displacements of a body point between two frames.
-            Displacements that are small or leave the image are not tested.
-        still: The fraction of these displacements for which the image stays unchanged at both the
-            old and the new position. A high value means that the joints move over a static
-            background.
-        gain: The mean score of the displacements, from -1 to 1. For each, the image patch around
-            the point is compared with the later frame. The score is 1 if the patch reappears at the
-            point's new position, and -1 if it stays at the old position.
-    """
-
-    n_motions: Float[np.ndarray, "candidates"]
-    still: Float[np.ndarray, "candidates"]
-    gain: Float[np.ndarray, "candidates"]
 
 
 def check_truth(
@@ -202,7 +174,7 @@ def _compare_labels(rays: Joints2D, pixels: Joints2D) -> str:
 def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: Frames) -> str:
     """Check whether ground-truth 2D joints move together with the image content.
 
-    A problem is reported if the joints lie outside the images, often move over a static background,
+    A problem is reported if the joints lie outside the images, do not move with the optical flow,
     or fit clearly better when shifted in time.
 
     Args:
@@ -216,81 +188,61 @@ def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: 
         A description of the problem, or "" if none was found. The result is also "" if the person
         moves too little for this test.
     """
-    step = max(1, round(_INTERVAL_S * header.fps))
+    step = max(1, round(LABELS.interval_s * header.fps))
     if len(frames) <= step or not is_finite(candidates).any():
         return ""
     question = "are they of another camera, person, resolution or frame rate, or shifted in time?"
-    candidates = header.crop.to_frame(candidates.swapaxes(0, 1)).swapaxes(0, 1)
-    n_inside = is_in_image(candidates, header.crop.size).sum((1, 2))
+    in_frames = header.crop.to_frame(candidates.swapaxes(0, 1))
+    n_inside = is_in_image(in_frames, header.crop.size).sum((0, 2))
     if not n_inside.any():
         return f"the labels lie outside the frames ({question})"
     # With a wrong focal length, the few joints that are left inside may fit by chance.
     candidates = candidates[n_inside >= n_inside.max() / 2]
-    fit = _measure_fit(candidates, header, frames, step)
-    if np.median(fit.n_motions) < _MIN_MOTIONS:
+    fits = _follow(candidates, header, frames, step)
+    if np.median([len(fit.fractions) for fit in fits]) < LABELS.min_count:
         return ""
-    best = np.where(fit.n_motions >= _MIN_MOTIONS, fit.still - fit.gain, np.inf).argmin()
-    _log.info("%.0f %% of the labels' motions are over a static image", 100 * fit.still[best])
-    if fit.still[best] > _MAX_STILL_FRACTION:
-        return f"the labels move, but the pixels under them do not follow ({question})"
+    best = np.argmax([_score(fit) for fit in fits])
 
-    # The crop may move, so the joints are shifted in px of the video.
-    joints = header.crop.to_video(candidates[best])
     rows = np.arange(len(frames), dtype=float)
-    shifted = [
-        header.crop.to_frame(resample_linear(joints, rows, rows + shift * step, np.nan))
-        for shift in _SHIFTS
+    versions = [
+        resample_linear(candidates[best], rows, rows + shift * step, np.nan)
+        for shift in (0, *_SHIFTS)
     ]
-    shifted_fit = _measure_fit(np.array(shifted), header, frames, step)
-    is_comparable = shifted_fit.n_motions >= max(_MIN_MOTIONS, fit.n_motions[best] / 2)
-    if (shifted_fit.gain[is_comparable] > fit.gain[best] + _MAX_GAIN_OF_SHIFT).any():
+    fit, *shifted = _follow(np.array(versions), header, frames, step)
+    if is_mismatch(fit, LABELS):
+        return f"the labels move, but the pixels under them do not follow ({question})"
+    gain = max(map(_score, shifted)) - _score(fit)
+    if len(fit.fractions) >= LABELS.min_count and gain > _MAX_GAIN_OF_SHIFT:
         return "the labels match earlier or later frames better (are they shifted in time?)"
     return ""
 
 
-def _measure_fit(candidates: _Candidates, header: FramesHeader, frames: Frames, step: int) -> _Fit:
-    """Measure how well the image content moves together with ground-truth 2D joints.
-
-    A patch around each joint and bone midpoint is compared with two patches in a later frame: one
-    at the point's new position, and one at its old position. If the ground truth is correct, the
-    patch at the new position is the more similar one. Only a sample of the frames is tested.
-
-    Returns:
-        The statistics of the comparison, with one value for each version of the joints.
-    """
-    heights = np.array([person_height(joints) for joints in candidates])
-    sums = np.zeros((3, len(candidates)))
+def _follow(
+    candidates: _Candidates, header: FramesHeader, frames: Frames, step: int
+) -> list[Following]:
+    """Compare each version of the labels with the optical flow, between frames `step` apart."""
+    heights = np.array([person_height(joints) for joints in candidates])[:, None, None]
+    # The midpoints of the bones give more points on the body.
+    points = np.concatenate([candidates, candidates[:, :, np.array(FLOW_BONES)].mean(3)], axis=2)
+    motions = []
     for t in np.unique(np.linspace(0, len(frames) - 1 - step, _N_PAIRS).astype(int)).tolist():
-        start, end = _add_midpoints(candidates[:, t]), _add_midpoints(candidates[:, t + step])
-        # The crop may move, so find where each end of the motion lies in the other frame.
         crop, later_crop = header.crop.at(t), header.crop.at(t + step)
-        start_later = later_crop.to_frame(crop.to_video(start))
-        end_before = crop.to_frame(later_crop.to_video(end))
-        places = np.array([start, end_before, start_later, end])
-        counts = is_in_image(places, header.crop.size).all(0)
-        counts &= norm(end - start_later) > _MIN_MOTION * heights[:, None]
-        if not counts.any():
-            continue
-        owner = counts.nonzero()[0]
-        samples = places[:, counts, None] + heights[owner, None, None] * _PATCH
-        before, later = _sample(frames[t], samples[:2]), _sample(frames[t + step], samples[2:])
-        at_start, at_end = np.abs(later - before).mean((2, 3))
-        under_point = np.abs(later[1] - before[0]).mean((1, 2))
-        is_still = np.maximum(at_start, at_end) < _STILL_RATIO * under_point
-        # Adding one grey level keeps sensor noise in flat regions from counting as a gain.
-        gain = (at_start - under_point) / (at_start + under_point + 1)
-        sums += [np.bincount(owner, values, len(candidates)) for values in (None, is_still, gain)]
-    return _Fit(sums[0], *sums[1:] / np.maximum(sums[0], 1))
+        image, later_image = build_image_pyramid(frames[t]), build_image_pyramid(frames[t + step])
+        starts, height_px = points[:, t], np.nanmedian(heights) * header.scales[t, 0]
+        ends = track_points(image, later_image, crop.to_frame(starts), height_px)
+        returned = track_points(later_image, image, ends, height_px)
+        positions = [points[:, t + step], later_crop.to_video(ends), crop.to_video(returned)]
+        motions.append((np.array(positions) - starts) / heights)
+    # Each motion is a single step.
+    return [
+        measure_following(steps, flow, norm(error), LABELS)
+        for steps, flow, error in np.array(motions).swapaxes(0, 2)[..., None, :]
+    ]
 
 
-def _add_midpoints(joints: Float[np.ndarray, "n 14 2"]) -> Float[np.ndarray, "n points 2"]:
-    """Append the midpoint of each bone to the 14 joints, to get more points on the body."""
-    return np.hstack([joints, joints[:, np.array(FLOW_BONES)].mean(2)])
+def _score(fit: Following) -> float:
+    """Compute the mean fraction of the labels' motions that the optical flow explains.
 
-
-def _sample(image: Frame, points: Float[np.ndarray, "2 n k 2"]) -> Float[np.ndarray, "2 n k 3"]:
-    """Blur an image to suppress noise, and sample its colours at (x, y) points in pixels."""
-    blurred = cv2.GaussianBlur(image, (0, 0), _BLUR_SIGMA_PX)
-    x, y = np.moveaxis(np.vstack(list(points)).astype(np.float32), -1, 0)
-    colours = cv2.remap(blurred, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    return colours.reshape(*points.shape[:3], 3).astype(np.float32)
+    A few motions may fit by chance. So if there are too few, the missing ones count as unexplained.
+    """
+    return float(fit.fractions.clip(0, 1).sum() / max(len(fit.fractions), LABELS.min_count))

@@ -7,7 +7,6 @@ the diagonal of the bounding box of their joints in the image.
 
 import logging
 from itertools import compress
-from typing import NamedTuple
 
 import numpy as np
 from jaxtyping import Bool, Float
@@ -25,6 +24,7 @@ from flowpose.geometry.vectors import (
     norm,
     subtract_mean,
 )
+from flowpose.people.image_motion import KEYPOINTS, MAX_FB_ERROR, is_mismatch, measure_following
 from flowpose.people.plausibility import measure_limb_length
 from flowpose.types.flow import JointFlow
 from flowpose.types.pose import Keypoints
@@ -59,30 +59,15 @@ _MIN_CHANGED_FRACTION = 0.2
 _MAX_MISSED_FRACTION = 0.65
 
 # --- Comparing keypoints with the optical flow ---
-# Motions are measured over this time, so that they are larger than the keypoints' noise.
-_MOTION_S = 0.3
-# A keypoint's motion is tested only if it covers at least this fraction of the person's size,
-_MIN_MOTION = 0.08
-# and if no step between two frames is more than this many times as long as the mean step.
-_MAX_STEP_RATIO = 3
-# The flow is trusted if its forward-backward error is below this fraction of the person's size.
-_MAX_FB_ERROR = 0.01
-# The flow under correct keypoints explains 0.7 to 1 of their motion. Less than this is suspicious.
-_MIN_FOLLOWED_FRACTION = 0.35
-# The flow itself may fail, so a warning also needs this fraction of motions that it contradicts.
-_MAX_CONTRADICTED_FRACTION = 0.12
-# The flow contradicts a motion if it goes the opposite way by the first fraction of that motion, or
-# if its whole path is shorter than the second fraction.
-_OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
-# With fewer measured motions than this, nothing is concluded.
-_MIN_MOTIONS = 60
 # Keypoints count as frozen if each has a smaller standard deviation, in sizes of the person.
 _MAX_FROZEN_SPREAD = 0.015
-# Frozen keypoints get a warning if the flow would have moved this many of them beyond _MIN_MOTION.
+# Frozen keypoints get a warning if the flow would have moved this many of them clearly.
 _MIN_DRIFTING_JOINTS = 2
 # Correct keypoints are usually within 0.05 of the person's size from where the flow predicts them.
 # Random keypoints exceed this limit.
 _MAX_JUMP = 0.2
+
+_Flows = Float[np.ndarray, "pairs 14 2"]
 
 _log = logging.getLogger(__name__)
 
@@ -207,27 +192,23 @@ def check_keypoints(
         header: The crop and the frame rate of the frames.
         where: The file or the model of the keypoints, for the messages.
     """
-    tracks = _scale_tracks(keypoints, flow, header)
-    if problem := _describe_frozen_or_random(tracks):
+    points, flows, fb_error = _scale_flow(keypoints, flow, header)
+    if problem := _describe_frozen_or_random(points, mask_points(flows, fb_error < MAX_FB_ERROR)):
         message = "%s: the estimate %s: the keypoints %s (did the estimator get this video?)"
         _log.warning(message, where, DOES_NOT_FIT, problem)
         return
-    followed, path_ratio = _measure_following(tracks, header.fps)
-    if len(followed) < _MIN_MOTIONS:
-        return
-    is_contradicted = (followed < _OPPOSITE_FRACTION) | (path_ratio < _STILL_FRACTION)
-    # Keypoints of another frame rate are right at the start, so each half is judged separately.
-    for half in np.array_split(np.arange(len(followed)), 2):
-        usual, contradicted = np.median(followed[half]), is_contradicted[half].mean()
-        _log.info("%s: the optical flow explains %.2f of the keypoints' motion", where, usual)
-        if usual > _MIN_FOLLOWED_FRACTION or contradicted < _MAX_CONTRADICTED_FRACTION:
-            continue
+    # Each motion consists of the steps in a sliding window.
+    n_steps = min(max(1, round(KEYPOINTS.interval_s * header.fps)), len(flows))
+    steps, flows, fb_error = (
+        np.moveaxis(sliding_window_view(values, n_steps, axis=0), -1, 2)
+        for values in (np.diff(points, axis=0), flows, fb_error)
+    )
+    if is_mismatch(measure_following(steps, flows, fb_error, KEYPOINTS), KEYPOINTS):
         message = (
             "%s: the keypoints move, but the pixels under them do not follow (were they detected "
             "at another frame rate than %.4g Hz, or in a trimmed, mirrored or other video?)"
         )
         _log.warning(message, where, header.video.fps)
-        return
 
 
 def _is_confident(keypoints: Keypoints) -> Bool[np.ndarray, "T 14"]:
@@ -285,87 +266,42 @@ def _summarise(distances: Weights) -> float:
     return float(np.median(np.nanmean(known, axis=1))) if len(known) else 0.0
 
 
-class _Tracks(NamedTuple):
-    """A person's keypoints, and the positions to which the optical flow moves them.
-
-    All positions are pixel coordinates of the original video, divided by the diagonal of the
-    person's bounding box in pixels.
-
-    Attributes:
-        points: The keypoints, shape (T, 14, 2); NaN where their confidence is low.
-        ends: The position that the flow predicts for each keypoint in the next frame, shape (T-1,
-            14, 2).
-        is_reliable: True where the flow's forward-backward error is small, shape (T-1, 14).
-    """
-
-    points: Joints2D
-    ends: Float[np.ndarray, "pairs 14 2"]
-    is_reliable: Bool[np.ndarray, "pairs 14"]
-
-
-def _scale_tracks(keypoints: Keypoints, flow: JointFlow, header: FramesHeader) -> _Tracks:
+def _scale_flow(
+    keypoints: Keypoints, flow: JointFlow, header: FramesHeader
+) -> tuple[Joints2D, _Flows, Float[np.ndarray, "pairs 14"]]:
     """Convert keypoints and their optical flow to video coordinates, divided by the person's size.
 
     This undoes a moving crop, and makes the thresholds independent of the video's resolution.
+
+    Returns:
+        The keypoints, shape (T, 14, 2), with NaN where their confidence is low; their flow into
+        the next frame, shape (T-1, 14, 2); and its forward-backward error, shape (T-1, 14).
     """
     detected = header.crop.to_video(keypoints.detected_joints())
     size = np.median(measure_person_size(detected[np.isfinite(detected).any((1, 2))]))
     points = mask_points(detected, _is_confident(keypoints))
     # The crop may move, and each track ends in the next frame.
     ends = header.crop.to_video(np.roll(flow.tracks[0], 1, axis=0))[1:]
-    is_reliable = flow.fb_error < _MAX_FB_ERROR * size * header.scales[:-1, :1]
+    fb_error = flow.fb_error / header.scales[:-1, :1]
     # A single keypoint has no size.
-    return _Tracks(points / (size or np.nan), ends / (size or np.nan), is_reliable)
+    size = size or np.nan
+    return points / size, (ends - points[:-1]) / size, fb_error / size
 
 
-def _describe_frozen_or_random(tracks: _Tracks) -> str:
-    """Detect 2D keypoints that are frozen or jump at random, by comparing them with optical flow.
+def _describe_frozen_or_random(points: Joints2D, flows: _Flows) -> str:
+    """Detect 2D keypoints that are frozen or jump at random, given their reliable optical flow.
 
     Returns:
         A phrase for a warning about the keypoints, such as "never move, but the pixels under them
         do". It is empty if neither fault is found, or if there is too little reliable flow to tell.
     """
-    points, ends, is_reliable = tracks
-    jumps = norm(ends - points[1:])
-    jumps = jumps[is_reliable & np.isfinite(jumps)]
-    if len(jumps) < _MIN_MOTIONS:
+    jumps = norm(flows - np.diff(points, axis=0))
+    if np.isfinite(jumps).sum() < KEYPOINTS.min_count:
         return ""
-    if np.median(jumps) > _MAX_JUMP:
+    if np.nanmedian(jumps) > _MAX_JUMP:
         return "jump from frame to frame, but the pixels under them do not"
     spread = norm(np.nanstd(points[:, is_finite(points).any(0)], axis=0))
-    drift = norm(np.nancumsum(mask_points(ends - points[:-1], is_reliable), axis=0)).max(0)
-    if spread.max() < _MAX_FROZEN_SPREAD and (drift > _MIN_MOTION).sum() >= _MIN_DRIFTING_JOINTS:
+    n_drifting = (norm(np.nancumsum(flows, axis=0)).max(0) > KEYPOINTS.min_motion).sum()
+    if spread.max() < _MAX_FROZEN_SPREAD and n_drifting >= _MIN_DRIFTING_JOINTS:
         return "never move, but the pixels under them do"
     return ""
-
-
-def _measure_following(tracks: _Tracks, fps: float) -> tuple[Values, Values]:
-    """Measure how well the optical flow at 2D keypoints agrees with the keypoints' own motion.
-
-    Each keypoint is examined in sliding windows of 0.3 s. A window is used only if the keypoint
-    moves a clear distance during it, without sudden jumps.
-
-    Args:
-        tracks: The keypoints, and the positions that the flow predicts for them.
-        fps: The rate of the frames in Hz.
-
-    Returns:
-        Two arrays of ratios, with one value per used window of each keypoint, in the order of time.
-        Both divide the motion according to the flow by the keypoint's own motion, so 1 is full
-        agreement. The first compares the net displacements along the keypoint's direction of
-        motion, and is negative if they are opposed. The second compares the path lengths.
-    """
-    points, ends, is_reliable = tracks
-    steps = np.array([ends - points[:-1], np.diff(points, axis=0)])
-    lengths = norm(steps)
-    steps = np.where((is_reliable & is_finite(steps).all(0))[..., None], steps, 0)
-
-    n = min(max(1, round(_MOTION_S * fps)), len(ends))
-    windows = sliding_window_view(steps, n, axis=1)
-    followed, motion = windows.sum(-1)
-    # A failing detector jumps from one place to another, whereas real motion takes several frames.
-    is_steady = np.linalg.norm(windows[1], axis=-2).max(-1) < norm(motion) * _MAX_STEP_RATIO / n
-    moves = is_steady & (norm(motion) > _MIN_MOTION)
-    flow_way, keypoint_way = sliding_window_view(lengths, n, axis=1).sum(-1)[:, moves]
-    followed, motion = followed[moves], motion[moves]
-    return np.vecdot(followed, motion) / np.vecdot(motion, motion), flow_way / keypoint_way
