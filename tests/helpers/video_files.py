@@ -115,8 +115,10 @@ def decode(path: Path, used: range) -> tuple[FramesHeader, np.ndarray]:
     with open_video(path) as source:
         index, images = zip(*source.read_images(used), strict=True)
         view = CropTransform.from_video_size(source.size, None, None)
-        times = source.times[list(index)]
-        return FramesHeader(np.array(index), times, source.info, view), np.stack(images)
+        whole = source.probe()
+    return FramesHeader(np.array(index), whole.time[list(index)], whole.video, view), np.stack(
+        images
+    )
 
 
 def all_frames(times, size, aspect=1.0, pictures=()) -> FramesHeader:

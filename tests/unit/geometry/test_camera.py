@@ -162,7 +162,7 @@ def test_phones_write_the_focal_length_into_videos(tmp_path, tag_value, focal_le
         tags={tag: tag_value} if tag_value else {},
     )
     with open_video(path) as video:
-        assert video.focal_length == focal_length
+        assert video.probe().video.focal_length == focal_length
 
 
 @pytest.mark.parametrize(("tag_value", "focal_length"), [(28, "28 mm"), (0, None), (None, None)])

@@ -1,5 +1,6 @@
 """Videos of many kinds: pixels are OpenCV's, numbers of frames and times are the true ones."""
 
+import shutil
 import struct
 from fractions import Fraction
 from pathlib import Path
@@ -188,11 +189,10 @@ def test_the_aspect_ratio_is_rotated_with_the_image(tmp_path, degrees, expected)
 def test_slow_motion_has_the_frame_rate_that_is_given(tmp_path, times):
     """Its times are scaled, evenly spaced or not."""
     path = write_video(tmp_path / "slow.mp4", moving_images(), "libx264", fps=30, times_ms=times)
-    with open_video(path, fps=240) as video:
-        assert len([*video.read_images(ALL_FRAMES)]) == N
-        assert video.info.fps == 240
+    header = probe_video(path, fps=240)
+    assert header.video.fps == 240
     stored = np.arange(N) if times is None else np.array(times)
-    np.testing.assert_allclose(video.times, stored / stored[-1] * (N - 1) / 240, atol=1e-4)
+    np.testing.assert_allclose(header.time, stored / stored[-1] * (N - 1) / 240, atol=1e-4)
 
 
 @pytest.mark.parametrize("codec", ["libx264", "mjpeg"])
@@ -415,10 +415,11 @@ def test_times_in_the_packets_are_those_of_the_decoded_frames(tmp_path, rng, mon
     images = np.tile(rng.integers(0, 255, (32, 32, 3), np.uint8), (12, 1, 1, 1))
     times_ms = [0, 20, 40, 80, 100, 120, 200, 220, 240, 260, 300, 320]
     path = write_video(tmp_path / "a.mp4", images, "libx264", times_ms=times_ms)
-    with open_video(path, fps=fps) as video:
-        assert len(list(video.read_images(range(12)))) == 12
-    monkeypatch.delattr(type(video), "read_images")
-    np.testing.assert_array_equal(probe_video(path, fps=fps).time, video.times)
+    with monkeypatch.context() as patch:
+        patch.setattr("flowpose.io.video.index._index_packets", lambda _: None)
+        decoded = probe_video(shutil.copy(path, tmp_path / "b.mp4"), fps=fps)
+    monkeypatch.delattr("flowpose.io.video.index._index_frames")
+    np.testing.assert_array_equal(probe_video(path, fps=fps).time, decoded.time)
 
 
 @pytest.mark.parametrize("threads", [1, 2])
@@ -428,9 +429,9 @@ def test_skipping_frames_changes_neither_the_others_nor_the_times(tmp_path, indi
     with open_video(path, threads) as video:
         assert video.probe().video.n_frames == N
         numbers, images = zip(*video.read_images(indices), strict=True)
+        np.testing.assert_allclose(video.probe().time, np.arange(N) / FPS)
     assert numbers == tuple(indices)
     np.testing.assert_array_equal(images, decode_with_opencv(path)[indices])
-    np.testing.assert_allclose(video.times, np.arange(N) / FPS)
 
 
 def test_an_undecodable_frame_of_an_mp4_matters_only_up_to_the_last_that_is_used(tmp_path):

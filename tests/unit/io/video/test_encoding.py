@@ -24,7 +24,7 @@ def test_images_come_back_at_their_times_in_their_colours(tmp_path):
     path = write(tmp_path / "video.mp4", times, images)
     with open_video(path) as video:
         decoded = [image for _, image in video.read_images(range(9))]
-        np.testing.assert_allclose(video.times, times[:-1], atol=1 / 240_000)
+        np.testing.assert_allclose(video.probe().time, times[:-1], atol=1 / 240_000)
     assert video.size == (64, 48) and len(decoded) == 5
     np.testing.assert_allclose(np.int16(decoded), np.int16(images), atol=4)
     with av.open(str(path)) as file:

@@ -5,7 +5,9 @@ import numpy as np
 import pytest
 from video_files import B_FRAMES, write_video
 
-from flowpose.io.video.decoding import Video, probe_video
+from flowpose.io.video.decoder import Decoder
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.io.video.source import VideoFrames
 
 FORMATS = {"mp4": "libx264", "mkv": "libx264", "ts": "libx264", "avi": "mpeg4"}
@@ -18,9 +20,9 @@ IMAGES = np.array([np.roll(PICTURE, t, 1) // 2 + t // 4 for t in range(400)])
 def test_a_late_part_has_the_same_images_and_costs_little(tmp_path, monkeypatch, suffix, codec):
     path = write_video(tmp_path / f"a.{suffix}", IMAGES, codec, options=B_FRAMES, fps=25)
     expected, decoded = list(VideoFrames(path, probe_video(path).frame_range)), []
-    decode = Video._decode_frames
+    decode = Decoder._decode
     monkeypatch.setattr(
-        Video, "_decode_frames", lambda self: (decoded.append(1) or f for f in decode(self))
+        Decoder, "_decode", lambda self: (decoded.append(1) or f for f in decode(self))
     )
     for start in range(0, 396, 13):
         decoded.clear()
@@ -47,11 +49,21 @@ def test_a_constant_rate_has_no_jitter_from_whole_milliseconds(tmp_path):
     np.testing.assert_array_equal(header.time, np.arange(20) / 60)
 
 
-def test_a_damaged_last_frame_is_not_counted_once_the_end_is_checked(tmp_path):
+@pytest.fixture
+def damaged_end(tmp_path):
     path = write_video(tmp_path / "a.mp4", IMAGES[:50], "libx264", options={"bf": "0"})
     with av.open(path) as video, path.open("r+b") as file:
         *_, last = (packet for packet in video.demux() if packet.size)
         file.seek(last.pos)
         file.write(bytes(last.size))
-    counts = [probe_video(path, check_end=check).video.n_frames for check in (False, True, False)]
-    assert counts == [50, 49, 49]
+    return path
+
+
+def test_a_damaged_last_frame_is_not_counted_once_the_end_is_checked(damaged_end):
+    headers = [probe_video(damaged_end, check_end=check) for check in (False, True, False)]
+    assert [header.video.n_frames for header in headers] == [50, 49, 49]
+
+
+def test_a_damaged_last_frame_is_not_extracted(damaged_end):
+    frames = FrameExtraction(damaged_end, probe_video(damaged_end))
+    assert len(list(frames)) == len(frames.header.time) == frames.header.video.n_frames == 49

@@ -49,7 +49,6 @@ def find_cuts(
             problem = f"frame {last} is after the end of {video}"
             check(last < len(times), "cuts", problem, f"its frames are 0 to {len(times) - 1}")
             return sorted({cut for cut in settings.cuts if cut in span[1:]})
-        source.skip_to(span.start)
         # The decoder reports a damaged video only at its end, so it must be read to the end.
         decoded = zip_longest(source.read_images(span, IMAGE_PX), progress(span))
         images = (item[1] for item, _ in decoded if item)

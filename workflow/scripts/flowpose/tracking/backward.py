@@ -161,6 +161,5 @@ class BackwardTracker:
     def _read(self, numbers: range) -> Iterator[VideoFrame]:
         """Decode the frames with the given numbers, and build an image pyramid for each."""
         with open_video(self.video, fps=self.fps) as source:
-            source.skip_to(numbers.start)
             for number, image in islice(source.read_images(numbers), len(numbers)):
                 yield VideoFrame(number, image, build_image_pyramid(image))

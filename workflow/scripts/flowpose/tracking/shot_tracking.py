@@ -90,7 +90,6 @@ def track_shot(
         tracked = _select_tracked_frames(used, header.time)
         # Some containers round the times, which must not change the intervals of the tracker.
         rate = float(f"{frame_rate(header.time[tracked]):.3g}")
-        source.skip_to(used.start)
         tracker = KeyframeTracker(Tracker(networks, rate, detector), rate, transform, used)
         recorder = Recorder(transform, used)
         background_tracker = BackgroundTracker(header.video.size)

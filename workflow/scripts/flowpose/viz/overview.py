@@ -35,7 +35,6 @@ def draw_people(path: File, people: People, video: VideoInput, fps: float | None
     """
     with open_video(video, fps=fps) as source:
         times, frames = source.probe().time, _select_thumbnails(people)
-        source.skip_to(min(frames))
         images = source.read_images(frames)
         thumbnails = [_draw_thumbnail(people, n, times[n], image) for n, image in images]
     n_columns = min(len(thumbnails), _THUMBNAILS_PER_ROW)

@@ -2,9 +2,10 @@
 
 In the order in which a video passes through them:
 
-* `search` and `file_names`: find the videos in a folder, and name their results.
-* `snapshot` and `fingerprint`: notice that a video has changed, and recognise a copy of it.
-* `decoding`: open a video, and read its frames and timestamps. `image_folder` and `image_array`
+* `search` and `file_names`: find the videos in a folder, hash them, and name their results.
+* `snapshot`: notice that a video has changed.
+* `decoder` and `index`: decode a file with PyAV, find its timestamps, and check it for damage.
+* `decoding`: open a video, and read selected frames as images. `image_folder` and `image_array`
   offer the same interface for images, and `rotation` applies the setting `rotate`.
 * `frame_selection`: choose the frames to process, and their crop.
 * `frame_extraction`: decode, crop and scale these frames, while `black_bars` detects letterboxing.

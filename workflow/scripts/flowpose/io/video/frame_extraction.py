@@ -16,7 +16,7 @@ from flowpose.io.storage import hdf5
 from flowpose.io.storage.frames_file import add_header, decode_jpeg
 from flowpose.io.storage.provenance import Provenance
 from flowpose.io.video.black_bars import BlackBarDetector
-from flowpose.io.video.decoding import open_video
+from flowpose.io.video.decoding import open_video, probe_video
 from flowpose.io.video.frame_selection import check_frame_count
 from flowpose.io.video.image_array import VideoInput
 
@@ -81,12 +81,16 @@ class FrameExtraction:
                 bars.add(image)
                 yield transform.at(n_frames).apply(image)
                 n_frames += 1
+            whole = source.probe()
 
-            indices = indices[:n_frames]
-            check_frame_count(self.video, source.info.n_frames, indices)
-            video = replace(bars.describe(source.info), cuts=self.header.video.cuts)
-            decoded = self.header.select(range(n_frames))
-            self.header = replace(decoded, time=source.times[indices], video=video)
+        # The index has counted a last frame that cannot be decoded.
+        if n_frames < len(indices):
+            whole = probe_video(self.video, self.threads, self.fps, check_end=True)
+        indices = indices[:n_frames]
+        check_frame_count(self.video, whole.video.n_frames, indices)
+        video = replace(bars.describe(whole.video), cuts=self.header.video.cuts)
+        decoded = self.header.select(range(n_frames))
+        self.header = replace(decoded, time=whole.time[indices], video=video)
 
 
 def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:

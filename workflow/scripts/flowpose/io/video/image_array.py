@@ -39,9 +39,6 @@ class ImageArray:
         """Return the frame numbers, timestamps and video properties for all images, uncropped."""
         return FramesHeader.for_all_frames(self.info, self.times)
 
-    def skip_to(self, index: int) -> None:
-        """Do nothing. A video file seeks here, but images in memory need no seeking."""
-
     def read_images(
         self, indices: Iterable[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:

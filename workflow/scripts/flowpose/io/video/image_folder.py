@@ -15,8 +15,13 @@ from flowpose.arrays import File, RgbImage, Size
 from flowpose.errors import DecodingError, check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.storage.atomic import check_readable
-from flowpose.io.video.file_names import IMAGE_SUFFIXES, find_break, is_image_file, list_files
-from flowpose.io.video.fingerprint import fingerprint_video
+from flowpose.io.video.file_names import (
+    IMAGE_SUFFIXES,
+    find_break,
+    fingerprint_video,
+    is_image_file,
+    list_files,
+)
 from flowpose.io.video.rotation import rotate_image
 
 _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
@@ -60,13 +65,6 @@ class ImageFolder:
     def probe(self) -> FramesHeader:
         """Return the folder's metadata: the frame numbers, timestamps and size of all images."""
         return FramesHeader.for_all_frames(self.info, self.times)
-
-    def skip_to(self, index: int) -> None:
-        """Do nothing, as a folder of images needs no seeking.
-
-        The method exists only so that this class has the same interface as the reader of video
-        files.
-        """
 
     def read_images(
         self, indices: Iterable[int], size: Size | None = None

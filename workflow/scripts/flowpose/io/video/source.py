@@ -51,7 +51,6 @@ class VideoSource:
         with open_video(self.file, self.threads, self.fps) as source:
             problem = "the video has {} x {} px, expected {} x {}".format(*source.size, *info.size)
             check(source.size == info.size, self.file, problem, remedy)
-            source.skip_to(frames.start)
             decoded = (image for _, image in source.read_images(frames, size))
             for _ in self.progress(frames):
                 image = next(decoded, None)
@@ -86,10 +85,7 @@ class VideoFrames:
 
     def __iter__(self) -> Iterator[RgbImage]:
         with open_video(self.video, fps=self.fps) as video:
-            if self.numbers and self.numbers[0]:
-                video.skip_to(self.numbers[0])
-            # The keys keep their order, and are fast to look up.
-            decoded, image = video.read_images(dict.fromkeys(self.numbers)), None
+            decoded, image = video.read_images(self.numbers), None
             for _ in self.progress(self.numbers):
                 # A damaged last frame is replaced by the one before it.
                 _, image = next(decoded, (0, image))
