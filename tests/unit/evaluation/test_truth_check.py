@@ -69,6 +69,10 @@ def test_2d_labels_with_exchanged_legs_get_a_warning(warn, body):
     assert re.search(r"hips.*shoulders", warn(joints_2d=from_the_front[:, exchange(*range(6))]))
 
 
+def test_a_single_labelled_joint_gets_no_message(warn):
+    assert not warn(joints_2d=np.where(np.arange(14)[:, None] == 12, project(TRUE), np.nan))
+
+
 def test_2d_labels_must_have_the_order_of_the_3d_labels(warn):
     assert re.search(r"2D.* r_ankle, l_ankle", warn(TRUE, project(TRUE)[:, exchange(0, 5)]))
 

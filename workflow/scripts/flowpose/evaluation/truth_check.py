@@ -29,12 +29,7 @@ from flowpose.geometry.vectors import (
     person_height,
     subtract_mean,
 )
-from flowpose.people.image_motion import (
-    LABELS,
-    Following,
-    is_mismatch,
-    measure_following,
-)
+from flowpose.people.image_motion import LABELS, Following, is_mismatch, measure_following
 from flowpose.people.plausibility import ADULT_LIMB_M, is_mirrored, measure_limb_length
 from flowpose.types.ground_truth import GroundTruth
 
@@ -198,6 +193,9 @@ def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: 
         return f"the labels lie outside the frames ({question})"
     # With a wrong focal length, the few joints that are left inside may fit by chance.
     candidates = candidates[n_inside >= n_inside.max() / 2]
+    # A single joint has no height, by which to judge its motion.
+    if np.isnan(person_height(candidates[0])):
+        return ""
     fits = _follow(candidates, header, frames, step)
     if np.median([len(fit.fractions) for fit in fits]) < LABELS.min_count:
         return ""
