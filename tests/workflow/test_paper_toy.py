@@ -71,6 +71,19 @@ def test_a_new_term_with_the_weight_0_repeats_no_training(paper, tmp_path):
 
 
 @pytest.mark.slow
+def test_a_wrong_term_stops_a_finetuning_but_does_not_repeat_one(paper, tmp_path):
+    project, target = paper.copy(tmp_path / "project"), f"{RESULTS}/weights_1.pt"
+    (project.folder / "my.py").write_text("def term(joints): return joints")
+    project.set("refinements.paper.terms", {"mine": {"function": "my.py:term", "weight": 1}})
+    assert not project.planned(target=target)
+    (project.folder / target).unlink()
+    shutil.rmtree(project.folder / "results/checkpoints")
+    run = project.snakemake(target=target)
+    assert not run.ok and re.search(r"terms.mine: my.py:term: .* joints .*joints_3d", run.text)
+    assert not list(project.folder.rglob("*.checkpoint"))
+
+
+@pytest.mark.slow
 def test_other_bones_repeat_the_training(paper, tmp_path):
     """The joints, and the code of the loop and the network, stay the same."""
     project = paper.copy(tmp_path / "project")

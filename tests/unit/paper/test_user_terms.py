@@ -11,6 +11,7 @@ from refining import refine_as_authors, refine_pose
 
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
+from flowpose.paper.user_terms import UserTerm
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints
 
@@ -171,18 +172,25 @@ def test_a_bad_residual_is_an_error_that_names_the_file(residual, named):
     [
         ("mine", {"function": "my_term.py:term"}, r"mine.function: my_term.py.*my_terms.py"),
         ("mine", {"function": "my_terms.py"}, "mine.function: .*FILE.py:FUNCTION"),
-        ("mine", {"function": "my_terms.py:trem"}, "mine.function: .*no function trem.*term"),
-        ("mine", {"function": "my_terms.py:np"}, "mine.function: .*no function np"),
-        ("mine", {"function": "my_terms.py:other"}, "mine.function: .*named joints .*joints_3d"),
         ("mine", {"files": ["table.csv"]}, "mine.files: table.csv"),
         ("mine", {"weight": -1}, "mine.weight: .*-1"),
         ("flow", {}, "flow: .*name"),
     ],
 )
-def test_a_bad_term_is_refused_before_the_first_job(name, term, named):
-    code = "def term(flow, n=1): import numpy as np\ndef other(flow, *, joints): ..."
-    Path("my_terms.py").write_text(code)
+def test_bad_keys_of_a_term_are_refused_before_the_first_job(name, term, named):
+    Path("my_terms.py").write_text("def term(flow): ...")
     terms = {name: {"function": "my_terms.py:term", "weight": 1} | term}
     config = {"videos": "a.mp4", "methods": [{"algorithm": "paper"}]}
     with pytest.raises(InputError, match=f"refinements.paper.terms.{named}"):
         read_dataset(config | {"refinements": {"paper": {"terms": terms}}})
+
+
+@pytest.mark.parametrize(
+    ("name", "named"),
+    [("trem", "no function trem"), ("np", "no function np"), ("other", "named joints .*joints_3d")],
+)
+def test_a_wrong_function_is_refused_when_it_is_loaded(name, named):
+    code = "def term(flow, n=1): import numpy as np\ndef other(flow, *, joints): ..."
+    Path("my_terms.py").write_text(code)
+    with pytest.raises(InputError, match=f"terms.mine: my_terms.py:{name}: .*{named}"):
+        UserTerm("mine", f"my_terms.py:{name}")

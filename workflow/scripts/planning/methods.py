@@ -15,11 +15,11 @@ from typing import Any
 from flowpose._utils.validation import Model
 from flowpose.errors import check
 from flowpose.evaluation.tables.controls import is_control
+from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import PaperSettings
 from flowpose.settings.merging import flatten, merge
 from flowpose.settings.parts import NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
-from planning.terms import check_term
 
 # The algorithm that changes nothing. Its rows are the initial estimates.
 INITIAL = "initial"
@@ -356,7 +356,10 @@ class Study:
         _check_name(name, known, where)
         settings = algorithm.refinement.parse(known[name], f"refinements.{name}.")
         for key, term in settings.terms.items() if isinstance(settings, PaperSettings) else ():
-            check_term(f"refinements.{name}.terms.{key}", term)
+            # The files are hashed while planning, so they must exist. Only a job can import them.
+            prefix = f"refinements.{name}.terms.{key}"
+            list_user_files(f"{prefix}.function", str(term.function), [])
+            list_user_files(f"{prefix}.files", "", term.files)
         is_same = self.refinements.setdefault(name, settings) == settings
         check(is_same, where, f"another algorithm uses the preset {name}", "define one for each")
 

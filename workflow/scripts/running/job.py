@@ -33,7 +33,7 @@ from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.user_files import delete_bytecode
-from flowpose.settings import VideoSettings
+from flowpose.settings import PaperSettings, VideoSettings
 from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
 from running.records import Recorder, locate_record
@@ -142,6 +142,22 @@ def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:
     """
     names = VideoSettings.model_fields.keys() & values.keys()
     return VideoSettings(**{name: values[name] for name in names})
+
+
+def check_terms(snakemake) -> None:
+    """Import the user's energy terms of the whole study, so that a wrong one fails before training.
+
+    The terms are no input of a finetuning job, so editing a term does not repeat that job.
+
+    Raises:
+        InputError: A function does not exist, or asks for an unknown argument.
+        ModelError: Importing a term's file has raised an exception.
+    """
+    # This imports PyTorch, which most jobs lack.
+    from flowpose.paper.user_terms import load_terms
+
+    for terms in snakemake.config["terms"]:
+        load_terms(PaperSettings(terms=terms).terms)
 
 
 def digest_training_code(snakemake, provenance: Provenance) -> str:

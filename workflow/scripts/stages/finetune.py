@@ -20,6 +20,7 @@ from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.bad_frames import choose_starting_pose
 from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
 from running.job import (
+    check_terms,
     digest_training_code,
     get_cache,
     get_device,
@@ -40,6 +41,7 @@ with (
     open_frames(inputs.frames) as frames,
     open_flows(inputs.flow) if inputs.flow else nullcontext() as flows,
 ):
+    check_terms(snakemake)
     settings = FinetuningSettings(**read_settings(inputs.finetuning))
     flow = configure_for_training(FlowSettings(**read_settings(inputs.network)), settings)
     header = read_header(inputs.frames)

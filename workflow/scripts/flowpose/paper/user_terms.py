@@ -16,8 +16,9 @@ from flowpose._utils.devices import default_torch_settings
 from flowpose._utils.user_code import allow_imports, explain_errors, load_function
 from flowpose.errors import check
 from flowpose.settings import TermSettings
-from flowpose.settings.pose import TERM_ARGUMENTS, check_term_arguments
 
+# What a term's function can ask for, by the names of its parameters.
+_ARGUMENTS = ("joints_3d", "joints_2d", "flow", "keypoints", "confidence", "initial_joints_3d")
 # Each finite difference over time shortens a residual by one frame. The highest order that is
 # allowed is the third, the jerk, which has T - 3 values.
 _MAX_DIFFERENCES = 3
@@ -52,7 +53,7 @@ class UserTerm:
         """Call the user's function, and check that its residual can be optimised.
 
         Args:
-            **arguments: A tensor for each of `TERM_ARGUMENTS`, in a window of n frames.
+            **arguments: A tensor for each of `_ARGUMENTS`, in a window of n frames.
 
         Returns:
             The residual on the CPU. Its first axis is time, with n-3 to n entries.
@@ -140,10 +141,13 @@ def _import_function(name: str, where: str) -> Callable[..., Any]:
 
 
 def _choose_arguments(function: Callable[..., Any], where: str) -> list[str]:
-    """List those of `TERM_ARGUMENTS` that a function or a PyTorch module asks for."""
+    """List those of `_ARGUMENTS` that a function or a PyTorch module asks for."""
     parameters = inspect.signature(getattr(function, "forward", function)).parameters.values()
     named = [item for item in parameters if item.kind is not item.VAR_KEYWORD]
-    check_term_arguments((item.name for item in named if item.default is item.empty), where)
+    remedy = f"name each parameter as one of {', '.join(_ARGUMENTS)}, or give it a default"
+    for item in named:
+        is_known = item.name in _ARGUMENTS or item.default is not item.empty
+        check(is_known, where, f"a term has no argument named {item.name}", remedy)
     if len(named) < len(parameters):
-        return list(TERM_ARGUMENTS)
-    return [item.name for item in named if item.name in TERM_ARGUMENTS]
+        return list(_ARGUMENTS)
+    return [item.name for item in named if item.name in _ARGUMENTS]

@@ -8,18 +8,14 @@
 A config file holds named sets of these settings under the key `refinements`.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from flowpose._utils.validation import Model, expects, make_error
-from flowpose.errors import check
 from flowpose.settings.fields import Count, FilePath, NonNegative, Positive
-
-# What the function of a user's energy term can ask for, by the names of its parameters.
-TERM_ARGUMENTS = ("joints_3d", "joints_2d", "flow", "keypoints", "confidence", "initial_joints_3d")
 
 
 class EnergySettings(Model):
@@ -176,21 +172,6 @@ class TermSettings(Model):
 
     files: list[FilePath] = []
     """Files or folders that the function reads; if one changes, the pose is refined again."""
-
-
-def check_term_arguments(names: Iterable[str], where: str) -> None:
-    """Check the names of the required parameters of a user's energy term.
-
-    Args:
-        names: The names of the parameters that have no default.
-        where: The config key and the function, with which the message begins.
-
-    Raises:
-        InputError: A name is not in `TERM_ARGUMENTS`.
-    """
-    remedy = f"name each parameter as one of {', '.join(TERM_ARGUMENTS)}, or give it a default"
-    for name in names:
-        check(name in TERM_ARGUMENTS, where, f"a term has no argument named {name}", remedy)
 
 
 TermName = Annotated[
