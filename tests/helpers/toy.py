@@ -163,8 +163,8 @@ def copy_sources(folder: Path) -> None:
         shutil.copytree(ROOT / name, folder / name, ignore=ignored, symlinks=True)
     shutil.copy(ROOT / "Snakefile", folder)
     # This folder caches the digests of code by its content, so all projects can share it.
-    shutil.rmtree(digests := folder / "workflow/scripts/__pycache__")
-    digests.symlink_to(ROOT / "workflow/scripts/__pycache__")
+    shutil.rmtree(digests := folder / "workflow/scripts/stages/__pycache__")
+    digests.symlink_to(ROOT / "workflow/scripts/stages/__pycache__")
 
 
 @cache

@@ -189,7 +189,7 @@ PYTHONS = [shutil.which(f"python3.{minor}") for minor in (11, 12, 13, 14)]
 )
 def test_the_digest_is_the_same_in_every_version_of_python(sample, python):
     """The number is part of the test: `make test-pythons` checks it in 3.11 and 3.14."""
-    shutil.rmtree(sample / "__pycache__", ignore_errors=True)
+    shutil.rmtree(sample / "stages/__pycache__", ignore_errors=True)
     script = (
         "from planning.code_digest import digest_code; print(*digest_code('sample.py').values())"
     )

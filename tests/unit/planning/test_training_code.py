@@ -27,8 +27,9 @@ def trains_again(tmp_path, monkeypatch):
     shutil.copytree(
         SCRIPTS / "flowpose", tmp_path / "flowpose", ignore=shutil.ignore_patterns("*.pyc", "*.npz")
     )
-    shutil.copytree(SCRIPTS / "stages", tmp_path / "stages")
-    (tmp_path / "__pycache__").symlink_to(SCRIPTS / "__pycache__")
+    (tmp_path / "stages").mkdir()
+    shutil.copy(SCRIPTS / "stages/finetune.py", tmp_path / "stages")
+    (tmp_path / "stages/__pycache__").symlink_to(SCRIPTS / "stages/__pycache__")
 
     def trains_again(module, old, new):
         code = digest_network_code(PTLFLOW if "ptlflow" in module else INT8)

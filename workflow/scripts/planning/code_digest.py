@@ -205,14 +205,14 @@ def _parse(path: Path) -> _Module:
         return _Module(Code(digest, [], []), digest)
     # Without a cache on disk, parsing all files would delay every run by a second.
     parser = Path(syntax.__file__).read_bytes() + Path(__file__).read_bytes()
-    cached = SCRIPTS / "__pycache__" / f"{hashlib.sha256(source + parser).hexdigest()}.json"
+    cached = SCRIPTS / "stages/__pycache__" / f"{hashlib.sha256(source + parser).hexdigest()}.json"
     with suppress(OSError, ValueError):
         code, without_messages = json.loads(cached.read_text())
         return _Module(Code(*code), without_messages)
     tree = ast.parse(source, path)
     module = _Module(describe_tree(tree), describe_tree(_MessageRemover().visit(tree)).digest)
     with suppress(OSError):
-        cached.parent.mkdir(exist_ok=True)
+        cached.parent.mkdir(parents=True, exist_ok=True)
         cached.write_text(json.dumps(module))
     return module
 
