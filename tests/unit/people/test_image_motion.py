@@ -18,9 +18,11 @@ def follow(fractions, limits, n_intervals=20, fb_error=0.0):
     [
         pytest.param([1] * 10, False, False, id="right"),
         pytest.param([0] * 10, True, True, id="on the background"),
-        pytest.param([0.2] * 10, False, False, id="a weak flow"),
+        pytest.param([0.3] * 10, False, False, id="a weak flow"),
+        pytest.param([0.1] * 10, False, True, id="hardly any flow"),
+        pytest.param([0.3] * 8 + [0] * 2, True, False, id="coarse, with repeated frames"),
         pytest.param([1] * 7 + [-1] * 3, False, False, id="a leg behind the other"),
-        pytest.param([1] * 7 + [0] * 3, False, True, id="partly on the background"),
+        pytest.param([1] * 6 + [0] * 4, False, True, id="partly on the background"),
         pytest.param([1] * 100 + [-1] * 100, True, True, id="wrong in the second half"),
     ],
 )

@@ -29,7 +29,13 @@ from flowpose.geometry.vectors import (
     person_height,
     subtract_mean,
 )
-from flowpose.people.image_motion import LABELS, Following, is_mismatch, measure_following
+from flowpose.people.image_motion import (
+    LABELS,
+    Following,
+    is_mismatch,
+    measure_explained,
+    measure_following,
+)
 from flowpose.people.plausibility import ADULT_LIMB_M, is_mirrored, measure_limb_length
 from flowpose.types.ground_truth import GroundTruth
 
@@ -59,7 +65,7 @@ _MAX_DISTANCE = 0.1
 _N_PAIRS = 60
 # Labels are out of sync if a shift by one of these multiples of `LABELS.interval_s` raises the
 # fraction of their motion that the flow explains by more than `_MAX_GAIN_OF_SHIFT`.
-_SHIFTS, _MAX_GAIN_OF_SHIFT = (-5, -4, -3, -2, -1, 1, 2, 3, 4, 5), 0.05
+_SHIFTS, _MAX_GAIN_OF_SHIFT = (-5, -4, -3, -2, -1, 1, 2, 3, 4, 5), 0.08
 # Without 2D labels, the 3D ones are projected with these multiples of the assumed focal length.
 _FOCAL_FACTORS = np.geomspace(0.3, 6, 100)
 
@@ -199,7 +205,7 @@ def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: 
     fits = _follow(candidates, header, frames, step)
     if np.median([len(fit.fractions) for fit in fits]) < LABELS.min_count:
         return ""
-    best = np.argmax([_score(fit) for fit in fits])
+    best = np.argmax([measure_explained(fit, LABELS) for fit in fits])
 
     rows = np.arange(len(frames), dtype=float)
     versions = [
@@ -209,7 +215,8 @@ def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: 
     fit, *shifted = _follow(np.array(versions), header, frames, step)
     if is_mismatch(fit, LABELS):
         return f"the labels move, but the pixels under them do not follow ({question})"
-    gain = max(map(_score, shifted)) - _score(fit)
+    explained, *if_shifted = (measure_explained(item, LABELS) for item in (fit, *shifted))
+    gain = max(if_shifted) - explained
     if len(fit.fractions) >= LABELS.min_count and gain > _MAX_GAIN_OF_SHIFT:
         return "the labels match earlier or later frames better (are they shifted in time?)"
     return ""
@@ -236,11 +243,3 @@ def _follow(
         measure_following(steps, flow, norm(error), LABELS)
         for steps, flow, error in np.array(motions).swapaxes(0, 2)[..., None, :]
     ]
-
-
-def _score(fit: Following) -> float:
-    """Compute the mean fraction of the labels' motions that the optical flow explains.
-
-    A few motions may fit by chance. So if there are too few, the missing ones count as unexplained.
-    """
-    return float(fit.fractions.clip(0, 1).sum() / max(len(fit.fractions), LABELS.min_count))

@@ -19,8 +19,6 @@ MAX_FB_ERROR = 0.01
 _MAX_STEP_RATIO = 3
 # The flow under correct points explains 0.7 to 1 of their motion. Less than this is suspicious.
 _MIN_FOLLOWED_FRACTION = 0.35
-# The flow itself may fail, so it must also contradict this fraction of the suspicious motions.
-_MIN_CONTRADICTED_FRACTION = 0.12
 # The flow contradicts a motion if it goes the opposite way by the first fraction of that motion, or
 # if its whole path is shorter than the second fraction.
 _OPPOSITE_FRACTION, _STILL_FRACTION = -0.25, 0.03
@@ -37,19 +35,25 @@ class Limits(NamedTuple):
         interval_s: The time in seconds over which a motion is measured.
         min_motion: A shorter motion may be noise, and is not tested.
         min_count: With fewer tested motions, nothing is concluded.
-        max_still: If a larger fraction of the motions is over a still image, the points are wrong,
-            however well the flow follows their other motions.
+        min_explained: The flow must explain at least this much of the motions on average.
+        max_still: At most this fraction of the motions may be over a still image.
+        max_contradicted: The flow itself may fail. So a suspicious half of the clip counts only if
+            the flow also contradicts this fraction of its motions.
     """
 
     interval_s: float
     min_motion: float
     min_count: int
+    min_explained: float
     max_still: float
+    max_contradicted: float
 
 
-# A detector is noisy, and may put a confident keypoint on the background.
-KEYPOINTS = Limits(interval_s=0.3, min_motion=0.08, min_count=60, max_still=1)
-LABELS = Limits(interval_s=0.1, min_motion=0.045, min_count=30, max_still=0.2)
+# A detector may put a confident keypoint on the background, so only contradictions count.
+KEYPOINTS = Limits(0.3, 0.08, min_count=60, min_explained=0, max_still=1, max_contradicted=0.12)
+# The flow explains at least 0.3 even of coarse labels in a video with repeated frames. Such labels
+# are still in up to 0.22 of their motions, and contradicted in up to 0.47.
+LABELS = Limits(0.1, 0.045, min_count=30, min_explained=0.2, max_still=0.3, max_contradicted=0.6)
 
 
 class Following(NamedTuple):
@@ -94,6 +98,15 @@ def measure_following(
     return Following(fractions, is_still[is_tested])
 
 
+def measure_explained(following: Following, limits: Limits) -> float:
+    """Compute the mean fraction of the points' motions that the optical flow explains, from 0 to 1.
+
+    A few motions may fit by chance. So if there are too few, the missing ones count as unexplained.
+    """
+    fractions = following.fractions
+    return float(fractions.clip(0, 1).sum() / max(len(fractions), limits.min_count))
+
+
 def is_mismatch(following: Following, limits: Limits) -> bool:
     """Tell whether points move, but the pixels under them do not follow.
 
@@ -111,6 +124,7 @@ def is_mismatch(following: Following, limits: Limits) -> bool:
     for half in np.array_split(np.arange(len(fractions)), 2):
         usual, contradicted = np.median(fractions[half]), is_contradicted[half].mean()
         _log.info("the optical flow explains %.2f of the joints' motion", usual)
-        if usual <= _MIN_FOLLOWED_FRACTION and contradicted >= _MIN_CONTRADICTED_FRACTION:
+        if usual <= _MIN_FOLLOWED_FRACTION and contradicted >= limits.max_contradicted:
             return True
-    return bool(is_still.mean() > limits.max_still)
+    is_unexplained = measure_explained(following, limits) < limits.min_explained
+    return bool(is_unexplained or is_still.mean() > limits.max_still)
