@@ -50,7 +50,7 @@ import sys
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.pose_file import read_initial_estimate
 from flowpose.io.storage.provenance import Provenance
-from flowpose.paper.near_person import round_far_from_person
+from flowpose.paper.estimate_finetuned_flow import round_far_from_person
 
 source, target, estimator = sys.argv[1:]
 initial = read_initial_estimate(f"{estimator}/pose_0.h5", f"{estimator}/keypoints.h5")

@@ -33,8 +33,8 @@ from flowpose.arrays import Joints2D, Joints3D
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.weak_perspective import CROP_SIZE, fit_weak_perspective
 from flowpose.io.datasets.h36m_cameras import H36mCamera
-from flowpose.io.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.io.datasets.h36m_labels import H36M_32
+from flowpose.io.datasets.h36m_names import INTRINSICS
 from flowpose.io.datasets.joint_labels import read_multiview
 from flowpose.io.video.encoding import create_video
 from flowpose.people.sources.metro_dcpose import DCPOSE_17

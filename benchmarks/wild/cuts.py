@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from benchmarks.wild.clips import DATA
-from flowpose.flow.shots import find_cuts
+from flowpose.flow.cuts import find_cuts
 from flowpose.io.video.decoding import probe_video
 from flowpose.settings import VideoSettings
 from tools.pages import make_table

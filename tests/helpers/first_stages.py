@@ -1,7 +1,7 @@
 """The initial estimate from the tracker's people, without decoding the frames."""
 
 from flowpose.io.video.decoding import probe_video
-from flowpose.people.frame_choice import choose_frames
+from flowpose.people.extract_frames import choose_frames
 from flowpose.people.join import assemble_estimates
 
 

@@ -11,7 +11,7 @@ from running.end_of_run import (
     report_failures,
     tidy_openpose_folders,
 )
-from planning.gpus import has_gpu
+from planning.resources import has_gpu
 from running.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
 STARTED = time.time()

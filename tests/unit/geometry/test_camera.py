@@ -18,7 +18,7 @@ from flowpose.geometry.camera import (
 )
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.vectors import root_relative
-from flowpose.io.datasets.h36m_intrinsics import INTRINSICS
+from flowpose.io.datasets.h36m_names import INTRINSICS
 from flowpose.io.storage.frames_file import add_header, read_header
 from flowpose.io.video.decoding import open_video
 from flowpose.types.pose import EstimateTraits, Keypoints, Pose

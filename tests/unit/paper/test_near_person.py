@@ -7,7 +7,7 @@ import pytest
 from guided_scene import make_scene
 
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.paper.near_person import mask_near_person
+from flowpose.paper.estimate_finetuned_flow import mask_near_person
 from flowpose.types.pose import EstimateTraits
 
 # A person who is 200 px tall, with spread arms and legs. The margin is then 10 px.

@@ -8,8 +8,8 @@ from puppet import changed, filmed, squats
 from scipy.spatial.transform import Rotation
 
 from flowpose.people.scene import place_people
-from flowpose.types.camera import CameraEstimate
 from flowpose.types.initial_estimate import TrackInfo
+from flowpose.types.pose import CameraEstimate
 
 JOINTS, TIME = squats(2)
 

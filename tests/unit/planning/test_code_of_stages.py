@@ -19,7 +19,11 @@ NEEDED = {
     "estimate_flow": {"flow.consistency", "flow.dis", "flow.networks.raft.correlation"},
     "adapt_flow": {"guided.adaptation.fusion", "guided.adaptation.limbs", "io.video.decoding"},
     "finetune": {"paper.targets", "paper.training.schedule", "geometry.skeletons"},
-    "estimate_finetuned_flow": {"paper.near_person", "flow.consistency", "io.storage.flow_file"},
+    "estimate_finetuned_flow": {
+        "paper.estimate_finetuned_flow",
+        "flow.consistency",
+        "io.storage.flow_file",
+    },
 }
 # No stage with a network needs these packages.
 UNRELATED = ("api.", "run.", "viz.", "exports.", "evaluation.", "people.", "tracking.")

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from planning.gpus import has_gpu
+from planning.resources import has_gpu
 
 
 @pytest.fixture

@@ -5,10 +5,10 @@ import shutil
 import pytest
 
 from flowpose.errors import InputError
-from planning import rule_digest
+from planning import code_digest
 from planning.code_digest import list_code
 
-RULES = rule_digest.RULES
+RULES = code_digest.RULES
 PAPER = {"paper/finetune", "paper/refine_pose_paper"}
 FILTER = {"filter/filter_pose"}
 
@@ -26,26 +26,26 @@ FILTER = {"filter/filter_pose"}
 def test_an_edit_counts_for_its_own_file_even_beside_a_backup(
     tmp_path, monkeypatch, file, old, new, changed
 ):
-    before = {name: rule_digest.digest_rule(name) for name in PAPER | FILTER}
+    before = {name: code_digest.digest_rule(name) for name in PAPER | FILTER}
     path = shutil.copytree(RULES, tmp_path / "rules") / file
     shutil.copy(path, path.with_stem(f"{path.stem}_old"))
     assert old in path.read_text()
     path.write_text(path.read_text().replace(old, new))
-    monkeypatch.setattr(rule_digest, "RULES", path.parent)
-    assert {name for name in before if rule_digest.digest_rule(name) != before[name]} == changed
+    monkeypatch.setattr(code_digest, "RULES", path.parent)
+    assert {name for name in before if code_digest.digest_rule(name) != before[name]} == changed
 
 
 def test_a_command_is_neither_a_docstring_nor_a_comment():
     rule = 'rule a:\n    shell:\n        """echo $# > a"""\n    threads: 1'
-    assert rule_digest.remove_comments(rule) == rule
+    assert code_digest.remove_comments(rule) == rule
 
 
 def test_a_rule_and_its_script_must_be_where_the_digest_looks(tmp_path, monkeypatch):
     with pytest.raises(InputError, match=r'"paper/mine".*scripts/stages/mine\.py'):
-        rule_digest.digest_rule("paper/mine")
-    monkeypatch.setattr(rule_digest, "RULES", tmp_path)
+        code_digest.digest_rule("paper/mine")
+    monkeypatch.setattr(code_digest, "RULES", tmp_path)
     with pytest.raises(InputError, match=r'"paper/finetune".*/paper\.smk: '):
-        rule_digest.digest_rule("paper/finetune")
+        code_digest.digest_rule("paper/finetune")
 
 
 def test_a_module_beside_a_script_counts(tmp_path):

@@ -10,7 +10,7 @@ from given_people import from_arrays, video
 
 from flowpose.errors import InputError
 from flowpose.people.choice import choose_people
-from flowpose.people.frame_choice import choose_frames
+from flowpose.people.extract_frames import choose_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.person_crop import find_person_box
 from flowpose.settings import VideoSettings

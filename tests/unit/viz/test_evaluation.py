@@ -33,9 +33,8 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.source import VideoSource
-from flowpose.types.camera import CameraEstimate
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Repairs
+from flowpose.types.pose import CameraEstimate, Repairs
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.page import draw_page
 from flowpose.viz.palette import COLOURS, to_rgb

@@ -1,14 +1,16 @@
 """Hashes of the source code that a job runs, so that a job reruns only if its code has changed.
 
 A job's code is its script and every module in workflow/scripts that the script imports, directly or
-indirectly. The hashes are computed from syntax trees, so comments, docstrings and formatting do not
-affect them.
+indirectly, and the .smk file of its rule. A rule depends on these hashes by listing `code(...)`
+among its inputs. Comments, docstrings and the formatting of Python files do not affect the hashes.
 """
 
 import ast
 import hashlib
+import io
 import json
 import re
+import tokenize
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cache
@@ -17,6 +19,8 @@ from typing import NamedTuple
 
 from flowpose._utils import syntax
 from flowpose._utils.syntax import Code, describe_tree, find_module, follow_imports
+from flowpose.errors import check
+from flowpose.io.storage.hashes import digest_value
 
 SCRIPTS = Path(__file__).resolve().parents[1]
 # These files cannot change a result: they only log, check or define types, or their values are
@@ -55,6 +59,40 @@ _API = ("flowpose.steps", "flowpose.api.evaluation", "flowpose.api.video_poses")
 
 # Most scripts import the same modules.
 _find_module = cache(find_module)
+RULES = SCRIPTS.parent / "rules"
+_RULE_DOCSTRING = re.compile(r'^(rule \w+:\n) +""".*?"""\n', re.MULTILINE | re.DOTALL)
+
+
+def digest_rule(name: str) -> dict[str, str]:
+    """Hash the code of a rule: its script, the script's imports, and the rule's .smk file.
+
+    Args:
+        name: The rule's file and the rule, such as "paper/finetune" for `finetune` in paper.smk.
+
+    Returns:
+        The hash of each Python file by its path, and the hash of the .smk file by its name.
+        Comments and the docstrings of rules and scripts do not affect the hashes.
+
+    Raises:
+        InputError: The script does not exist, or the .smk file does not.
+    """
+    rule_file, script = RULES / f"{Path(name).parent}.smk", f"stages/{Path(name).name}.py"
+    for path in SCRIPTS / script, rule_file:
+        remedy = '"paper/finetune" stands for paper.smk, and the script stages/finetune.py'
+        check(path.is_file(), f'code("{name}")', f"{path}: no such file", remedy)
+    digest = digest_value(remove_comments(rule_file.read_text("utf-8")))
+    return digest_code(script) | {rule_file.name: digest}
+
+
+def remove_comments(source: str) -> str:
+    """Remove the comments, blank lines and rule docstrings from the text of a .smk file."""
+    lines = source.split("\n")
+    # Python's tokenizer knows whether a # is within a string.
+    for token in tokenize.generate_tokens(io.StringIO(source).readline):
+        if token.type == tokenize.COMMENT:
+            row, column = token.start
+            lines[row - 1] = lines[row - 1][:column].rstrip()
+    return _RULE_DOCSTRING.sub(r"\1", "\n".join(filter(str.strip, lines)))
 
 
 class _Module(NamedTuple):

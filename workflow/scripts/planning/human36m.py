@@ -9,8 +9,8 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
-from flowpose.io.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.io.datasets.h36m_names import (
+    INTRINSICS,
     RAW_FOLDERS,
     RAW_SUFFIXES,
     SHIFTED_RECORDINGS,

@@ -4,7 +4,11 @@
 Each new attempt of a job gets more memory and time.
 """
 
+import importlib.util
 import math
+import shutil
+import subprocess
+import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
@@ -20,7 +24,6 @@ from planning.cost import (
     read_extent,
 )
 from planning.dataset import Dataset
-from planning.gpus import has_gpu
 
 # A job's wildcards, or its inputs by their names.
 Named = Mapping[str, str]
@@ -34,6 +37,9 @@ READER_MB = 1000
 _MAX_THREADS = 4
 # For frames whose extent was not noted: the longest video of Human3.6M's test set.
 _ASSUMED_EXTENT = Extent(1200, (1002, 1000))
+# What the PyTorch of envs/torch.yaml needs. It is built for CUDA 13.
+_MIN_DRIVER = 580
+_MIN_CAPABILITY = 7.5
 
 
 def per_attempt(amount: int) -> Callable[[Named, int], int]:
@@ -136,3 +142,53 @@ def _read_input_extent(input: Named) -> Extent:
 def name_flow(w: Named) -> str:
     """Return the flow preset that a job runs: that for the crops, or else that for the frames."""
     return w.get("crop_flow") or w["flow"]
+
+
+@cache
+def has_gpu(device: str, *, uses_conda: bool) -> bool:
+    """Decide whether the jobs with neural networks should request a GPU.
+
+    If `device` is "auto" and the machine has a GPU that PyTorch cannot use, the reason is printed
+    once.
+
+    Args:
+        device: The config key `device`. "cuda" and "cpu" are followed without any test.
+        uses_conda: Whether the jobs run in conda environments. PyTorch may then not be installed
+            yet, so only the driver and the GPU's compute capability are tested.
+
+    Returns:
+        True if the jobs should run on a GPU.
+    """
+    if device != "auto" or shutil.which("nvidia-smi") is None:
+        return device == "cuda"
+    has_torch = not uses_conda and importlib.util.find_spec("torch") is not None
+    if problem := _ask_torch() if has_torch else _ask_driver():
+        print(f"device: auto uses the CPU, because {problem}", file=sys.stderr)
+    return not problem
+
+
+def _ask_torch() -> str:
+    """Ask PyTorch why it cannot use the GPU; return an empty string if it can.
+
+    The test runs in a subprocess, so that Snakemake's own process does not occupy the GPU.
+    """
+    code = "from flowpose._utils.devices import find_gpu_problem; print(find_gpu_problem())"
+    command = [sys.executable, "-c", code]
+    run = subprocess.run(command, cwd=Path(__file__).parents[1], capture_output=True, text=True)
+    return "PyTorch cannot be imported" if run.returncode else run.stdout.strip()
+
+
+def _ask_driver() -> str:
+    """Ask nvidia-smi whether the driver and any GPU are recent enough for PyTorch.
+
+    The result is an empty string if they are, and otherwise states the requirements.
+    """
+    command = ["nvidia-smi", "--query-gpu=driver_version,compute_cap", "--format=csv,noheader"]
+    lines = subprocess.run(command, capture_output=True, text=True).stdout.splitlines()
+    try:
+        gpus = [(int(line.split(".")[0]), float(line.split(",")[1])) for line in lines]
+    except (ValueError, IndexError):
+        gpus = []
+    if any(driver >= _MIN_DRIVER and chip >= _MIN_CAPABILITY for driver, chip in gpus):
+        return ""
+    return f"PyTorch needs at least driver {_MIN_DRIVER} and compute capability {_MIN_CAPABILITY}"

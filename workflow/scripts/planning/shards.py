@@ -11,7 +11,7 @@ from flowpose.run.clip_collection import ClipCollection
 from flowpose.settings.extraction import ShardSettings
 from planning.configuration import Config
 from planning.given_files import exit_on_input_error
-from planning.gpus import has_gpu
+from planning.resources import has_gpu
 
 
 class Shards:

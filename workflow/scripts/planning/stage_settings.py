@@ -20,13 +20,12 @@ from flowpose.errors import InputError
 from flowpose.io.storage.hashes import digest_value
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings
 from flowpose.settings.fields import is_function
-from planning.code_digest import digest_modules
+from planning.code_digest import digest_modules, digest_rule
 from planning.dataset import Dataset
 from planning.given_files import digest_file, digest_user_code
 from planning.methods import Method, Study
 from planning.named_videos import check_same_video
 from planning.networks import digest_library_code, locate_weights
-from planning.rule_digest import digest_rule
 from planning.sequence import SourceFiles, VideoSequence
 
 # The settings on which the extracted frames depend, and those on which the initial pose depends.

@@ -11,9 +11,8 @@ from flowpose.exports.pose_formats import write_npz
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.io.storage.provenance import Provenance
 from flowpose.people.person import Person
-from flowpose.types.camera import CameraEstimate
 from flowpose.types.initial_estimate import InitialEstimate
-from flowpose.types.pose import Keypoints
+from flowpose.types.pose import CameraEstimate, Keypoints
 
 
 @pytest.fixture(scope="module")

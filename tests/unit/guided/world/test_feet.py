@@ -24,10 +24,9 @@ from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.io.storage.provenance import Provenance
 from flowpose.people.person import Person
 from flowpose.settings import PoseSettings
-from flowpose.types.camera import CameraEstimate
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import CameraEstimate, Keypoints, Pose
 
 MOCAP = Path(__file__).parents[4] / "resources" / "mocap"
 FPS, SOLES = 30, slice(14, 18)

@@ -17,9 +17,8 @@ from flowpose.io.datasets.threedpw import read_3dpw_labels, read_recording
 from flowpose.io.storage.truth_file import read_truth, write_truth
 from flowpose.people.sources.conversion import make_rows
 from flowpose.people.sources.threedpw import select_labelled_rows
-from flowpose.types.camera import CameraEstimate
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import CameraEstimate, Keypoints, Pose
 
 PEOPLE = [mini.make_joints(60, 12), mini.make_joints(300, 10)]
 VALID = np.isin(range(mini.N_FRAMES), mini.INVALID, invert=True)

@@ -15,7 +15,7 @@ from flowpose.api.networks import count_threads
 from flowpose.api.pose_result import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video, select_video_keys
 from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
-from flowpose.flow.shots import find_cuts
+from flowpose.flow.cuts import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.guided.refine_pose import refine_pose
 from flowpose.io.video.frame_extraction import FrameExtraction
@@ -27,7 +27,7 @@ from flowpose.io.video.frame_selection import (
 )
 from flowpose.io.video.snapshot import Snapshot
 from flowpose.people.choice import choose_main_people, choose_people
-from flowpose.people.frame_choice import choose_frames
+from flowpose.people.extract_frames import choose_frames
 from flowpose.people.join import assemble_estimates
 from flowpose.people.scene import place_people
 from flowpose.people.sources.estimator import (

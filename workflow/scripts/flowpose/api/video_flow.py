@@ -24,8 +24,8 @@ from flowpose.api.poses import PoseEstimation, plan_poses
 from flowpose.api.settings import FlowLike, Keys, list_keys, parse_flow, parse_selection
 from flowpose.arrays import File
 from flowpose.errors import check, format_count
+from flowpose.flow.cuts import find_cuts
 from flowpose.flow.networks.opening import Device, Module
-from flowpose.flow.shots import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.guided.adapt_flow import GuidedFlow
 from flowpose.io.storage.hashes import hash_file

@@ -13,5 +13,5 @@ Dense flow:
 Other uses of flow:
 
 * `sparse`: tracks only the keypoints of people and some corners of the background.
-* `cuts` and `shots`: find the cuts between the shots of an edited video.
+* `cuts`: finds the cuts between the shots of an edited video.
 """

@@ -1,6 +1,7 @@
-"""Detect the cuts between the shots of an edited video (docs/how-to/own-video.md, "Shots").
+"""Find the cuts between the shots of an edited video (docs/how-to/own-video.md, "Shots").
 
-People are tracked, and flow is computed, only within a shot. Two kinds of transition are found:
+People are tracked, and flow is computed, only within a shot. The cuts come from the user's
+settings, or are detected. Two kinds of transition are detected:
 
 * Hard cuts. PySceneDetect's adaptive detector proposes the frames at which the image changes
   suddenly. A proposal is accepted if neither motion (the optical flow) nor a flash explains it.
@@ -14,7 +15,7 @@ explains it. In this module, the *details* of an image are the image minus a blu
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from itertools import chain, pairwise, product
+from itertools import chain, pairwise, product, zip_longest
 from typing import NamedTuple
 
 import cv2
@@ -22,9 +23,14 @@ import numpy as np
 from jaxtyping import Float
 from scenedetect import AdaptiveDetector, FrameTimecode
 
-from flowpose.arrays import RgbImage
+from flowpose.arrays import Progress, RgbImage
+from flowpose.errors import check
 from flowpose.flow.dis import search_flow
+from flowpose.geometry.frames import frame_rate
 from flowpose.geometry.warping import warp
+from flowpose.io.video.decoding import open_video
+from flowpose.io.video.image_array import VideoInput
+from flowpose.settings import VideoSettings
 
 # The sizes of the images for PySceneDetect, for the optical flow, and for comparing colours.
 IMAGE_PX, _THUMBNAIL_PX, _GRID_PX = (256, 144), (128, 96), (16, 12)
@@ -66,6 +72,46 @@ _MIN_DISSOLVE_RESIDUAL, _MIN_CUT_RESIDUAL = 0.7, 0.45
 _MAX_BLURRED_VARIANCE = 0.5
 
 _Colours = Float[np.ndarray, "12 16 3"]
+
+
+def find_cuts(
+    video: VideoInput,
+    frames: range,
+    settings: VideoSettings,
+    *,
+    threads: int = 1,
+    progress: Progress = iter,
+) -> list[int]:
+    """Find the cuts in a range of a video, by detecting them or by taking them from the settings.
+
+    Args:
+        video: A video file, a folder of images, or images in memory.
+        frames: The numbers of the frames selected for processing. All frames from the first to the
+            last are searched, including those that the step of the range skips.
+        settings: `cuts` is either "auto" or the user's list of cuts. `fps` may override the frame
+            rate.
+        threads: The number of threads for decoding the video.
+        progress: Wraps the loop over the frames to show its progress, like `tqdm`.
+
+    Returns:
+        The frame numbers at which a new shot begins, in ascending order. They count from the start
+        of the video, and the first frame of the range is never among them.
+
+    Raises:
+        InputError: The video is damaged, or one of the user's cuts is after its end.
+    """
+    span = range(frames[0], frames[-1] + 1)
+    with open_video(video, threads, settings.fps) as source:
+        times = source.probe().time
+        if settings.cuts != "auto":
+            last = max(settings.cuts, default=0)
+            problem = f"frame {last} is after the end of {video}"
+            check(last < len(times), "cuts", problem, f"its frames are 0 to {len(times) - 1}")
+            return sorted({cut for cut in settings.cuts if cut in span[1:]})
+        # The decoder reports a damaged video only at its end, so it must be read to the end.
+        decoded = zip_longest(source.read_images(span, IMAGE_PX), progress(span))
+        images = (item[1] for item, _ in decoded if item)
+        return [span[t] for t in detect_cuts(images, frame_rate(times[span]))]
 
 
 @dataclass(frozen=True, eq=False)

@@ -33,10 +33,9 @@ from flowpose.guided.world.ground import add_world_frame, warn_of_slope
 from flowpose.guided.world.planting import plant_feet
 from flowpose.settings import PoseSettings
 from flowpose.types.bad_frames import bridge_bad_frames
-from flowpose.types.camera import CameraEstimate
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
-from flowpose.types.pose import EstimateTraits, Pose
+from flowpose.types.pose import CameraEstimate, EstimateTraits, Pose
 
 # The mean joint position error (MPJPE) that is assumed if the user gives none: for most estimators,
 # and for poses that are from MediaPipe or lifted from keypoints.

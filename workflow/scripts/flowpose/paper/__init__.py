@@ -16,7 +16,7 @@ The steps, in their order:
 3. Finetuning (`finetune`). The network is trained to predict these targets. The subpackage
    `training` has the training loop and its checkpoints.
 4. New flow (`estimate_finetuned_flow`). The finetuned network estimates the flow again.
-   `near_person` marks the limbs and the trunk, outside which the fast mode keeps the earlier flow.
+   Outside the limbs and the trunk, the fast mode keeps the earlier flow.
 5. Pose refinement (`refine_pose_paper`). Starting from the initial pose, Adam (`optimisation`)
    minimises an objective (`energy`) that makes the joints follow the new flow (read by `sampling`),
    move smoothly, and stay near the initial pose and the detected 2D keypoints. `user_terms` lets a

@@ -5,8 +5,7 @@ The steps are, in order:
 1. `sources` gets everybody's 2D keypoints and 3D poses from flowpose's tracker, a user's model or
    another tool's files.
 2. `choice` chooses the people whose poses are estimated.
-3. `frame_choice` and `person_crop` choose each person's frames and crop, and `extract_frames`
-   decodes these frames.
+3. `extract_frames` chooses and decodes each person's frames, with the crop of `person_crop`.
 4. `join` combines one person's keypoints and poses into an initial estimate. It uses `matching` to
    find the person's poses, and `initial_estimate`, `selection` and `placement` to convert them and
    to place them in front of the camera.

@@ -5,6 +5,5 @@
 * `pose`: the 3D pose and the 2D keypoints of one person.
 * `bad_frames`: the interpolation of a pose's impossible frames, with which all methods begin.
 * `flow`: dense optical flow, and the sparse flow at the joints and in the background.
-* `camera`: the estimated rotation and focal length of the camera.
 * `ground_truth`: the true joints and the true flow, for the evaluation.
 """

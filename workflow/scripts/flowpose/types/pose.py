@@ -14,14 +14,49 @@ from flowpose._utils.rounding import round_joints
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Transform, Values, Vectors, Weights
 from flowpose.errors import format_count
 from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14, swap_permutations
 from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean, transform_points
 from flowpose.geometry.weak_perspective import WeakCamera
-from flowpose.types.camera import CameraEstimate, Rotations
 
 _LEGS = list(LIMB_GROUPS).index("legs")
 # For each term of an energy: its value at the first and at the last optimiser step.
 TermValues = Mapping[str, tuple[float, float]]
+Rotations = Float[np.ndarray, "T 3 3"]
+
+
+@dataclass(frozen=True)
+class CameraEstimate:
+    """The camera's rotation in T frames and its focal length, estimated from the background.
+
+    Attributes:
+        rotation: The rotation of each frame's camera, shape (T, 3, 3). A point p in the camera
+            coordinates of frame t is `rotation[t] @ p` in those of the first frame. None if no
+            camera motion was detected.
+        focal_length_px: The focal length in pixels of the original video. None if the user has
+            given the focal length, or if the camera does not pan enough to reveal it.
+        travels: The frames in which the camera translates or zooms, shape (T,). In these frames,
+            the pose is relative to the camera and not to the ground. None if there are none.
+    """
+
+    rotation: Rotations | None = None
+    focal_length_px: float | None = None
+    travels: FrameMask | None = None
+
+    def apply_focal_length(self, header: FramesHeader) -> FramesHeader:
+        """Return a copy of a video's frame metadata that contains the estimated focal length.
+
+        Args:
+            header: The frame numbers, timestamps, crop and video properties of the processed
+                frames.
+
+        Returns:
+            The updated copy, or `header` itself if no focal length was estimated.
+        """
+        if self.focal_length_px is None:
+            return header
+        video = replace(header.video, focal_length=f"{self.focal_length_px} px")
+        return replace(header, video=video)
 
 
 @dataclass(frozen=True)

@@ -17,7 +17,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.solver import EnergyHistory, minimise_energy
 from flowpose.settings import EnergySettings
-from flowpose.types.camera import Rotations
+from flowpose.types.pose import Rotations
 
 # A segment ends when the camera has turned by this angle. So the person is never farther from the
 # virtual camera's axis than the edge of an ordinary image would be.

@@ -26,8 +26,8 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs, resample_linear
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.geometry.warping import apply_homography
-from flowpose.types.camera import CameraEstimate, Rotations
 from flowpose.types.flow import BackgroundFlow
+from flowpose.types.pose import CameraEstimate, Rotations
 
 # The candidate focal lengths, as multiples of the default: from 11 to 140 mm, in steps of 2.5 %.
 _ZOOMS = np.exp(np.arange(-1.05, 1.55, 0.025))

@@ -11,8 +11,7 @@ import numpy as np
 from jaxtyping import Float, Float32, Num
 
 from flowpose.errors import check
-from flowpose.io.datasets.h36m_intrinsics import INTRINSICS
-from flowpose.io.datasets.h36m_names import CAMERAS
+from flowpose.io.datasets.h36m_names import CAMERAS, INTRINSICS
 
 _Points = Float32[np.ndarray, "*n 3"]
 # x/z and y/z are clipped to this, because the distortion model holds only near the optical axis.

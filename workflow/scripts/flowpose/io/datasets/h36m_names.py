@@ -1,4 +1,4 @@
-"""The names of Human3.6M's cameras, activities and files, and its known faulty recordings.
+"""Human3.6M's cameras and their intrinsics, its activities and files, and its faulty recordings.
 
 An action is one take of an activity: the action "Walking 1" belongs to the activity "Walking".
 Snakemake imports this module while it plans the jobs, so it must not import third-party packages.
@@ -51,6 +51,13 @@ SHIFTED_RECORDINGS = {
 RAW_FOLDERS = ("MyPoseFeatures/D3_Positions", "MyPoses/3D_positions", ".")
 # The original files, VideoPose3D's conversion, and that of Martinez et al., in order of preference.
 RAW_SUFFIXES = (".cdf", ".cdf.mat", ".h5")
+# For each camera: width and height of its videos, and fx, fy, cx, cy; all in px.
+INTRINSICS = {
+    "54138969": ((1000, 1002), (1145.0494, 1143.7811, 512.5415, 515.4515)),
+    "55011271": ((1000, 1000), (1149.6757, 1147.5917, 508.84863, 508.0649)),
+    "58860488": ((1000, 1000), (1149.1407, 1148.799, 519.81586, 501.40265)),
+    "60457274": ((1000, 1002), (1145.5114, 1144.7739, 514.9682, 501.88202)),
+}
 
 
 def canonical_action(name: str) -> str:

@@ -15,10 +15,16 @@ from flowpose.io.storage import hdf5
 from flowpose.io.storage.background_flow import add_background_flow, read_background_flow
 from flowpose.io.storage.frames_file import add_header, read_header
 from flowpose.io.storage.provenance import Provenance
-from flowpose.types.camera import CameraEstimate
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
-from flowpose.types.pose import EstimateTraits, Keypoints, PaperVariables, Pose, Repairs
+from flowpose.types.pose import (
+    CameraEstimate,
+    EstimateTraits,
+    Keypoints,
+    PaperVariables,
+    Pose,
+    Repairs,
+)
 
 # The axes of keypoints that are stored together with their confidences.
 _CONFIDENCE_AXES = "frame joint x_y_confidence"

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.arrays import Progress
 from flowpose.errors import check, format_count
-from flowpose.flow.shots import find_cuts
+from flowpose.flow.cuts import find_cuts
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.io.video.decoding import probe_video
 from flowpose.io.video.frame_selection import (
