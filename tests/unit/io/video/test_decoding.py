@@ -394,7 +394,7 @@ def test_a_video_without_read_permission_is_not_reported_as_damaged(tmp_path, mo
         raise av.error.PermissionError(13, "Permission denied", str(path))
 
     monkeypatch.setattr("av.open", refuse)
-    monkeypatch.setattr("hashlib.file_digest", refuse)
+    monkeypatch.setattr("pathlib.Path.open", refuse)
     with pytest.raises(FlowposeError, match=r"video.mp4: .*Permission denied"):
         decode(path, ALL_FRAMES)
 
