@@ -173,7 +173,7 @@ def sample(scripts):
     (scripts / "sample.py").write_text(SAMPLE)
     planning = Path(code_digest.__file__).parent
     shutil.copytree(planning, scripts / "planning", ignore=shutil.ignore_patterns("__pycache__"))
-    shutil.copytree(planning.with_name("flowpose") / "_utils", scripts / "flowpose/_utils")
+    (scripts / "flowpose").symlink_to(planning.with_name("flowpose"))
     return scripts
 
 
