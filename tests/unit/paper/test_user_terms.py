@@ -1,6 +1,8 @@
 """A user's term joins the paper's energy, and the pose reports the value of each term."""
 
+import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -14,6 +16,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.paper.user_terms import UserTerm
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints
+from running.job import check_terms
 
 T = 8
 SCENE = make_scene(T)
@@ -194,3 +197,14 @@ def test_a_wrong_function_is_refused_when_it_is_loaded(name, named):
     Path("my_terms.py").write_text(code)
     with pytest.raises(InputError, match=f"terms.mine: my_terms.py:{name}: .*{named}"):
         UserTerm("mine", f"my_terms.py:{name}")
+
+
+@pytest.mark.slow
+def test_the_check_before_a_training_leaves_no_module_of_a_term_to_the_network():
+    Path("library").mkdir()
+    Path("library/shared_name.py").touch()
+    code = "import sys\nsys.path.append('library')\nimport shared_name\ndef term(flow): ..."
+    Path("my_terms.py").write_text(code)
+    terms = [{}, {"mine": {"function": "my_terms.py:term", "weight": 1}}]
+    check_terms(SimpleNamespace(config={"terms": terms}))
+    assert "shared_name" not in sys.modules and "library" not in sys.path

@@ -16,6 +16,7 @@ import logging
 import os
 import platform
 import signal
+import subprocess
 import sys
 import time
 import traceback
@@ -27,13 +28,13 @@ from pathlib import Path
 from typing import Any
 
 from flowpose._utils.user_code import list_imported_files
-from flowpose.errors import FlowposeError, check
+from flowpose.errors import FlowposeError, InputError, check
 from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.user_files import delete_bytecode
-from flowpose.settings import PaperSettings, VideoSettings
+from flowpose.settings import VideoSettings
 from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
 from running.records import Recorder, locate_record
@@ -147,17 +148,17 @@ def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:
 def check_terms(snakemake) -> None:
     """Import the user's energy terms of the whole study, so that a wrong one fails before training.
 
-    The terms are no input of a finetuning job, so editing a term does not repeat that job.
+    The terms are no input of a finetuning job, so editing a term does not repeat that job. Another
+    process imports them, because their modules may have the same names as those of a network.
 
     Raises:
-        InputError: A function does not exist, or asks for an unknown argument.
-        ModelError: Importing a term's file has raised an exception.
+        InputError: A function cannot be imported, or asks for an unknown argument.
     """
-    # This imports PyTorch, which most jobs lack.
-    from flowpose.paper.user_terms import load_terms
-
-    for terms in snakemake.config["terms"]:
-        load_terms(PaperSettings(terms=terms).terms)
+    if any(terms := snakemake.config["terms"]):
+        command = [sys.executable, "-m", "running.terms", json.dumps(terms)]
+        done = subprocess.run(command, capture_output=True, text=True)
+        if done.returncode:
+            raise InputError(done.stderr.strip())
 
 
 def digest_training_code(snakemake, provenance: Provenance) -> str:
