@@ -6,6 +6,7 @@ import pytest
 from plans import make_settings, plan, read_dataset, touch
 
 from flowpose.errors import InputError
+from flowpose.io.storage.user_files import list_user_files
 from planning import networks
 
 FOLDER, MODULE = "folder:flows/{sequence}", "my.py:build"
@@ -130,6 +131,16 @@ def test_the_imported_and_the_listed_files_of_a_network_count(tmp_path, monkeypa
     assert make_settings(dataset, "flows/own") == before
     Path("repo/core/layers.py").write_text("WIDTH = 3")
     assert make_settings(dataset, "flows/own") != before
+
+
+def test_a_linked_module_can_import_from_the_folder_of_its_target(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    touch("repo/my.py", "library/core/layers.py")
+    Path("repo/my.py").write_text("import helper")
+    code = "sys.path.append(str(Path(__file__).resolve().parent / 'core'))\nimport layers"
+    Path("library/helper.py").write_text(code)
+    Path("repo/helper.py").symlink_to("../library/helper.py")
+    assert "library/core/layers.py" in list_user_files("model", "repo/my.py:build", [])
 
 
 @pytest.fixture

@@ -141,8 +141,9 @@ def follow_imports(
         found = set[Path]()
         for path in frontier:
             code = read(path)
-            added = (base / name for name in code.folders for base in (Path.cwd(), path.parent))
-            folders.update(folder.resolve() for folder in added if os.path.isdir(folder))  # noqa: PTH112
+            for name in code.folders:
+                added = (base / name for base in (Path.cwd(), path.parent, path.resolve().parent))
+                folders.update(map(Path.resolve, filter(os.path.isdir, added)))
             for name in code.imports:
                 # A relative import begins with a dot for each level.
                 if level := len(name) - len(name.lstrip(".")):
