@@ -342,6 +342,7 @@ def read_sizes():
 def test_a_model_runs_again_only_if_its_code_changes(searches, caplog):
     run(estimator={"pose": POSE})
     before = list_dates()
+    Path("mine.py").write_text(f"# A comment.{MODEL}")
     run("--height 1.7 --height 1.7", estimator={"pose": POSE})
     assert (
         read_sizes() == pytest.approx([1, 1.1]) and list_dates()["model.h5"] == before["model.h5"]

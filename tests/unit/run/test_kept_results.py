@@ -206,7 +206,7 @@ def select(files, clip):
 
 def test_every_key_is_an_input_unless_it_cannot_change_a_clip():
     others = {"jobs", "device", "page"}
-    keys = {*list_inputs(*CHAIN), "exports"} - {"version", "video", "models"}
+    keys = list_inputs(*CHAIN, "page.html") - {"version", "video", "models", "title"}
     assert keys == ExtractionSettings.model_fields.keys() - others == {*OTHER_VALUES}
 
 
@@ -410,16 +410,34 @@ def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(proj
 
 
 @pytest.mark.slow
-def test_an_interrupted_run_leaves_no_table_and_a_finished_one_names_other_clips(project, caplog):
-    project.run({"page": False})
+def test_a_run_on_one_clip_deletes_the_table_only_if_it_changes_a_clip_of_it(project, caplog):
+    project.run(BASE)
     extract_video("clips/golf/a.mkv", "out/other", {"page": False})
-    project.after_clip = Mock(side_effect=Killed)
-    with pytest.raises(Killed):
-        project.run({"page": False, "people": 1})
+    extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False})
+    assert Path("out/videos.csv").exists()
+    extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False, "bound": 2})
     assert not Path("out/videos.csv").exists()
-    project.after_clip = lambda: None
-    assert project.run({"page": False, "people": 1})["people"].tolist() == [1, 1]
-    assert project.tasks == ["high_jump/b"] and ": other (" in caplog.text
+    project.run(BASE)
+    assert ": other (" in caplog.text
+
+
+@pytest.mark.slow
+def test_neither_other_exports_nor_a_failed_run_make_an_update_repeat_a_clip(project):
+    shutil.rmtree("clips/high_jump")
+    project.run(first := {"exports": ["bvh"], "page": True})
+    project.run({"exports": ["trc"]})
+    assert project.run({"page": False, "person": 9})["error"].all()
+    project.update("2")
+    assert project.run(first)["version"].tolist() == ["1"] and not project.tasks
+
+
+def test_an_overwriting_that_is_interrupted_at_once_leaves_the_folder_to_its_video(project):
+    extract_video("clips/golf/a.mkv", "out", keys := {"page": False})
+    with pytest.MonkeyPatch.context() as patch, pytest.raises(Killed):
+        patch.setattr("flowpose.api.poses.find_cuts", Mock(side_effect=Killed))
+        extract_video("clips/high_jump/b.mkv", "out", keys, overwrite=True)
+    with pytest.raises(flowpose.InputError, match=r"another video.*golf/a\.mkv"):
+        extract_video("clips/high_jump/b.mkv", "out", keys)
 
 
 @pytest.mark.slow
@@ -433,11 +451,12 @@ def test_a_clip_that_another_run_has_changed_is_an_error(project):
     assert "changed" in errors["golf/a"] and not errors["high_jump/b"]
 
 
+@pytest.mark.parametrize("held", ["out/golf/a", "out"])
 @pytest.mark.slow
-def test_no_clip_changes_while_another_run_has_it(project):
-    Path("out/golf/a/.flowpose").mkdir(parents=True)
+def test_no_clip_changes_while_another_run_has_it_or_gathers_it(project, held):
+    Path(held, ".flowpose").mkdir(parents=True)
     with ThreadPoolExecutor() as pool:
-        with Path("out/golf/a/.flowpose/lock").open("w") as lock:
+        with Path(held, ".flowpose/lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             run = pool.submit(extract_video, "clips/golf/a.mkv", "out/golf/a", {"page": False})
             wait([run], timeout=2)

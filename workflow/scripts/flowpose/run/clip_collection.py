@@ -100,7 +100,7 @@ class ClipCollection:
             # A damaged folder counts as unfinished here. Its worker will report the error.
             with suppress(OSError, FlowposeError):
                 results = ClipFolder(task, summary.files, summary.version)
-                if results.is_finished(summary):
+                if results.is_finished():
                     rows[task.name] = summary.row | {
                         "disk_mb": results.measure_mb(),
                         "version": summary.version,
@@ -121,12 +121,6 @@ class ClipCollection:
             results = ResultFolder(self.out)
             results.check_free(TABLE)
             results.check_closed(results.entries.keys() & {TABLE})
-
-    def delete_table(self) -> None:
-        """Delete an earlier run's videos.csv, which an interrupted run would leave outdated."""
-        with exclusive(self.out / HIDDEN / "lock", quiet=True):
-            results = ResultFolder(self.out)
-            results.delete(*results.entries.keys() & {TABLE})
 
 
 def _check_one_kind(videos: list[Path]) -> None:

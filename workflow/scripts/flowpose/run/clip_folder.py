@@ -5,6 +5,7 @@ Snakemake imports this module while it plans its jobs, so the module must not im
 
 import json
 import logging
+import os
 import shutil
 from collections.abc import Callable
 from contextlib import suppress
@@ -14,8 +15,9 @@ from typing import Any, NamedTuple
 from flowpose.errors import advise_key, check
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.hashes import digest_value
+from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, Stamp, status
-from flowpose.io.video.file_names import name_video
+from flowpose.io.video.file_names import fold_name
 from flowpose.run.stamps import (
     CHAIN,
     FLOW_EXPORTS,
@@ -29,7 +31,7 @@ from flowpose.run.stamps import (
 # This marker file asks for a clip's results to be overwritten. It stays until the earlier results
 # are deleted, so that the request survives an interrupted run.
 OVERWRITE = f"{HIDDEN}/overwrite"
-# The one result of a whole data set.
+# The one result of a whole data set. Its stamp has the clips' names as keys.
 TABLE = "videos.csv"
 _SUMMARY, _VIDEO = f"{HIDDEN}/summary", f"{HIDDEN}/video"
 
@@ -44,21 +46,17 @@ class Summary(NamedTuple):
 
     Attributes:
         version: The version of flowpose that has made the poses.
-        title: The video's name, which the web page and the overlay show.
-        results: The results that the run has asked for.
         files: The files that the run's settings have named.
         row: The video's row in videos.csv.
     """
 
     version: str
-    title: str
-    results: list[str]
     files: InputFiles
     row: ClipRow
 
 
 def read_summary(folder: Path) -> Summary | None:
-    """Read the summary in a video's output folder, or return None if the last run has not ended."""
+    """Read the summary in a video's output folder, or return None if the folder is unfinished."""
     with suppress(OSError, ValueError, TypeError):
         return Summary(**json.loads((folder / _SUMMARY).read_bytes()))
     return None
@@ -93,9 +91,10 @@ class ClipFolder(ResultFolder):
         self._task, self._files, self.asked = task, files, list_results(task.keys)
         self._inputs = stamp_inputs(task, files, version)
         self._overwrites = overwrite or (self.path / OVERWRITE).exists()
+        self._has_changed = False
 
     def begin(self) -> None:
-        """Check that this run may write into the folder, and mark the folder as unfinished.
+        """Check that this run may write into the folder, before anything is computed.
 
         Raises:
             InputError: The folder holds another video's results, a file that flowpose did not write
@@ -109,14 +108,15 @@ class ClipFolder(ResultFolder):
         self.check_closed(self._list_outdated())
 
         # A video counts as the same one if either its path or its content is unchanged.
-        video, stamps = read_video_path(self.path), (item.stamp for item in self.entries.values())
+        video = read_video_path(self.path)
+        stamps = (self.entries[name].stamp for name in self._list_stored())
         is_same = video == self._task.video.resolve()
         is_same |= all(stamp["video"] == self._inputs["video"] for stamp in stamps if stamp)
         remedy = f"delete these results, use another folder, or {advise_key('overwrite', True)}"
         problem = f"holds the results of another video, {video}"
         check(is_same or self._overwrites, self.path, problem, remedy)
-        (self.path / _SUMMARY).unlink(missing_ok=True)
-        self._save_video_path()
+        if is_same:
+            self._save_video_path()
 
     def update(self, name: str, write: Callable[[Path], None], source: str = "") -> Path:
         """Write a result, unless it is a costly one that is up to date.
@@ -154,11 +154,25 @@ class ClipFolder(ResultFolder):
             self._overwrites = False
         return self.path / name
 
+    def begin_change(self) -> None:
+        """Delete the summary, and each data set's table that lists this clip, as they go stale."""
+        if self._has_changed:
+            return
+        self._has_changed = True
+        # The summary goes first, so that another run cannot list the clip in a new table.
+        (self.path / _SUMMARY).unlink(missing_ok=True)
+        for path in {Path(os.path.normpath(self.path.absolute())), self.path.resolve()}:
+            for out in (folder for folder in path.parents if (folder / HIDDEN).is_dir()):
+                with exclusive(out / HIDDEN / "lock", quiet=True):
+                    data_set, clip = ResultFolder(out), fold_name(path.relative_to(out).as_posix())
+                    if TABLE in data_set.entries and clip in data_set.entries[TABLE].stamp:
+                        status.info("Deleted, as it lists a changed clip: %s", out / TABLE)
+                        data_set.delete(TABLE)
+
     def finish(self, row: ClipRow) -> None:
         """Delete the remaining outdated results, and write the summary with the video's `row`."""
         self.delete(*self._list_outdated())
-        title = name_video(self._task.video)
-        summary = Summary(self._inputs["version"], title, self.asked, self._files, row)
+        summary = Summary(self._inputs["version"], self._files, row)
         self._save_video_path()
         write_text(self.path / _SUMMARY, json.dumps(summary._asdict()))
 
@@ -191,14 +205,9 @@ class ClipFolder(ResultFolder):
         """Tell whether the result `name` is in the folder, and is neither outdated nor edited."""
         return self.has(name) and not self._is_outdated(name)
 
-    def is_finished(self, summary: Summary) -> bool:
-        """Tell whether the run that has left this summary has done all that this run would do."""
-        now, earlier = set(self.asked), set(summary.results)
-        # The page links the exports.
-        has_all = now == earlier if "page.html" in now else now <= earlier
-        if not has_all or summary.title != name_video(self._task.video):
-            return False
-        return all(map(self.is_current, now)) and not self._list_outdated()
+    def is_finished(self) -> bool:
+        """Tell whether all requested results are up to date, and no outdated result is left."""
+        return all(map(self.is_current, self.asked)) and not self._list_outdated()
 
     def list_retained(self) -> list[str]:
         """List the results that only an earlier run has asked for, such as "bvh"."""
@@ -232,7 +241,7 @@ class ClipFolder(ResultFolder):
         The chain counts only as far as this run follows it. For example, a run without any flow
         cannot be given `--max-side`, and so leaves a flow of any size alone.
         """
-        keys = set(list_inputs(name)) & set(list_inputs(*self.asked))
+        keys = list_inputs(name) & list_inputs(*self.asked)
         keys -= {"version"} if name in FLOW_EXPORTS else set()
         stamp = self.entries[name].stamp
         return {key for key in keys if stamp.get(key) != self._inputs.get(key)}

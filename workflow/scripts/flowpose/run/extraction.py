@@ -123,13 +123,13 @@ class Extraction:
             if not (summary := read_summary(self.task.folder)):
                 return False
             results = ClipFolder(self.task, self.plan.files, summary.version)
-            if is_finished := results.is_finished(summary):
+            if is_finished := results.is_finished():
                 results.finish(summary.row)
         return is_finished
 
     def make_provenance(self, name: str) -> Provenance:
         """Collect the settings, hashes and software versions behind a file such as flow.h5."""
-        settings = self.task.keys.model_dump(mode="json", include=set(list_inputs(name)))
+        settings = self.task.keys.model_dump(mode="json", include=list_inputs(name))
         inputs = {str(self.video.source): self.video.digest} | self.hashes
         versions = get_software_versions()
         return Provenance("flowpose", settings, count_threads(), VERSION, inputs, versions)

@@ -12,9 +12,10 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from flowpose._utils.syntax import read_code
 from flowpose.io.storage.hashes import digest_value, hash_file
 from flowpose.io.storage.result_folder import HIDDEN, Stamp
-from flowpose.io.video.file_names import hash_video
+from flowpose.io.video.file_names import hash_video, name_video
 from flowpose.settings import EstimateSettings, ExtractionSettings
 
 # Each costly result, with the inputs that it adds. "version" is flowpose's version, "video" is the
@@ -38,6 +39,13 @@ CHAIN = {
     "flo": (),
     "kitti": (),
     "denseflow": ("bound",),
+}
+# A cheap result has the inputs of the costly result that it shows, by default of the poses, and may
+# add its own. "title" is the video's name.
+_CHEAP = {
+    "people.png": ("model.h5",),
+    "overlay.mp4": ("poses", "title"),
+    "page.html": ("preview.h5", "title", "exports"),
 }
 # These results may have taken hours, so an update of flowpose alone does not outdate them.
 FLOW_EXPORTS = ("flow.h5", "flo", "kitti", "denseflow")
@@ -85,20 +93,17 @@ def list_results(keys: ExtractionSettings) -> list[str]:
     return names + ["page.html"] if keys.page else names
 
 
-def list_inputs(*results: str) -> list[str]:
-    """List the inputs from which some results are made, such as "video" and "fps".
-
-    A cheap result is not in the chain, and has the inputs of the result that it shows: the web page
-    shows a flow, and all other cheap results show the poses.
-    """
-    links = list(CHAIN)
-    shown = ("preview.h5" if name == "page.html" else name for name in results)
-    last = max(links.index(name if name in CHAIN else "poses") for name in shown)
-    return [name for link in links[: last + 1] for name in CHAIN[link]]
+def list_inputs(*results: str) -> set[str]:
+    """List the inputs from which some results are made, such as "video" and "fps"."""
+    links, inputs = list(CHAIN), set[str]()
+    for name in results:
+        last, *own = [name] if name in CHAIN else _CHEAP.get(name, ["poses"])
+        inputs.update(own, *(CHAIN[link] for link in links[: links.index(last) + 1]))
+    return inputs
 
 
 def stamp_inputs(task: Task, files: InputFiles, version: str) -> Stamp:
-    """Hash the current value of every input of the chain.
+    """Hash the current value of every input.
 
     Args:
         task: The video and its settings.
@@ -114,23 +119,31 @@ def stamp_inputs(task: Task, files: InputFiles, version: str) -> Stamp:
     """
     cache, settings = task.folder / HIDDEN / "sha256", _collect_settings(task)
     stamp = {"version": version, "video": hash_video(task.video, cache)}
-    for name in list_inputs(*CHAIN):
+    for name in list_inputs(*CHAIN, *_CHEAP):
         # Only the estimates belong to this video. All videos share the other files.
         own_cache = cache if name == "estimator" else None
-        hashes = [hash_file(path, own_cache) for path in files.get(name, ())]
+        hashes = [
+            # A new comment in a user's model should not cost the flow.
+            read_code(Path(path)).digest if path.endswith(".py") else hash_file(path, own_cache)
+            for path in files.get(name, ())
+        ]
         if hashes or name in settings:
             stamp[name] = digest_value([settings.get(name), hashes])
     return stamp
 
 
 def _collect_settings(task: Task) -> dict[str, Any]:
-    """Collect the settings that differ from their defaults, and the input "models", as JSON."""
+    """Collect the settings that differ from their defaults, and the other inputs, as JSON."""
     keys, defaults = task.keys, ExtractionSettings().model_dump(mode="json")
     values = keys.model_dump(mode="json", exclude_unset=True)
     if isinstance(frames := values.get("frames"), dict):
         # Within this section, null means that a key is not set.
         values["frames"] = {key: item for key, item in frames.items() if item is not None} or None
     settings = {name: value for name, value in values.items() if value != defaults.get(name)}
+    settings["title"] = name_video(task.video)
+    # The page links the exports, and shows an exported flow at that flow's size.
+    size = "flow.h5" in list_results(keys) and settings.get("max_side", "")
+    settings["exports"] = [sorted(set(keys.exports)), size]
     if "estimator" in settings:
         text = json.dumps(settings["estimator"], sort_keys=True)
         settings["estimator"] = text.replace("{sequence}", task.name)

@@ -45,11 +45,13 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
         FlowposeError: An existing file that flowpose did not write would be overwritten, or the
             disk is full.
     """
-    rows = data.read_finished(data.tasks)
-    table = _tabulate(data, rows, errors)
-    text = table.to_csv(index=False, lineterminator="\n")
+    # A run takes this lock before it changes a clip, so the table cannot miss a change.
     with exclusive(data.out / HIDDEN / "lock"):
-        ResultFolder(data.out).write(TABLE, {}, partial(write_text, text=text))
+        rows = data.read_finished(data.tasks)
+        table = _tabulate(data, rows, errors)
+        text = table.to_csv(index=False, lineterminator="\n")
+        stamp = dict.fromkeys(map(fold_name, data.tasks), "")
+        ResultFolder(data.out).write(TABLE, stamp, partial(write_text, text=text))
     if changed := [name for name in data.tasks if name not in rows and not errors.get(name)]:
         _log.warning("%s: %s", name_some(changed), _CHANGED)
     _warn_of_differences(data, table)

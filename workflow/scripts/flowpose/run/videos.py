@@ -148,7 +148,6 @@ def extract_clips(data: ClipCollection, names: list[str], cores: int) -> dict[st
     tasks = sorted((data.tasks[name] for name in names if name not in rows), key=_has_failed)
     if not tasks:
         return {}
-    data.delete_table()
     summaries = filter(None, (read_summary(task.folder) for task in tasks))
     if n_old := sum(summary.version != VERSION for summary in summaries):
         message = "Another version of flowpose made %s. Where work remains, poses are recomputed."

@@ -139,6 +139,7 @@ class ResultFolder:
         """
         self.check_closed(names)
         for name in names:
+            self.begin_change()
             incomplete = self.hidden / f"{name}{_INCOMPLETE}"
             with suppress(FileNotFoundError):
                 (self.hidden / f"{name}.json").replace(incomplete)
@@ -151,6 +152,9 @@ class ResultFolder:
                 elif path.exists():
                     _log.warning("%s is outdated, but not deleted, as it was edited", path)
             incomplete.unlink(missing_ok=True)
+
+    def begin_change(self) -> None:
+        """Let a subclass act before any result is deleted or added."""
 
     def check_closed(self, names: Iterable[str]) -> None:
         """Check that no other program has opened the output files that are about to be deleted.
@@ -208,6 +212,7 @@ class ResultFolder:
         and is marked as complete afterwards. So if the process is killed during the move, a later
         run still knows that flowpose wrote these files, and that it may replace them.
         """
+        self.begin_change()
         incomplete = self.hidden / f"{name}{_INCOMPLETE}"
         write_text(incomplete, json.dumps(entry._asdict()))
         for file in entry.files:
