@@ -163,6 +163,13 @@ def test_a_folder_from_before_the_stamps_is_refused_and_stays_as_it_is(options):
     assert list_dates() == before
 
 
+def test_a_data_set_from_before_the_stamps_does_not_keep_out_a_new_video():
+    Path("results/.flowpose").mkdir(parents=True)
+    Path("results/.flowpose/videos.csv.json").write_text('{"record": {}}')
+    run("--end 0.2")
+    assert (OUT / "people/1/pose.npz").exists()
+
+
 def test_the_files_of_another_tool_count_with_their_names():
     run("-o 12:30 --end 0.2 --export openpose --export overlay")
     files = sorted(Path("12:30/two/people/1/openpose").iterdir())

@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from flowpose.errors import advise_key, check
+from flowpose.errors import InputError, advise_key, check
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.locks import exclusive
@@ -163,11 +163,7 @@ class ClipFolder(ResultFolder):
         (self.path / _SUMMARY).unlink(missing_ok=True)
         for path in {Path(os.path.normpath(self.path.absolute())), self.path.resolve()}:
             for out in (folder for folder in path.parents if (folder / HIDDEN).is_dir()):
-                with exclusive(out / HIDDEN / "lock", quiet=True):
-                    data_set, clip = ResultFolder(out), fold_name(path.relative_to(out).as_posix())
-                    if TABLE in data_set.entries and clip in data_set.entries[TABLE].stamp:
-                        status.info("Deleted, as it lists a changed clip: %s", out / TABLE)
-                        data_set.delete(TABLE)
+                _delete_table(out, path.relative_to(out).as_posix())
 
     def finish(self, row: ClipRow) -> None:
         """Delete the remaining outdated results, and write the summary with the video's `row`."""
@@ -259,3 +255,16 @@ class ClipFolder(ResultFolder):
     def _save_video_path(self) -> None:
         """Record the video's path, by which a later run recognises the video after an edit."""
         write_text(self.path / _VIDEO, json.dumps(str(self._task.video.resolve())))
+
+
+def _delete_table(out: Path, clip: str) -> None:
+    """Delete the videos.csv in the folder `out` if that table lists the clip."""
+    with exclusive(out / HIDDEN / "lock", quiet=True):
+        try:
+            data_set = ResultFolder(out)
+        except InputError:
+            # The table of an earlier flowpose must not keep a new video out of a subfolder.
+            return
+        if TABLE in data_set.entries and fold_name(clip) in data_set.entries[TABLE].stamp:
+            status.info("Deleted, as it lists a changed clip: %s", out / TABLE)
+            data_set.delete(TABLE)
