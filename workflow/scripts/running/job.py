@@ -21,12 +21,13 @@ import sys
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from functools import partial
 from itertools import product
 from pathlib import Path
 from typing import Any
 
+from flowpose._utils.messages import collect_warnings
 from flowpose._utils.user_code import list_imported_files
 from flowpose.errors import FlowposeError, InputError, check
 from flowpose.io.storage.hashes import digest_value
@@ -327,12 +328,12 @@ def logged(snakemake) -> Iterator[None]:
     """
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     _start_log(snakemake, log := Path(snakemake.log[0]))
-    recorder, warnings = _start_record(snakemake, log), _WarningList()
-    logging.getLogger().addHandler(warnings)
+    recorder = _start_record(snakemake, log)
     try:
-        yield
+        with collect_warnings() as warnings:
+            yield
         logging.info("finished")
-        recorder.end(warnings=warnings.messages)
+        recorder.end(warnings=warnings)
     except KeyboardInterrupt:
         logging.error("interrupted")
         recorder.end()
@@ -346,19 +347,6 @@ def logged(snakemake) -> Iterator[None]:
         logging.error("failed: %s", message)
         recorder.end(error=message)
         sys.exit(f"\n{message}\n")
-
-
-class _WarningList(logging.Handler):
-    """A logging handler that keeps the text of each warning in `messages`."""
-
-    def __init__(self) -> None:
-        super().__init__(logging.WARNING)
-        self.messages: list[str] = []
-
-    def emit(self, record: logging.LogRecord) -> None:
-        # As in other handlers, a faulty call of `logging` must not fail the job.
-        with suppress(TypeError, ValueError):
-            self.messages.append(record.getMessage())
 
 
 def _start_record(snakemake, log: Path) -> Recorder:

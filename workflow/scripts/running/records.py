@@ -75,7 +75,7 @@ class Record:
         last_seen: When the process has last written or touched its record.
         has_ended: Whether the process has ended by itself. False if it runs, or was killed.
         error: The message with which a job has failed. Ctrl-C is no failure.
-        warnings: The warnings that a job has logged.
+        warnings: The warnings that the library has logged in a job.
     """
 
     host: str
