@@ -11,7 +11,7 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
-.PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure page-picture lock
+.PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure page-picture lock
 .PHONY: results-wild results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
 
 test: .venv/dev
@@ -130,6 +130,10 @@ endif
 # Only the finetuning beside busy processes.
 bench-busy: .venv/workflow
 	$(BENCH_BUSY)
+
+# One exact training step at the paper's size, against torchvision's RAFT. It takes 16 GB, and a quarter of an hour or more.
+bench-step: .venv/workflow
+	$(ONE_THREAD) -m benchmarks.bench_step
 
 # The disk, and the time besides RAFT, that the paper's experiment takes, compared with an earlier commit.
 # The first call also computes ten flows of the real recording at full size, in up to an hour.

@@ -92,7 +92,7 @@ def time_cycle(mode: str, precision: str) -> float:
 def measure_peak_mb(n_pairs: int) -> float:
     """Run one epoch of the fast finetuning, and return the peak memory of this process in MB.
 
-    Call this function in a new process, because the peak of a process never falls. It needs Linux.
+    Call this function in a new process, because the peak of a process never falls.
 
     Args:
         n_pairs: The number of frame pairs in the synthetic video, whose frames have 256 x 256
@@ -112,5 +112,10 @@ def measure_peak_mb(n_pairs: int) -> float:
     with open_network(FlowSettings(iterations=ITERATIONS), raft_large(), "cpu", threads=1) as raft:
         settings = FinetuningSettings(epochs=1)
         finetune(frames, pose, raft, settings, TrainingOptions(), flows)
+    return read_peak_mb()
+
+
+def read_peak_mb() -> float:
+    """Return the peak memory of this process in MB. It needs Linux."""
     # `getrusage` would count the peak of the parent, too. Linux counts in KiB.
     return int(re.findall(r"VmHWM:\s+(\d+)", Path("/proc/self/status").read_text())[0]) * 1024 / 1e6

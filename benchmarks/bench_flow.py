@@ -7,12 +7,11 @@ results/bench.csv, and of `make gpu-check`.
 
 from collections.abc import Iterator
 from functools import partial
-from unittest.mock import patch
 
 import cv2
 import numpy as np
 import torch
-from exact_raft import finetune_toward
+from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT, raft_large
 
 from benchmarks.measure import make_row, time_alternately
@@ -103,6 +102,9 @@ def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray
 def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
     """Take one optimiser step of the exact finetuning, with zero flow as the target.
 
+    This is the step alone, as in the baseline. `finetune` also measures the untrained network's
+    loss, which takes nothing beside a whole training, but a third of the time of a single step.
+
     Args:
         model: RAFT, which is trained in place.
         frames: RGB frames as uint8, shape (T, H, W, 3). Only the first two are used.
@@ -112,12 +114,16 @@ def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
     Returns:
         The loss before the step.
     """
-    with (
-        configure_torch(torch.get_num_threads()),
-        patch("flowpose.flow.networks.raft.training.should_recompute", return_value=recompute),
-    ):
-        targets = zero_flows(frames)
-        return finetune_toward(model, frames[:2], targets, epochs=1, iterations=ITERATIONS).item()
+    forward = RaftNetwork(model.train(), ITERATIONS).make_exact_pass(frames)
+    forward.recompute = recompute
+    adam = torch.optim.Adam(model.parameters(), lr=1e-5, foreach=False)
+    with configure_torch(torch.get_num_threads()):
+        adam.zero_grad()
+        flow = forward.predict(forward.load(0)).double()
+        loss = smooth_l1_loss(flow, torch.zeros_like(flow))
+        loss.backward()
+        adam.step()
+    return loss.item()
 
 
 def make_model(precision: str, device: torch.device) -> RAFT:

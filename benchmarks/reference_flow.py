@@ -25,7 +25,7 @@ def finetune_step_by_step(model: RAFT, frames: np.ndarray, targets: np.ndarray) 
     Returns:
         The smooth L1 loss before each step.
     """
-    adam = torch.optim.Adam(model.parameters(), lr=1e-5, foreach=False)
+    adam = torch.optim.Adam(model.train().parameters(), lr=1e-5, foreach=False)
     losses = []
     for t in range(len(frames) - 1):
         adam.zero_grad()

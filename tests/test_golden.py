@@ -7,7 +7,7 @@ import golden_check
 import numpy as np
 import pytest
 import torch
-from golden_compare import CPU, EXACT_RAFT_PX, Row, absolute, as_rounded
+from golden_compare import EXACT_RAFT_PX, Row, absolute, as_rounded
 from golden_labels import check_labels
 from torch.nn.functional import smooth_l1_loss
 
@@ -48,14 +48,12 @@ def test_pose(name):
 def test_raft_step(weights):
     """In CI, `make golden` makes this comparison."""
     case = golden_check.Case(GOLDEN / "raft_step_s0.npz")
-    assert_agreement(list(as_rounded(golden_check.check_raft_step(case, weights), CPU)), 100)
+    assert_agreement(list(as_rounded(golden_check.check_raft_step(case, weights))), 100)
 
 
 @pytest.mark.release
-def test_raft_step_without_rounding(weights, monkeypatch):
+def test_raft_step_without_rounding(weights):
     """In float64, gradients differ from the authors' only by the rounding of their float32."""
-    locate = training._locate_cells
-    monkeypatch.setattr(training, "_locate_cells", lambda features: locate(features).double())
     case = golden_check.Case(GOLDEN / "raft_step_s0.npz")
     pair = torch.tensor(np.stack([case["image1"], case["image2"]])).permute(0, 3, 1, 2)
     model = load_raft(weights, "raft_large").double().train()

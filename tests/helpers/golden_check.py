@@ -213,10 +213,8 @@ def check_all(folder: Path, weights: Path | None, device: torch.device = CPU) ->
     own = folder / "raft-random.pth"
     weights = own if own.is_file() or weights is None else weights
     checks = {
-        "raft_step_*.npz": lambda path: as_rounded(
-            check_raft_step(Case(path), weights, device), device
-        ),
-        "e2e_*.npz": lambda path: as_rounded(check_e2e(path, weights, device), device),
+        "raft_step_*.npz": lambda path: as_rounded(check_raft_step(Case(path), weights, device)),
+        "e2e_*.npz": lambda path: as_rounded(check_e2e(path, weights, device)),
     }
     if device.type == "cpu":
         checks |= {

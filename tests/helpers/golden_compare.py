@@ -35,7 +35,7 @@ LABEL_M = 3e-6
 LABEL_PX = 1e-3
 GRADIENT_RELATIVE = 1e-3
 STATISTICS = 1e-6
-# Tolerances of RAFT are this many times larger on devices whose convolutions round differently.
+# Tolerances of RAFT are this many times larger, because flowpose's RAFT rounds differently.
 ROUNDING_FACTOR = 10
 CPU = torch.device("cpu")
 # The authors use every fifth frame, from the second on.
@@ -77,11 +77,9 @@ def relative(name: str, actual: np.ndarray, expected: np.ndarray, tolerance: flo
     return absolute(name, np.asarray(actual) / scale, np.asarray(expected) / scale, tolerance)
 
 
-def as_rounded(rows: Iterable[Row], device: torch.device) -> Iterator[Row]:
-    """Adapt the tolerances of RAFT to a device, see tests/golden/README.md."""
-    rounds_alike = device.type == "cpu" and torch.cpu.get_capabilities().get("avx512_f", False)
-    for row in rows:
-        yield row if rounds_alike else replace(row, tolerance=ROUNDING_FACTOR * row.tolerance)
+def as_rounded(rows: Iterable[Row]) -> Iterator[Row]:
+    """Widen the tolerances of a case with RAFT, see tests/golden/README.md."""
+    return (replace(row, tolerance=ROUNDING_FACTOR * row.tolerance) for row in rows)
 
 
 def refine_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int) -> Pose:

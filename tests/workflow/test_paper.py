@@ -10,7 +10,6 @@ import yaml
 from exact_raft import estimate_flow, finetune_toward
 from golden.random_raft import write_random_raft
 from golden_compare import (
-    CPU,
     LOSS_LATE,
     RAFT_PX,
     Row,
@@ -79,7 +78,7 @@ def golden():
 
 
 def assert_agrees(row):
-    (row,) = as_rounded([row], CPU)
+    (row,) = as_rounded([row])
     assert row.ok, str(row)
 
 

@@ -42,6 +42,7 @@ class Cost(NamedTuple):
 
 
 # * Every network is assumed to cost as much as the large RAFT, whose tensors were counted.
+#   "training" is for other networks, which lack flowpose's leaner backward pass.
 # * The `mb` of a network has room to compile RAFT to int8, or for several small pairs at once.
 # * The rows for a GPU are guesses: 10 TFLOP/s (`make results-cost`), and a wait for Python.
 # fmt: off
@@ -55,7 +56,8 @@ COSTS = {
     "GPU network":               Cost(4000,      0,     0,     0,  0,     0.08, 0.3,    0),
     "GPU network and fusion":    Cost(4000,      0,     0,  1000,  0,     1.1,  0.3,    0),
     "training":                  Cost(1400,  10500,  4650,     0,  0,     0,    0,    120),
-    "recomputing training":      Cost(1400,   1600,  4650,     0,  0,     0,    0,    120),
+    "RAFT training":             Cost(1400,   8600,  1470,     0,  0,     0,    0,     85),
+    "recomputing training":      Cost(1400,   2500,  1470,     0,  0,     0,    0,    110),
     "GPU training":              Cost(4000,      0,     0,     0,  0,     0.2,  0.84,   0),
     "guided refinement":         Cost( 600,     50,     0,     0,  0.5,   0,    0,      0),
     "paper refinement":          Cost(1100,     50,     0,     0,  0.6,   0,    0,      0),
@@ -170,8 +172,9 @@ def estimate_finetuning_job(
         kind = "GPU network" if gpu else "network"
     elif gpu:
         kind = "GPU training"
-    elif is_raft and estimate_training_mb(*extent.shape, iterations=iterations) > _MAX_STORED_MB:
-        kind = "recomputing training"
+    elif is_raft:
+        stored_mb = estimate_training_mb(*extent.shape, iterations=iterations)
+        kind = "recomputing training" if stored_mb > _MAX_STORED_MB else "RAFT training"
     else:
         kind = "training"
     n_steps = count_steps(finetuning, extent.n_pairs)

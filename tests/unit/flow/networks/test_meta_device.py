@@ -11,11 +11,13 @@ import pytest
 import torch
 from guided_scene import make_scene
 from meta_device import Audit, audit_finetuning
+from torch.nn.functional import grid_sample
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose._utils.memory import estimate_training_mb
 from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.raft import correlation
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.recomputation import should_recompute
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
@@ -63,9 +65,9 @@ def test_adaptation(model, scene):
 
 
 @pytest.mark.parametrize("iterations", [2, pytest.param(20, marks=pytest.mark.release)])
-def test_the_exact_finetuning_fits_into_5_gb_if_memory_is_short_and_never_waits(iterations):
-    audit, n_waits = audit_finetuning("exact", PAPER_SHAPE, iterations, memory_mb=8000)
-    assert 100 < audit.peak_mb < 5000 and not audit.mixed and n_waits == 0
+def test_the_exact_finetuning_fits_into_3_gb_if_memory_is_short_and_never_waits(iterations):
+    audit, n_waits = audit_finetuning("exact", PAPER_SHAPE, iterations, memory_mb=4000)
+    assert 100 < audit.peak_mb < 3000 and not audit.mixed and n_waits == 0
     assert audit.peak_mb < estimate_tensors_mb("recomputing training")
 
 
@@ -98,21 +100,25 @@ def test_a_device_keeps_no_encoded_frames(model, tmp_path):
     assert audit.n_waits == 0 and not list(tmp_path.iterdir())
 
 
-def test_the_exact_recipe_in_mixed_precision_has_nearly_the_loss_of_float32():
+def test_the_exact_recipe_in_mixed_precision_has_nearly_the_loss_of_float32(monkeypatch):
     """Autocast does not support the meta device, so this runs on the CPU."""
-    scene, losses, types = make_scene(2), {}, set()
+    scene, losses, types, sampled = make_scene(2), {}, set(), set()
+
+    def sample(maps, grid, **options):
+        sampled.add(maps.dtype)
+        return grid_sample(maps, grid, **options)
+
+    monkeypatch.setattr(correlation, "grid_sample", sample)
     for precision in ("float32", "bfloat16"):
         torch.manual_seed(0)
         raft = RaftNetwork(raft_small(), 2, precision)
         block = raft.model.update_block
-        block.motion_encoder.register_forward_pre_hook(lambda _, x: types.add(x[1].dtype))
         block.flow_head.register_forward_hook(lambda _, __, change: types.add(change.dtype))
         settings = FinetuningSettings(mode="exact", epochs=2)
         options = TrainingOptions(memory_mb=0)
         losses[precision] = finetune(scene.frames, scene.pose, raft, settings, options)
-    assert (
-        types == {torch.float32, torch.bfloat16} and losses["bfloat16"][1] != losses["bfloat16"][0]
-    )
+    assert types == {torch.float32, torch.bfloat16} and sampled == {torch.float32}
+    assert losses["bfloat16"][1] != losses["bfloat16"][0]
     np.testing.assert_allclose(losses["bfloat16"][0], losses["float32"][0], rtol=0.05)
 
 
@@ -143,11 +149,11 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
 
 
 @pytest.mark.release
-def test_storing_all_activations_takes_13_6_gb_as_estimated(model):
+def test_storing_all_activations_takes_9_2_gb_as_estimated(model):
     with Audit() as audit:
         images = torch.empty(2, 3, 1008, 1000, device="meta")
         predict_flow(model.train(), images, iterations=20, recompute=False).mean().backward()
-    assert audit.peak_mb == pytest.approx(13_600, rel=0.02)
+    assert audit.peak_mb == pytest.approx(9_200, rel=0.02)
     estimate = estimate_training_mb(*PAPER_SHAPE, iterations=20)
     assert audit.peak_mb < estimate < 1.3 * audit.peak_mb
 
@@ -162,7 +168,7 @@ def test_recomputing_changes_neither_gradients_nor_batch_norm():
     assert all(torch.equal(*both) for both in zip(*results, strict=True))
 
 
-@pytest.mark.parametrize(("free_gb", "recompute"), [(7.5, True), (15.5, True), (23.5, False)])
+@pytest.mark.parametrize(("free_gb", "recompute"), [(7.5, True), (11.5, True), (15.5, False)])
 def test_a_gpu_recomputes_if_its_free_memory_is_short(monkeypatch, free_gb, recompute):
     monkeypatch.setattr(torch.cuda, "mem_get_info", lambda _: (free_gb * 1e9, 24e9))
     # The memory of the job's process does not matter on a GPU.

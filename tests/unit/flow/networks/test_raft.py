@@ -14,7 +14,7 @@ from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.errors import InputError
 from flowpose.flow.consistency import add_fb_error
-from flowpose.flow.networks.raft import training
+from flowpose.flow.networks.raft import correlation
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.parts import split_raft
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
@@ -180,11 +180,12 @@ def test_flow_is_that_of_torchvision(rng, device, size):
 
 @pytest.fixture
 def in_float64(monkeypatch):
-    """Lets torchvision's RAFT run in float64; it makes its coordinates in float32."""
+    """Lets torchvision's RAFT run in float64; it makes coordinates and a square root in float32."""
     grid = torchvision_raft.make_coords_grid
     monkeypatch.setattr(torchvision_raft, "make_coords_grid", lambda *size: grid(*size).double())
-    cells = training._locate_cells
-    monkeypatch.setattr(training, "_locate_cells", lambda features: cells(features).double())
+    torch.set_default_dtype(torch.float64)
+    yield
+    torch.set_default_dtype(torch.float32)
 
 
 def gradients(flow, parameters):
@@ -199,13 +200,39 @@ def assert_same_gradients(flow, other, parameters):
         assert (gradient - expected_gradient).norm() <= 1e-10 * expected_gradient.norm() + noise
 
 
+@pytest.mark.parametrize("recompute", [False, True])
 @pytest.mark.parametrize("size", MODELS)
-def test_gradient_is_that_of_torchvision(in_float64, device, size):
-    model = random_model(size, device).double()
-    images = random_images(128, 136, device).double()
-    flow = predict_flow(model, images, iterations=3)
+def test_every_weight_has_the_gradient_of_torchvision(
+    in_float64, monkeypatch, device, size, recompute
+):
+    """Pooling drops a row and a column of the 17 x 19 cells, and the last chunk is short."""
+    monkeypatch.setattr(correlation, "_CELLS_AT_ONCE", 100)
+    model = random_model(size, device).double().train()
+    images = random_images(136, 152, device).double()
+    flow = predict_flow(model, images, iterations=3, recompute=recompute)
     expected = model(images[:1], images[1:], num_flow_updates=3)[-1]
+    torch.testing.assert_close(flow, expected, rtol=0, atol=1e-10)
     assert_same_gradients(flow, expected, list(model.parameters()))
+
+
+def test_lookups_have_the_gradients_of_plain_autograd_also_outside_the_image_and_twice(device):
+    generator = torch.Generator().manual_seed(0)
+    features, positions, weights = (
+        torch.randn(shape, generator=generator, dtype=torch.float64).to(device)
+        for shape in [(2, 5, 25, 21), (3, 1, 2, 25, 21), (3, 1, 4 * 9, 25, 21)]
+    )
+    features, positions = features.requires_grad_(), 10 + 15 * positions
+    plain = correlation.build_correlation_pyramid(*features.split(1))
+    expected = torch.stack([correlation.look_up(plain, each, 1) for each in positions])
+    pyramid = correlation.TrainablePyramid(features, 1, len(positions))
+    found = torch.stack([pyramid.look_up(each) for each in positions])
+    assert torch.equal(found, expected) and 0.1 < (found == 0).double().mean() < 0.9
+    for to_result in (weights, weights.flip(0)):
+        both = (
+            torch.autograd.grad(result, features, to_result, retain_graph=True)
+            for result in (found, expected)
+        )
+        torch.testing.assert_close(*both, rtol=0, atol=1e-12)
 
 
 @pytest.mark.slow

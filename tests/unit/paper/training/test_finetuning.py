@@ -21,7 +21,7 @@ from flowpose.errors import InputError
 from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import request_precision
-from flowpose.flow.networks.raft import training
+from flowpose.flow.networks.raft import correlation, parts, training
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
@@ -210,11 +210,14 @@ def test_the_limit_may_end_an_epoch_early(tmp_path):
         assert row.loss == pytest.approx(expected, rel=1e-5)
 
 
-def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
+def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model, monkeypatch):
     types, raft = set(), RaftNetwork(model, 5, "bfloat16")
-    model.update_block.motion_encoder.register_forward_hook(
-        lambda _, inputs, __: types.add(tuple(tensor.dtype for tensor in inputs))
-    )
+
+    def look_up(pyramid, positions, radius):
+        types.add((pyramid[0].dtype, positions.dtype))
+        return correlation.look_up(pyramid, positions, radius)
+
+    monkeypatch.setattr(parts, "look_up", look_up)
     model.update_block.flow_head.register_forward_hook(
         lambda _, __, change: types.add(change.dtype)
     )

@@ -19,9 +19,9 @@ _MAX_PARALLEL_AREA_PX = 768_000
 # The following were counted for the tensors of raft_large in float32, and rounded up.
 # Activations that training stores for the backward pass: of the encoders, and of each iteration.
 _ENCODERS_MB_PER_CELL = 0.25
-_ITERATION_MB_PER_CELL = 0.021
-# The all-pairs correlation volume.
-_TRAINING_MB_PER_CELL_PAIR = 1.9e-5
+_ITERATION_MB_PER_CELL = 0.015
+# The correlation pyramid.
+_TRAINING_MB_PER_CELL_PAIR = 6e-6
 
 
 def count_parallel_pairs(threads: int, area_px: int) -> int:

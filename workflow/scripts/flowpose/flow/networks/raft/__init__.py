@@ -8,10 +8,11 @@ pixels, is called a cell.
 * `encoders` runs the encoders and caches their outputs.
 * `correlation` builds the correlation pyramid and reads from it, and `upsampling` makes the flow
   of the pixels from that of the cells.
-* `parts` splits RAFT into six sub-networks for inference.
+* `parts` splits RAFT into six sub-networks, one of which is the recurrent iteration.
 * `estimator` has the inference loop over these sub-networks, and `torch_estimator` runs it in
   PyTorch.
-* `training` has the forward passes for finetuning, and `recomputation` lowers their memory use.
+* `training` has the forward passes for finetuning, over the same sub-networks, and
+  `recomputation` lowers their memory use.
 
 All modules but `estimator` need PyTorch.
 """

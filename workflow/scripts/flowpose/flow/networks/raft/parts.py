@@ -1,9 +1,9 @@
-"""RAFT split into six sub-networks for inference.
+"""RAFT split into six sub-networks, for inference and for training.
 
 Together, the sub-networks compute the same flow as torchvision's RAFT up to rounding, but faster.
 They contain no loop over the iterations, so each can be converted to int8 separately.
-`RaftEstimator` has the loop that calls them. A "cell" is one position of RAFT's coarse grid, and
-covers 8 x 8 pixels.
+`RaftEstimator` and the module `training` call them. A "cell" is one position of RAFT's coarse grid,
+and covers 8 x 8 pixels.
 """
 
 import torch
@@ -22,18 +22,19 @@ CellFlow = Float[Tensor, "1 2 rows columns"]  # in units of cells
 
 
 def split_raft(model: RAFT) -> RaftParts:
-    """Split torchvision's RAFT into six sub-networks for faster inference.
+    """Split torchvision's RAFT into six sub-networks, which need fewer operations.
 
     The convolutions of RAFT's GRU read the hidden state, the context features and the motion
     features. They are linear, and the context is the same in every iteration. So the context's
     contribution is moved into a sub-network that runs only once for each image pair.
 
     Args:
-        model: RAFT in evaluation mode.
+        model: torchvision's RAFT.
 
     Returns:
         The six PyTorch modules. They share all layers with `model`, except for the GRU's
-        convolutions, which are copied.
+        convolutions, whose weights are copied. Gradients reach `model` through these copies, but
+        the copies do not follow an optimiser step. So a training splits RAFT again in each step.
     """
     grus = model.update_block.recurrent_block.children()
     context_size = model.context_encoder.conv.out_channels - model.update_block.hidden_state_size
@@ -106,7 +107,7 @@ class _Update(nn.Module):
     def forward(
         self, hidden_state: HiddenState, flow: CellFlow, grid: CellFlow, *constants: Tensor
     ) -> tuple[HiddenState, CellFlow]:
-        """Run one iteration of RAFT: look up the correlation, update the GRU, and correct the flow.
+        """Look up the correlation, and run one iteration of RAFT with it.
 
         Args:
             hidden_state: The GRU's current hidden state.
@@ -118,15 +119,21 @@ class _Update(nn.Module):
         Returns:
             The new hidden state and the new flow.
         """
-        pyramid, context_terms = constants[:N_LEVELS], iter(constants[N_LEVELS:])
-        correlation, dtype = look_up(pyramid, grid + flow, self.radius), hidden_state.dtype
+        correlation = look_up(constants[:N_LEVELS], grid + flow, self.radius)
+        return self.iterate(hidden_state, flow, correlation, *constants[N_LEVELS:])
+
+    def iterate(
+        self, hidden_state: HiddenState, flow: CellFlow, correlation: Tensor, *context_terms: Tensor
+    ) -> tuple[HiddenState, CellFlow]:
+        """Update the GRU with the correlation around the current flow, and correct the flow."""
+        dtype, terms = hidden_state.dtype, iter(context_terms)
         motion = self.motion_encoder(flow.to(dtype), correlation.to(dtype))
         for gate_conv, candidate_conv in zip(self.gate_convs, self.candidate_convs, strict=True):
-            gates = gate_conv(torch.cat([hidden_state, motion], 1)) + next(context_terms)
+            gates = gate_conv(torch.cat([hidden_state, motion], 1)) + next(terms)
             update_gate, reset_gate = gates.sigmoid().chunk(2, 1)
             candidate = candidate_conv(torch.cat([reset_gate * hidden_state, motion], 1))
-            candidate = (candidate + next(context_terms)).tanh()
-            hidden_state = hidden_state + update_gate * (candidate - hidden_state)
+            candidate = (candidate + next(terms)).tanh()
+            hidden_state = torch.lerp(hidden_state, candidate, update_gate)
         return hidden_state, flow + self.flow_head(hidden_state)
 
 
@@ -143,11 +150,12 @@ class _Upsample(nn.Module):
         The large variant of RAFT predicts the upsampling weights from the GRU's `hidden_state`. The
         small variant interpolates bilinearly.
         """
-        mask = None if self.mask_predictor is None else self.mask_predictor(hidden_state).float()
+        mask = None
+        if self.mask_predictor is not None:
+            mask = self.mask_predictor(hidden_state).to(flow.dtype)
         return (upsample_flow(flow, mask).permute(0, 2, 3, 1),)
 
 
-@torch.no_grad()
 def _split_convolutions(convs: list[nn.Conv2d], context_size: int) -> tuple[nn.Conv2d, nn.Conv2d]:
     """Split GRU convolutions into one that reads the context and one that reads the other inputs.
 
@@ -168,8 +176,9 @@ def _split_convolutions(convs: list[nn.Conv2d], context_size: int) -> tuple[nn.C
         padding = height // 2, width // 2
         # On the meta device, the layer draws no random weights, which would only be replaced.
         conv = nn.Conv2d(n_inputs, n_outputs, (height, width), padding=padding, device="meta")
-        conv.weight = nn.Parameter(weight.clone(), requires_grad=False)
-        conv.bias = None if bias is None else nn.Parameter(bias, requires_grad=False)
+        # Plain tensors replace the parameters, so that gradients reach the original weights.
+        del conv.weight, conv.bias
+        conv.weight, conv.bias = weight.clone(), bias
         return conv
 
     return make_conv(context, bias), make_conv(torch.cat([hidden, motion], 1), None)

@@ -33,7 +33,8 @@ class TorchEstimator(RaftEstimator):
     def __init__(self, raft: Network, threads: int = 1, encoders: Encoders | None = None) -> None:
         assert raft.iterations is not None
         self.precision, self.device = raft.precision, raft.device
-        self.modules = modules = split_raft(raft.model)
+        with torch.no_grad():
+            self.modules = modules = split_raft(raft.model)
         self._device = next(raft.model.parameters()).device
         encoders = encoders or Encoders(raft)
         upsample = self._wrap(modules.upsample, raft.autocast)

@@ -7,16 +7,15 @@ RAFT's coarse grid, and covers 8 x 8 pixels.
 Changing the code of this module makes the Snakemake workflow repeat all finetunings of RAFT.
 """
 
-from collections.abc import Sequence
-from contextlib import nullcontext
-from copy import copy
-from typing import NamedTuple
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, NamedTuple
 
 import numpy as np
 import torch
 from jaxtyping import Float
-from torch import Tensor
-from torch.nn.functional import avg_pool2d, grid_sample
+from torch import Tensor, nn
+from torch.nn.functional import avg_pool2d
 from torchvision.models.optical_flow import RAFT
 
 from flowpose._utils.memory import count_parallel_pairs
@@ -24,11 +23,11 @@ from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, locate_image, pad
-from flowpose.flow.networks.raft.correlation import build_correlation_pyramid, look_up
+from flowpose.flow.networks.raft.correlation import TrainablePyramid
 from flowpose.flow.networks.raft.encoders import Encoders, FeatureMap, PaddedFrame
 from flowpose.flow.networks.raft.estimator import CONTEXT_CELLS, CONTINUED_ITERATIONS
+from flowpose.flow.networks.raft.parts import split_raft
 from flowpose.flow.networks.raft.recomputation import call, should_recompute
-from flowpose.flow.networks.raft.upsampling import upsample_flow
 from flowpose.flow.networks.tensors import as_images, pad_image, upload
 
 Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
@@ -167,29 +166,25 @@ class FastPass(ForwardPass):
             The flow in pixels. It covers the window, or the whole unpadded frame if there is no
             window.
         """
-        model, block = self.model, self.model.update_block
+        parts = split_raft(self.model)
         features, encoded, next_features = self._encode(inputs)
         flow = avg_pool2d(inputs.flow[None], CELL_PX) / CELL_PX
         grid = _locate_cells(flow)
         rows, columns = inputs.window or (slice(None), slice(None))
         features, encoded, flow, grid = (
-            whole[..., rows, columns].float() for whole in (features, encoded, flow, grid)
+            whole[..., rows, columns] for whole in (features, encoded, flow, grid)
         )
         # The cells of the window may move to any place in the next frame.
-        pyramid = build_correlation_pyramid(features, next_features.float())
-        hidden_state, context = _split_context(model, encoded)
-        with self._raft.autocast():
-            for remaining in range(self._iterations, 0, -1):
-                flow = flow.detach()
-                with torch.no_grad():
-                    correlation = look_up(pyramid, grid + flow, model.corr_block.radius)
-                    motion = block.motion_encoder(flow, correlation)
-                # The iterations before the last one only fill the hidden state.
-                with torch.no_grad() if remaining > 1 else nullcontext():
-                    gru_input = torch.cat([context, motion], 1)
-                    hidden_state = block.recurrent_block(hidden_state, gru_input)
-                    flow = flow + block.flow_head(hidden_state)
-            flow = _upsample(model, flow, hidden_state)
+        pyramid = parts.correlate(features.float(), next_features.float())
+        with self._raft.autocast(), _freeze(self.model.update_block.motion_encoder):
+            hidden_state, *context_terms = parts.prepare(encoded)
+            constants = grid, *pyramid, *context_terms
+            # The iterations before the last one only fill the hidden state.
+            with torch.no_grad():
+                for _ in range(self._iterations - 1):
+                    hidden_state, flow = parts.update(hidden_state, flow, *constants)
+            hidden_state, flow = parts.update(hidden_state, flow, *constants)
+            flow = parts.upsample(hidden_state, flow)[0].permute(0, 3, 1, 2)
         return flow if inputs.window else flow[..., *locate_image(self._shape)]
 
     def _encode(self, inputs: FastInputs) -> tuple[FeatureMap, FeatureMap, FeatureMap]:
@@ -225,8 +220,8 @@ def predict_flow(
 ) -> Float[Tensor, "1 2 h w"]:
     """Run RAFT on two images, and return the flow with gradients through all iterations.
 
-    The operations are those of torchvision's `RAFT.forward` in the same order, because finetuning
-    amplifies rounding differences. Unlike there, only the flow of the last iteration is upsampled.
+    The flow and its gradients are those of torchvision's `RAFT.forward` up to rounding. Three
+    things save work: `split_raft`, `TrainablePyramid`, and upsampling only the last flow.
 
     Args:
         model: RAFT, in training or evaluation mode.
@@ -238,65 +233,35 @@ def predict_flow(
     Returns:
         The flow from the first image to the second in pixels, still with the padding.
     """
-    features = call(model.feature_encoder, images, recompute=recompute)
-    # A copy, so that the model does not keep the correlation pyramid after the step.
-    corr_block = copy(model.corr_block)
-    # bfloat16 is too coarse for the correlation.
-    with nullcontext() if images.is_meta else torch.autocast(images.device.type, enabled=False):
-        features = features.to(images.dtype)
-        corr_block.build_pyramid(features[:1], features[1:])
+    parts: Any = split_raft(model)
     encoded = call(model.context_encoder, images[:1], recompute=recompute)
-    hidden_state, context = _split_context(model, encoded)
-    positions = grid = _locate_cells(context)
-
-    def update(hidden_state: Tensor, positions: Tensor) -> tuple[Tensor, Tensor]:
-        correlation = _look_up_exactly(corr_block.corr_pyramid, positions, corr_block.radius)
-        return model.update_block(hidden_state, context, correlation, positions - grid)
-
+    features = call(model.feature_encoder, images, recompute=recompute).to(images.dtype)
+    pyramid = TrainablePyramid(features, model.corr_block.radius, iterations)
+    hidden_state, *context_terms = parts.prepare(encoded)
+    grid = _locate_cells(features)
+    flow = torch.zeros_like(grid)
     for _ in range(iterations):
-        positions = positions.detach()
-        hidden_state, change = call(update, hidden_state, positions, recompute=recompute)
-        positions = positions + change
-    return _upsample(model, positions - grid, hidden_state)
-
-
-def _upsample(model: RAFT, flow: FeatureMap, hidden_state: FeatureMap) -> Float[Tensor, "1 2 h w"]:
-    """Upsample RAFT's coarse flow, in cells of 8 x 8 pixels, to a full-size flow in pixels."""
-    mask = None
-    if model.mask_predictor is not None:
-        mask = model.mask_predictor(hidden_state).to(flow.dtype)
-    return upsample_flow(flow, mask)
+        # As in RAFT's paper, gradients reach earlier iterations only through the hidden state.
+        inputs = hidden_state, flow.detach(), pyramid.look_up(grid + flow), *context_terms
+        hidden_state, flow = call(parts.update.iterate, *inputs, recompute=recompute)
+    # The backward pass does not need the pyramid, and the upsampling needs its memory.
+    del pyramid
+    return parts.upsample(hidden_state, flow)[0].permute(0, 3, 1, 2)
 
 
 def _locate_cells(features: FeatureMap) -> Positions:
-    """Return the x and y of each cell of a feature map."""
-    y, x = (torch.arange(float(n), device=features.device) for n in features.shape[-2:])
-    return torch.stack(torch.meshgrid(x, y, indexing="xy"))[None]
+    """Return the x and y of each cell of a feature map, with the map's dtype."""
+    y, x = (torch.arange(n, device=features.device) for n in features.shape[-2:])
+    return torch.stack(torch.meshgrid(x, y, indexing="xy"))[None].to(features.dtype)
 
 
-def _split_context(model: RAFT, encoded: FeatureMap) -> tuple[FeatureMap, FeatureMap]:
-    """Split the output of RAFT's context encoder into the initial hidden state and the context."""
-    hidden_size = model.update_block.hidden_state_size
-    return encoded[:, :hidden_size].tanh(), encoded[:, hidden_size:].relu()
-
-
-def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> FeatureMap:
-    """Sample RAFT's correlation pyramid around each position, bit for bit as torchvision does.
-
-    At each level, a square of side `2 * radius + 1` is read around the positions, which are given
-    at 1/8 of the image resolution. The result equals that of torchvision's `index_pyramid`. The
-    function `look_up` is faster, but has different floating-point rounding errors.
-    """
-    # `index_pyramid` copies its offsets from the CPU, and so waits for a GPU in every iteration.
-    _, _, rows, columns = positions.shape
-    steps = torch.arange(-radius, radius + 1.0, device=positions.device)
-    offsets = torch.stack(torch.meshgrid(steps, steps, indexing="ij"), -1)
-    centres = positions.permute(0, 2, 3, 1).reshape(-1, 1, 1, 2)
-    samples = []
-    for level, maps in enumerate(pyramid):
-        x, y = (centres / 2**level + offsets).unbind(-1)
-        # grid_sample wants positions from -1 to 1.
-        grid = torch.stack([2 * x / (maps.shape[3] - 1), 2 * y / (maps.shape[2] - 1)], -1) - 1
-        values = grid_sample(maps, grid, align_corners=True)
-        samples.append(values.view(1, rows, columns, -1))
-    return torch.cat(samples, -1).permute(0, 3, 1, 2).contiguous()
+@contextmanager
+def _freeze(module: nn.Module) -> Iterator[None]:
+    """Give a module's weights no gradient from what is computed inside the `with` block."""
+    weights = [weight for weight in module.parameters() if weight.requires_grad]
+    module.requires_grad_(False)
+    try:
+        yield
+    finally:
+        for weight in weights:
+            weight.requires_grad_()
