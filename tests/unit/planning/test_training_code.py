@@ -119,4 +119,7 @@ def test_the_files_of_an_own_network_count_but_not_their_folder(
     digest_own_network, source, files, other_files
 ):
     first, moved = (digest_own_network(folder, source, files) for folder in ("first", "moved"))
-    assert first == moved != digest_own_network("other", source, other_files)
+    other = digest_own_network("other", source, other_files)
+    # A user is offered the checkpoints of the same name in the folders of other code.
+    (code, name), (other_code, other_name) = first, other
+    assert first == moved and code == other_code and name != other_name

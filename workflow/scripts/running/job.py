@@ -162,13 +162,13 @@ def check_terms(snakemake) -> None:
             raise InputError(done.stderr.strip())
 
 
-def digest_training_code(snakemake, provenance: Provenance) -> str:
-    """Hash the code that a finetuning job runs: the training loop and the flow network.
+def digest_training_code(snakemake, provenance: Provenance) -> tuple[str, str]:
+    """Hash the code that a finetuning job runs: flowpose's own, and that of the flow network.
 
-    The hash names the folder of the training's checkpoints, so that a checkpoint is never resumed
-    or reused by different code. The files of a user's own network are included: those that the
-    config tracks, and any others that loading the network has imported. So call this function
-    while the network is open.
+    Both hashes are in the path of the training's checkpoint, so that a checkpoint is never resumed
+    or reused by different code. The files of a user's own network are those that the config
+    tracks, and any others that loading the network has imported. So call this function while the
+    network is open.
 
     Args:
         snakemake: The object that Snakemake defines in a rule's script.
@@ -176,7 +176,8 @@ def digest_training_code(snakemake, provenance: Provenance) -> str:
             files had when the job started.
 
     Returns:
-        The hash, as 16 hexadecimal digits.
+        The hash of flowpose's modules, and the hash of a user's files or of the version of a
+        package such as ptlflow. Each has 16 hexadecimal digits.
 
     Raises:
         InputError: The job's code or inputs have changed since Snakemake planned the run.
@@ -189,7 +190,9 @@ def digest_training_code(snakemake, provenance: Provenance) -> str:
     # The names of the files count, but the network's folder may be moved.
     folder = Path(model.rpartition(":")[0]).resolve().parent
     by_name = {os.path.relpath(path, folder): digest for path, digest in user_digests.items()}
-    return digest_value([digest_training(network["code"]), by_name])
+    code = digest_training(network["code"])
+    versions = {name: code.pop(name) for name in list(code) if not name.endswith(".py")}
+    return digest_value(code), digest_value([versions, by_name])
 
 
 def get_cache(snakemake, frames=None):

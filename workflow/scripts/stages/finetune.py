@@ -49,9 +49,10 @@ with (
     cache = get_cache(snakemake, frames)
     with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
         # The code is hashed only now that all of it is imported, so the hash is of what will run.
-        code = digest_training_code(snakemake, provenance)
+        code, network_code = digest_training_code(snakemake, provenance)
         name = compute_fingerprint(frames, header, pose, flows, network, flow, settings)
-        file = CheckpointFile(checkpoints / code / f"{name}.checkpoint", network.hardware)
+        path = checkpoints / code / f"{name}-{network_code}.checkpoint"
+        file = CheckpointFile(path, network.hardware)
         with resumable_training(
             file,
             progress=progress(snakemake, "step"),

@@ -213,18 +213,19 @@ def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[Trainin
 
 
 def _offer_checkpoint_of_other_code(path: Path) -> None:
-    """Tell the user if an identical training was already run with another version of the code.
+    """Tell the user if an identical training was already run with another version of flowpose.
 
-    Each version of the training code has its own folder of checkpoints, and `path` is the
+    Each version of flowpose's training code has its own folder of checkpoints, and `path` is the
     checkpoint file of this version. If a sibling folder has a file of the same name, a warning is
-    logged with the `cp` command for reusing it.
+    logged with the `cp` command for reusing it. A file's name covers the network's own code, so
+    the checkpoint of another network is never offered, and has no effect if it is copied along.
     """
     others = set(path.parent.parent.glob(f"*/{path.name}")) - {path}
     if others:
         latest = max(others, key=lambda other: other.stat().st_mtime)
         _log.warning(
-            "training again, because the code has changed. To reuse the results of the earlier "
-            "code instead, stop this run, and copy its checkpoints: cp %s/*.checkpoint %s",
+            "training again, because flowpose's code has changed. To reuse the results of the "
+            "earlier code instead, stop this run, and copy its checkpoints: cp %s/*.checkpoint %s",
             shlex.quote(str(latest.parent)),
             shlex.quote(str(path.parent)),
         )

@@ -78,7 +78,7 @@ def compute_fingerprint(
         # Such as BatchNorm's momentum, or the hyperparameters in a checkpoint of ptlflow.
         "attributes": _describe(model),
         "trained": [name for name, value in model.named_parameters() if value.requires_grad],
-        # Moving a user's network changes nothing. Its content is hashed with the training code.
+        # Moving a user's network changes nothing. `digest_training_code` hashes its files.
         "network": Path(flow_settings.model).name,
         "inference": flow_settings.model_dump(include={"iterations", "precision"}),
         "finetuning": settings.model_dump(),
