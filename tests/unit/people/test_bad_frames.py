@@ -108,6 +108,58 @@ def test_one_setting_repairs_the_pose_for_the_filter_and_the_paper(
     assert errors_px[0] < 5 and errors_px[1] > 10, errors_px
 
 
+def shrink(points):
+    return points.mean(1, keepdims=True) + 0.55 * (points - points.mean(1, keepdims=True))
+
+
+def move_away(points):
+    return points + [SIZE[0] - 5 - points[..., 0].max(), 0]
+
+
+def assemble(joints, points, is_one_file=False):
+    header = video(T, SIZE)
+    both = from_arrays("both.npz", header, joints_3d=joints, joints_2d=points)
+    keypoints = from_arrays("keypoints.npz", header, joints_2d=points)
+    sources = (
+        (both, both)
+        if is_one_file
+        else (keypoints, from_arrays("pose.npz", header, joints_3d=joints))
+    )
+    return assemble_estimates(*sources, VideoSettings(focal_length=f"{FOCAL_PX} px"), header=header)
+
+
+@pytest.mark.parametrize("is_one_file", [False, True])
+@pytest.mark.parametrize(
+    ("spoil", "frames"), [(shrink, np.s_[8:11]), (shrink, np.s_[-2:]), (move_away, np.s_[1:2])]
+)
+def test_a_good_pose_is_kept_where_only_its_keypoints_jump(caplog, spoil, frames, is_one_file):
+    joints, points = SCENE.estimate().joints_3d, SCENE.pixels.copy()
+    clean = assemble(joints, points, is_one_file)
+    points[frames] = spoil(points[frames])
+    found = assemble(joints, points, is_one_file)
+    (warning,) = caplog.messages
+    assert warning.startswith("both.npz:" if is_one_file else "keypoints.npz:")
+    assert not found.pose.missing and not found.keypoints.raw_confidence[frames].any()
+    np.testing.assert_array_equal(found.pose.joints_3d, clean.pose.joints_3d)
+    np.testing.assert_allclose(found.pose.root_translation, clean.pose.root_translation, atol=0.3)
+    filtered, expected = (filter_pose(each, FilterSettings()) for each in (found, clean))
+    np.testing.assert_allclose(filtered.joints_3d, expected.joints_3d, atol=1e-6)
+
+
+@pytest.mark.parametrize(
+    ("spoil_pose", "spoil_points"),
+    [
+        (lambda joints: 2 * joints, lambda points: points),
+        (lambda joints: joints[..., [1, 0, 2]] * [1, -1, 1], shrink),
+    ],
+    ids=["a pose of twice the size", "somebody who lies"],
+)
+def test_a_pose_that_jumps_itself_is_interpolated(spoil_pose, spoil_points):
+    joints, points = SCENE.estimate().joints_3d.copy(), SCENE.pixels.copy()
+    joints[8:11], points[8:11] = spoil_pose(joints[8:11]), spoil_points(points[8:11])
+    assert assemble(joints, points).pose.traits.bad_frames == (8, 9, 10)
+
+
 @pytest.mark.parametrize("is_foreign", [False, True])
 def test_an_older_file_of_people_takes_all_flags_from_its_only_one(
     tmp_path, provenance, is_foreign

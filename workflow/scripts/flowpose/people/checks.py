@@ -98,6 +98,11 @@ def check_estimates(
         if not settings.interpolate_bad_poses:
             effect = "The paper's method keeps these poses, as interpolate_bad_poses is off"
         plausibility.report_jumps(given.jumps, header, effect, strict=checks_pose)
+        if given.misplaced is not None:
+            source = poses.source if poses.confidence.any() else person.source
+            effect = "The 3D pose is steady there, so only its position is interpolated"
+            jumps = plausibility.Jumps(given.misplaced, [], source)
+            plausibility.report_jumps(jumps, header, effect, strict=False)
         agreement.check_same_person(fit.keypoints, given.joints_2d, person.source)
     if checks_pose and given:
         projected = mask_points(fit.pose.joints_2d, assembly.pose.estimated[:, None])

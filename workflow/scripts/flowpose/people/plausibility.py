@@ -83,6 +83,10 @@ _POSITION_WINDOW_S = 0.5
 _SCALE_WINDOW_S = 2.0
 _MIN_WINDOW_FRAMES = 5
 
+# A 3D pose is steady if its joints accelerate by at most this multiple of what they do in nine of
+# ten usable frames, which includes the estimator's jitter. A person at rest may also start to move.
+_MAX_ACCELERATION_RATIO, _STARTING_ACCELERATION_M_S2 = 1.33, 5
+
 _Segments = list[Int[np.ndarray, "_"]]  # for each segment, the indices of its frames
 
 _log = logging.getLogger(__name__)
@@ -211,6 +215,40 @@ def find_jumps(
     if people.may_have_bad_frames and len(segments) == 1:
         is_bad = has_hips & ~np.isin(range(len(has_hips)), segments[0])
     return Jumps(is_bad, segments, people.source)
+
+
+def find_steady_poses(
+    joints: Joints3D, is_bad: FrameMask, is_missing: FrameMask, time: Times
+) -> FrameMask:
+    """Find the outlier frames whose 3D pose is sound, so that only their 2D joints are wrong.
+
+    A run of outliers counts if the pose, relative to the hips, passes through it as smoothly as
+    through the other frames. The pose of another person, or a pose that has fallen apart, makes a
+    kink where the run begins or ends. An interpolated gap beside the run would hide that kink.
+
+    Args:
+        joints: The 14 body joints in m, shape (T, 14, 3).
+        is_bad: The outlier frames that `find_jumps` has found, shape (T,).
+        is_missing: The frames whose joints are interpolated, shape (T,).
+        time: The time of each frame in s, shape (T,).
+
+    Returns:
+        A subset of `is_bad`, shape (T,).
+    """
+    kinks_m = norm(np.diff(root_relative(joints), 2, axis=0)).mean(1)
+    is_usable = ~(is_bad | is_missing)
+    usual_m = kinks_m[is_usable[:-2] & is_usable[1:-1] & is_usable[2:]]
+    is_steady = np.zeros_like(is_bad)
+    if not len(usual_m):
+        return is_steady
+    limit_m = _MAX_ACCELERATION_RATIO * np.quantile(usual_m, 0.9)
+    limit_m += _STARTING_ACCELERATION_M_S2 / frame_rate(time) ** 2
+    for run in find_runs(is_bad):
+        # Kink t spans the frames t to t + 2.
+        is_smooth = kinks_m[max(run.start - 2, 0) : run.stop].max() <= limit_m
+        has_gap = is_missing[max(run.start - 1, 0) : run.stop + 1].any()
+        is_steady[run.start : run.stop] = is_smooth and not has_gap
+    return is_steady
 
 
 def report_jumps(jumps: Jumps, header: FramesHeader, effect: str, *, strict: bool) -> None:
