@@ -88,7 +88,7 @@ def describe_api() -> str:
 
 def _describe_members(name: str, item: griffe.Class, described: Described) -> Iterator[str]:
     """Yield the Markdown blocks for the documented public methods and properties of a class."""
-    for key, member in item.members.items():
+    for key, member in item.all_members.items():
         is_shown = key in _MEMBERS[name] if name in _MEMBERS else not key.startswith("_")
         if is_shown and member.docstring:
             yield f"#### `{name}.{key}`"

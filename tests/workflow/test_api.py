@@ -57,7 +57,7 @@ def demo(tmp_path_factory, downloads, shared_folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [*MODULES_WITH_EXAMPLES, "paper.energy", "people.person"])
+@pytest.mark.parametrize("name", [*MODULES_WITH_EXAMPLES, "losses", "people.person"])
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
     result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)
@@ -182,6 +182,21 @@ def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folde
         torch.testing.assert_close(network.state_dict(), weights)
 
 
+@pytest.mark.slow
+def test_a_step_of_0_rounds_no_flow(toy):
+    methods = [PAPER | {"finetuning": "short", "cycles": 1}, {"algorithm": "guided"}]
+    methods = [method | {"estimator": "own", "flow": "small"} for method in methods]
+    keys = {"videos": "images", "follow": "own", "device": "cpu", "methods": methods}
+    toy.write_config(TOY_VIDEO | PARTS | keys | {"dataset": "unrounded", "flow_step_px": 0})
+    run = toy.snakemake(target="results/unrounded/table.csv")
+    assert run.ok, run.text
+    files = list(toy.folder.glob("results/unrounded/**/flow_?.h5"))
+    assert len(files) == 3
+    for file in files:
+        with open_flows(file) as flows:
+            assert np.mean(128 * flows[0] % 1 == 0) < 0.01, file
+
+
 def run_in_python(algorithm, estimator, **parts):
     """Run a method on the toy's images. Return its pose, its flows and its network."""
     clip = flowpose.Clip.from_video("images", **TOY_VIDEO, estimator=estimator)
@@ -273,7 +288,7 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
         ),
         (
             lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]),
-            r"flows: .*\(4, ",
+            r"flows: .*range\(6, 25.*range\(0, 25",
         ),
         (lambda demo: flowpose.bootstrap(demo["clip"], cycles=0), r"cycles: .*\b0\b"),
     ],

@@ -8,7 +8,7 @@ import torch
 from guided_scene import make_scene
 
 from flowpose.errors import InputError
-from flowpose.losses import PaperEnergy
+from flowpose.paper.energy import PaperEnergy
 from flowpose.paper.refine_pose_paper import refine_pose_paper
 from flowpose.settings import PaperSettings
 
@@ -99,11 +99,7 @@ def test_a_wrong_window_is_an_error(energy, joints, camera, start, named):
         energy(torch.ones(joints), torch.ones(camera), start)
 
 
-def test_wrong_flows_and_weights_are_errors():
-    flows = np.asarray(SCENE.true_flows)
-    with pytest.raises(InputError, match="flows: found 6 fields for 7 pairs"):
-        PaperEnergy(SCENE.initial, flows[1:])
-    with pytest.raises(InputError, match="flows: expected fields of shape"):
-        PaperEnergy(SCENE.initial, flows[:, ::2, ::2])
+def test_a_wrong_weight_is_an_error():
+    flows = SCENE.true_flows
     with pytest.raises(InputError, match=r"weights.flows: .*did you mean flow"):
         PaperEnergy(SCENE.initial, flows, {"flows": 1})

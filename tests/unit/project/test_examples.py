@@ -16,7 +16,7 @@ MODULES = [
     # The examples of the API need a video: tests/workflow/test_api.py runs them.
     if ">>> " in path.read_text()
     and path.parent.name not in ("api", "run")
-    and path.name not in ("person.py", "energy.py")
+    and path.name not in ("person.py", "losses.py")
 ]
 PUBLIC_NAMES = [*flowpose.__all__, *(f"steps.{name}" for name in flowpose.steps.__all__)]
 

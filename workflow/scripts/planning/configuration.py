@@ -377,7 +377,7 @@ class Config(SequenceSettings):
     flow_step_px: Literal[*FLOW_STEPS_PX] = _DEFAULT_FLOW_STEP
     """[The step](../docs/reference/results.md#the-size-of-the-flows) to which every stored flow is
     rounded, in pixels of the processed frames: `1/128`, `1/64`, `1/32`, `1/16` or `1/8`. A coarser
-    step takes less disk space. `0` stores float32.
+    step takes less disk space. `0` stores float32, without any rounding.
     """
 
     exports: list[ExportedFile] = ["table.csv"]

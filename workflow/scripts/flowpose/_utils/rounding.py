@@ -1,8 +1,8 @@
 """Quantise joint positions and optical flow finely, so that result files compress well.
 
-The steps are far smaller than the estimation errors. Results are rounded when they are computed,
-not when they are saved, so later steps get the same numbers whether or not a file was written in
-between. Poses from the paper's method are not rounded.
+The steps are far smaller than the estimation errors. Poses are rounded when they are computed, so
+later steps get the same numbers whether or not a file was written in between. Poses from the
+paper's method are not rounded. Flows are rounded when they are saved, or returned by the API.
 """
 
 import numpy as np

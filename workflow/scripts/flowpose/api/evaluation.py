@@ -49,8 +49,9 @@ def evaluate(
             `Clip.from_video` or `Clip.from_arrays`.
         pose: The refined pose to score, such as the result of `refine_pose`.
         truth: The true 3D joints in all F frames of the original video, shape (F, J, 3), with NaN
-            for unknown ones. The joints are in m from the camera's centre, with x right, y down and
-            z forward. If the camera moves, each frame has the axes of the camera at that time.
+            for unknown ones. The joints are in m from the camera's centre or from the hips, with x
+            right, y down and z forward. If the camera moves, each frame has the axes of the camera
+            at that time.
         truth_2d: The true 2D joints in pixels of the original video, shape (F, J, 2).
         skeleton: The names and the order of the J true joints: "coco17", "h36m17", "smpl24",
             "metro14" or "mediapipe33", or a list with the name of each joint, such as "left_hip".
@@ -71,7 +72,7 @@ def evaluate(
         MPJPE.)
 
     Raises:
-        InputError: A shape or a unit is wrong, or `truth` is not in the camera's coordinates.
+        InputError: A shape or a unit is wrong, or `truth` does not have the camera's axes.
 
     Examples:
         >>> import numpy as np
@@ -84,13 +85,14 @@ def evaluate(
     clip.check_owns(pose)
     remedy = "also pass the estimated flow to score, as the argument `flows`"
     check(flows is not None or true_flows is None, "true_flows", "no effect without flows", remedy)
+    refined = None if flows is None else parse_fields(clip, flows)
     if initial_flows is None and isinstance(flows, OpticalFlow):
         initial_flows = flows.source.initial
+    initial = None if initial_flows is None else parse_fields(clip, initial_flows, "initial_flows")
     labels = _assemble_labels(clip, truth, truth_2d, skeleton)
     true = None if true_flows is None else _parse_true_flows(clip, true_flows)
     rows = []
-    for own_pose, own_flows in (clip.pose, initial_flows), (pose, flows):
-        fields = None if own_flows is None else parse_fields(clip, own_flows)
+    for own_pose, fields in (clip.pose, initial), (pose, refined):
         scores = score(own_pose, clip, labels, flows=fields, frames=clip.frames, true_flows=true)
         rows.append(average_scores(scores))
     methods = pd.Index(["initial estimate", "refined"], name="method")

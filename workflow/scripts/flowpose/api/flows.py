@@ -27,6 +27,7 @@ from flowpose.io.storage import hdf5
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.video.snapshot import Snapshot
+from flowpose.settings import FlowSettings
 from flowpose.settings.extraction import ExtractionSettings, FlowExport
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 from flowpose.types.flow import FlowResult
@@ -302,6 +303,11 @@ class OpticalFlow:
                     hdf5.append(h5, "occluded", find_occlusions(*flows), "pair row column")
 
 
+def round_flows(results: Iterable[FlowResult], flow: FlowSettings) -> Iterator[FlowResult]:
+    """Round computed flows as the workflow's files do by default, unless the inference is exact."""
+    return iter(results) if flow.inference == "exact" else map(FlowResult.round, results)
+
+
 def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) -> OpticalFlow:
     """Compute or read all optical flows of a clip, and return them as an in-memory `OpticalFlow`.
 
@@ -340,54 +346,61 @@ def find_initial_flows(clip: Clip, flows: ArrayLike, fields: list[Flow]) -> Opti
     return initial or collect_flows(clip, map(FlowResult, fields))
 
 
-def parse_flows(clip: Clip, flows: ArrayLike) -> list[FlowResult]:
+def parse_flows(clip: Clip, flows: ArrayLike, name: str = "flows") -> list[FlowResult]:
     """Validate the optical flows that a user has passed, and convert them to a clip's resolution.
+
+    Every public function and class that takes a clip and its flows calls this function. A warning
+    is logged if the flows do not match the motion in the frames.
 
     Args:
         clip: The clip whose T frames the flows should connect.
         flows: The flows as an `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of
             either the original video or the clip's frames.
+        name: The name of the user's argument, for messages.
 
     Returns:
         The T-1 flows in pixels of the clip's cropped and scaled frames. If flowpose itself has
         computed the flows for this clip, their forward-backward errors are included.
 
     Raises:
-        InputError: The number or the size of the flows does not fit the clip, or a value is not
-            finite.
+        InputError: The number or the size of the flows does not fit the clip, they were computed
+            for other frames or another crop of the video, or a value is not finite.
     """
     n_pairs, header = len(clip.frames) - 1, clip.header
-    if isinstance(flows, OpticalFlow):
-        own, given = header.frame_range, flows.header.frame_range
-        problem = f"the flows cover the frames {given}, but the clip has the frames {own}"
-        check(given == own or not flows.source.is_whole, "flows", problem, "use the same frames")
-        if not flows.source.is_whole:
-            expected = (n_pairs, *header.crop.size[::-1], 2)
-            problem = f"expected the shape {expected}, found {flows.shape}"
-            check(flows.shape == expected, "flows", problem, "use the flows of this clip")
-            return [result for (result,) in flows.source.read(flows.pairs)]
-    fields = to_floats(flows, "flows", n_pairs, "H", "W", 2).astype(np.float32, copy=False)
-    check_flow_size(fields[0], header, "flows")
     remedy = "give a dense flow, without NaN or infinite values"
-    check(np.isfinite(fields).all(), "flows", "some values are not finite", remedy)
-    converted = convert_given_flows(fields, header, clip.frames, "flows")
+    if isinstance(flows, OpticalFlow) and _is_made_for(flows, clip, name):
+        results = [result for (result,) in flows.source.read(flows.pairs)]
+        is_finite = all(np.isfinite(result.flow).all() for result in results)
+        check(is_finite, name, "some values are not finite", remedy)
+        return results
+    fields = to_floats(flows, name, n_pairs, "H", "W", 2).astype(np.float32, copy=False)
+    check_flow_size(fields[0], header, name)
+    check(np.isfinite(fields).all(), name, "some values are not finite", remedy)
+    converted = convert_given_flows(fields, header, clip.frames, name)
     return [FlowResult(converted[t]) for t in range(n_pairs)]
 
 
-def parse_fields(clip: Clip, flows: ArrayLike) -> list[Flow]:
-    """Validate a user's optical flows, and convert them to arrays of the size of a clip's frames.
+def parse_fields(clip: Clip, flows: ArrayLike, name: str = "flows") -> list[Flow]:
+    """Return the flows of `parse_flows` as T-1 arrays of shape (H, W, 2), without their errors."""
+    return [result.flow for result in parse_flows(clip, flows, name)]
 
-    Args:
-        clip: The clip whose T frames the flows should connect.
-        flows: The flows as an `OpticalFlow`, or an array of shape (T-1, height, width, 2) in
-            pixels. Flows that have the size of the original video are cropped and scaled like the
-            clip's frames. Flows that already have the size of the frames stay as they are.
 
-    Returns:
-        T-1 arrays of shape (H, W, 2), in pixels of the clip's cropped and scaled frames.
+def _is_made_for(flows: OpticalFlow, clip: Clip, name: str) -> bool:
+    """Tell whether flowpose has computed these flows on the very frames of a clip.
+
+    The flows of another video may still fit, as that video may be a copy. Only the frames can tell.
 
     Raises:
-        InputError: The number or the size of the flows does not fit the clip, or a value is not
-            finite.
+        InputError: The flows are of the clip's video, but of other frames or of another crop.
     """
-    return [result.flow for result in parse_flows(clip, flows)]
+    source, own, given = flows.source, clip.header, flows.header
+    if (source.video.digest, source.video.rotate) != (clip.video.digest, clip.video.rotate):
+        return False
+    problem = f"the flows cover the frames {given.frame_range}, but the clip has {own.frame_range}"
+    check(given.frame_range == own.frame_range, name, problem, "use the same frames")
+    if source.is_whole:
+        return False
+    is_same = all(given.crop.at(t) == own.crop.at(t) for t in range(len(own.index)))
+    problem = f"the flows of {flows.shape[2]} x {flows.shape[1]} px are of another crop or scale"
+    check(is_same, name, problem, "use the flows of this clip")
+    return True

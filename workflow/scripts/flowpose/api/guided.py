@@ -9,7 +9,13 @@ to the 2D keypoints and the flow, and `adapt_flow` uses that pose to improve the
 from numpy.typing import ArrayLike
 
 from flowpose.api.clip import Clip
-from flowpose.api.flows import OpticalFlow, collect_flows, find_initial_flows, parse_flows
+from flowpose.api.flows import (
+    OpticalFlow,
+    collect_flows,
+    find_initial_flows,
+    parse_flows,
+    round_flows,
+)
 from flowpose.api.networks import load_estimator, load_network
 from flowpose.api.settings import FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import Frames
@@ -101,7 +107,7 @@ def run_flow(
         with load_network(flow, network, device, clip.frames) as loaded:
             return collect_flows(clip, map(FlowResult, loaded.estimate_exactly(clip.frames)))
     with load_estimator(flow, network, device, cached_frames) as estimator:
-        results = estimate_flow_stage(clip.frames, estimator)
+        results = round_flows(estimate_flow_stage(clip.frames, estimator), flow)
         return collect_flows(clip, results, is_dis=not flow.is_network)
 
 
@@ -214,7 +220,7 @@ def adapt_flow(
         is_dis=isinstance(flows, OpticalFlow) and flows.source.is_dis,
     )
     with load_estimator(flow, network, device) as estimator:
-        results = (forward for (forward,) in stage.run(estimator))
+        results = round_flows((forward for (forward,) in stage.run(estimator)), flow)
         initial = find_initial_flows(clip, flows, [result.flow for result in earlier])
         return collect_flows(clip, results, has_pose=stage.has_pose, initial=initial)
 

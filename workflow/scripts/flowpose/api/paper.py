@@ -10,7 +10,13 @@ from typing import NamedTuple
 from numpy.typing import ArrayLike
 
 from flowpose.api.clip import Clip, make_progress_bar
-from flowpose.api.flows import OpticalFlow, collect_flows, find_initial_flows, parse_fields
+from flowpose.api.flows import (
+    OpticalFlow,
+    collect_flows,
+    find_initial_flows,
+    parse_fields,
+    round_flows,
+)
 from flowpose.api.guided import run_flow
 from flowpose.api.networks import count_threads, load_network
 from flowpose.api.settings import FinetuningLike, FlowLike, Keys, parse_flow, parse_part
@@ -245,7 +251,8 @@ def estimate_finetuned_flow(
 
     with load_network(flow, network, device, clip.frames) as loaded:
         pairs = stage(clip.frames, earlier, clip, loaded, flow, settings, threads=count_threads())
-        return collect_flows(clip, pairs, initial=find_initial_flows(clip, flows, earlier))
+        initial = find_initial_flows(clip, flows, earlier)
+        return collect_flows(clip, round_flows(pairs, flow), initial=initial)
 
 
 def refine_pose_paper(

@@ -139,6 +139,8 @@ class VideoPoses(dict[int, Person]):
         InputError is raised. If `flows` computes its fields lazily, they are first saved to a
         temporary file so that none is computed twice. That file is deleted when `stack` is closed.
         """
+        problem = f"expected an OpticalFlow, found {type(flows).__name__}"
+        check(isinstance(flows, OpticalFlow), "flows", problem, "pass the result of video_flow")
         source, pairs, index = flows.source, flows.pairs, self.header.index
         problem = "the slice is empty, or in reverse order"
         check(pairs and pairs.step > 0, "flows", problem, "use a forward slice, such as flows[::3]")

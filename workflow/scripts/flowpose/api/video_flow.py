@@ -17,7 +17,7 @@ from numpy.typing import ArrayLike
 from flowpose._utils.resources import count_cores, measure_free_memory
 from flowpose.api.arrays import parse_source
 from flowpose.api.clip import make_progress_bar
-from flowpose.api.flows import FlowSource, OpticalFlow
+from flowpose.api.flows import FlowSource, OpticalFlow, round_flows
 from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import PoseEstimation, plan_poses
@@ -294,7 +294,7 @@ def make_lazy_flow(
                 for t in make_progress_bar("Estimating the flow")(pairs):
                     # The caller's code runs at each `yield`, and needs its own PyTorch settings.
                     with estimator.activate():
-                        result = next(results)
+                        result = list(round_flows(next(results), settings))
                     video.check_unchanged(header.frame_range[t : t + 2])
                     yield result
 

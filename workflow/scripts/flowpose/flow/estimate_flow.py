@@ -26,8 +26,7 @@ def estimate_flow(
 
     Yields:
         For each of the T-1 pairs of frames, the flow (H, W, 2) and its forward-backward error, both
-        in pixels, and rounded to the precision of the flow files. The error is None without
-        `backward`.
+        in pixels. The error is None without `backward`.
     """
 
     def estimate_pair(_: int, frame: Encoded, next_frame: Encoded) -> tuple[Flow, ...]:
@@ -35,9 +34,9 @@ def estimate_flow(
             return estimator.estimate(frame, next_frame)
         return (estimator.estimate_forward(frame, next_frame),)
 
-    def check_and_round(flows: tuple[Flow, ...]) -> FlowResult:
-        return (add_fb_error(*flows) if len(flows) == 2 else FlowResult(*flows)).round()
+    def check(flows: tuple[Flow, ...]) -> FlowResult:
+        return add_fb_error(*flows) if len(flows) == 2 else FlowResult(*flows)
 
-    # A second thread computes the error and rounds, so that a GPU can start on the next pair.
+    # A second thread computes the error, so that a GPU can start on the next pair.
     with closing(estimator.map_pairs(estimate_pair, frames)) as estimates:
-        yield from prefetch_map(check_and_round, estimates, 1)
+        yield from prefetch_map(check, estimates, 1)

@@ -135,7 +135,7 @@ class GuidedFlow:
             return [self._start(guide, estimator, *order) for order in orders]
 
         def finish(pending: list[_Finisher]) -> list[FlowResult]:
-            return [run() if estimator.is_exact else run().round() for run in pending]
+            return [run() for run in pending]
 
         rows, numbers = sorted({*pairs, *(t + 1 for t in pairs)}), self._header.frame_range
         images = VideoFrames(self._video, [numbers[t] for t in rows], self._fps)

@@ -16,8 +16,7 @@ from torch import Tensor
 from torch.nn.functional import pairwise_distance, smooth_l1_loss
 
 from flowpose.arrays import Flows, Points2D, Weights
-from flowpose.errors import check, format_count
-from flowpose.geometry.frames import FramesHeader
+from flowpose.errors import check
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, fit_weak_perspective
 from flowpose.paper.sampling import FlowSampler, VideoPixels
@@ -32,47 +31,10 @@ Scalar = Float[Tensor, ""]
 
 
 class PaperEnergy:
-    """The energy of the paper's pose refinement, as a PyTorch loss on 3D joints and cameras.
+    """The energy of the paper's pose refinement, as a function of 3D joints and cameras.
 
-    `steps.refine_pose_paper` minimises this energy over the joints themselves. To train a pose
-    network, pass the network's output instead (docs/tutorials/train-pose.md). Each term is a
-    weighted smooth L1 loss, divided by the number of frames (Arko et al. 2022;
-    docs/explanations/paper.md, step 4):
-
-    * `keypoints`: the projected joints should lie on the detected 2D keypoints.
-    * `prior`: the 3D joints should stay near the initial estimate.
-    * `temporal`: the 3D joints should move little from frame to frame.
-    * `camera`: the camera parameters should change little from frame to frame.
-    * `bones`: the bone lengths should change little from frame to frame.
-    * `flow`: the projected joints should move as the optical flow does.
-
-    Args:
-        clip: The T frames of one person, with the initial pose and the keypoints.
-        flows: The T-1 flow fields in pixels of the clip's frames, each of shape (H, W, 2), such as
-            the result of `steps.estimate_flow`.
-        weights: The weights that differ from the authors', such as `{"flow": 0.1}`.
-        terms: Further terms by name, such as `{"mine": {"function": f, "weight": 1}}`
-            (docs/tutorials/extend.md).
-
-    Attributes:
-        initial_joints: The clip's initial pose in m, shape (T, 14, 3).
-        initial_camera: The weak-perspective camera (s, tx, ty) of each frame, shape (T, 3). It is
-            METRO's own if the pose is METRO's, and is otherwise fitted to the initial pose.
-        crop: The square of the video to which the camera of each frame refers.
-        confidence: The confidence of each keypoint, shape (T, 14). The term `keypoints` counts all
-            keypoints with a confidence above 0 alike.
-
-    Raises:
-        InputError: The flows do not fit the clip, or a weight or a term is not valid.
-
-    Examples:
-        >>> from flowpose.losses import PaperEnergy
-        >>> energy = PaperEnergy(clip, flows, weights={"flow": 0.1})
-        >>> joints = energy.initial_joints[1:4].clone().requires_grad_()
-        >>> terms = energy(joints, energy.initial_camera[1:4], start=1)
-        >>> sum(terms.values()).backward()
-        >>> list(terms), joints.grad.shape
-        (['keypoints', 'prior', 'temporal', 'camera', 'bones', 'flow'], torch.Size([3, 14, 3]))
+    `flowpose.losses.PaperEnergy` describes the terms, the arguments and the attributes. That
+    subclass adds only the check of a user's flows.
     """
 
     def __init__(
@@ -88,7 +50,6 @@ class PaperEnergy:
             name: term.weight for name, term in settings.terms.items()
         }
 
-        _check_flows(flows, clip.header)
         self._flow_sampler = FlowSampler(flows, len(METRO_14))
         self._pixels = pixels = VideoPixels.from_header(clip.header)
 
@@ -264,16 +225,6 @@ def _choose_confidence(clip: InitialEstimate) -> Weights:
     confidence = keypoints.raw_confidence.copy()
     confidence[interpolated] = keypoints.confidence[interpolated]
     return confidence
-
-
-def _check_flows(flows: Flows, header: FramesHeader) -> None:
-    """Raise an InputError unless there is a flow field of the frames' size for each frame pair."""
-    n_pairs, (width, height) = len(header.time) - 1, header.crop.size
-    problem = f"found {format_count(len(flows), 'field')} for {format_count(n_pairs, 'pair')}"
-    check(len(flows) == n_pairs, "flows", problem, "give one flow field per pair of frames")
-    problem = f"expected fields of shape {(height, width, 2)}, found {tuple(flows[0].shape)}"
-    remedy = "estimate the flow on the clip's frames"
-    check(flows[0].shape == (height, width, 2), "flows", problem, remedy)
 
 
 def _to_tensor(array: np.ndarray, dtype: torch.dtype = torch.float32) -> Tensor:

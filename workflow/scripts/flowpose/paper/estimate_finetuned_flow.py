@@ -76,8 +76,7 @@ def estimate_finetuned_flow(
     masks = mask_near_person(initial)
 
     def continue_pair(t: int, frame: Encoded, next_frame: Encoded) -> FlowResult:
-        flow = estimator.continue_flow(frame, next_frame, earlier_flows[t], masks[t])
-        return FlowResult(flow).round()
+        return FlowResult(estimator.continue_flow(frame, next_frame, earlier_flows[t], masks[t]))
 
     return estimator.map_pairs(continue_pair, frames)
 

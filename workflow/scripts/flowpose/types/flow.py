@@ -35,7 +35,7 @@ class FlowResult(NamedTuple):
     def round(self) -> "FlowResult":
         """Round the flow and its error to the precision with which flow files store them.
 
-        Rounding before saving gives the Python API and the workflow identical numbers.
+        The Python API rounds like this, so that its numbers equal those of the workflow.
 
         Returns:
             A float32 copy. The flow is in multiples of 1/128 pixel, or of a coarser unit if it
