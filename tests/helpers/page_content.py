@@ -81,7 +81,7 @@ def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, cro
         scores = score_pose(pose, poses[0], truth, keypoints, crop)
         of_flow = {name: MetricValues(values / (1 + k)) for name, values in errors.items()}
         scores = replace(scores, metrics=scores.metrics | of_flow)
-        write_scores(files["scores"][k], scores, truth.names_2d, provenance)
+        write_scores(files["scores"][k], scores, provenance)
     return files
 
 

@@ -15,7 +15,6 @@ from web import redirect_https, serving
 from flowpose._utils.devices import configure_torch
 from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.evaluation.tables.study import StudyDescription
-from flowpose.geometry.skeletons import METRO_14
 
 DEVICE = os.environ.get("FLOWPOSE_DEVICE")
 
@@ -111,7 +110,7 @@ def write_study(tmp_path, provenance):
                 scores = make_scores(values, n_frames[n], **names, **fields or {})
                 sequences.add(scores.sequence)
                 files.append(tmp_path / f"{len(files)}.h5")
-                write_scores(files[-1], scores, METRO_14.joints, provenance)
+                write_scores(files[-1], scores, provenance)
         methods = {row.name: row for row, _ in results}
         return StudyDescription("my set", methods, sorted(sequences), **contents), files
 

@@ -1637,6 +1637,43 @@ $defs:
         - additionalProperties: false
           properties:
             format:
+              const: coco
+              type: string
+            file:
+              pattern: ^[^{}]+$
+              type: string
+            frames:
+              anyOf:
+              - additionalProperties: false
+                description: "The settings that map the entries of a pose or keypoint file to the frames\
+                  \ of the video.\n\nEntry n of the file belongs to frame `first + n * step` of the video.\
+                  \ For example, `first: 1,\nstep: 5` means that the file has entries for the frames 1,\
+                  \ 6, 11 and so on.\n\nAttributes:\n    first: The frame of the video, counted from 0,\
+                  \ to which entry 0 belongs.\n    step: The number of video frames between two entries."
+                properties:
+                  first:
+                    default: 0
+                    type: integer
+                  step:
+                    default: 1
+                    minimum: 1
+                    type: integer
+                type: object
+              - type: 'null'
+              default: null
+            person_id:
+              anyOf:
+              - minimum: 0
+                type: integer
+              - type: 'null'
+              default: null
+          required:
+          - format
+          - file
+          type: object
+        - additionalProperties: false
+          properties:
+            format:
               const: human36m
               type: string
             file:
@@ -2088,6 +2125,43 @@ properties:
     - additionalProperties: false
       properties:
         format:
+          const: coco
+          type: string
+        file:
+          pattern: ^([^{}]|\{\w+\})+$
+          type: string
+        frames:
+          anyOf:
+          - additionalProperties: false
+            description: "The settings that map the entries of a pose or keypoint file to the frames of\
+              \ the video.\n\nEntry n of the file belongs to frame `first + n * step` of the video. For\
+              \ example, `first: 1,\nstep: 5` means that the file has entries for the frames 1, 6, 11\
+              \ and so on.\n\nAttributes:\n    first: The frame of the video, counted from 0, to which\
+              \ entry 0 belongs.\n    step: The number of video frames between two entries."
+            properties:
+              first:
+                default: 0
+                type: integer
+              step:
+                default: 1
+                minimum: 1
+                type: integer
+            type: object
+          - type: 'null'
+          default: null
+        person_id:
+          anyOf:
+          - minimum: 0
+            type: integer
+          - type: 'null'
+          default: null
+      required:
+      - format
+      - file
+      type: object
+    - additionalProperties: false
+      properties:
+        format:
           const: human36m
           type: string
         file:
@@ -2461,7 +2535,7 @@ properties:
 
       rounded, in pixels of the processed frames: `1/128`, `1/64`, `1/32`, `1/16` or `1/8`. A coarser
 
-      step takes less disk space. `0` stores float32.'
+      step takes less disk space. `0` stores float32, without any rounding.'
     enum:
     - 1/128
     - 1/64

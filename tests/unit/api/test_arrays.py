@@ -339,7 +339,7 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
             clip, flows.transpose(0, 3, 1, 2)
         ),
         r"truth: .*\bmm\b": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
-        "truth: .*behind": lambda: flowpose.evaluate(clip, pose, NOISY),
+        "truth: .*behind": lambda: flowpose.evaluate(clip, pose, NOISY - [0, 1, 0]),
         "truth: .*person.*y down": lambda: flowpose.evaluate(clip, pose, TRUE * [1, -1, 1]),
         "network: .*torch.nn.Module": lambda: flowpose.bootstrap(clip, "raft"),
         r"flow: .*\bdis\b": lambda: flowpose.bootstrap(clip, flow="dis"),

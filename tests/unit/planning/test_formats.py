@@ -13,7 +13,8 @@ def test_a_reader_takes_the_keys_of_its_format():
     for kind, item in formats:
         parameters = dict(inspect.signature(item.load()).parameters)
         # The key `frames` is part of the timeline.
-        assert bool(parameters.pop("timeline", None)) == (kind in ESTIMATE_KINDS), item
+        has_timeline = kind in ESTIMATE_KINDS or "frames" in item.optional
+        assert bool(parameters.pop("timeline", None)) == has_timeline, item
         optional = [key for key, value in parameters.items() if value.default is not value.empty]
         # A reader of both the pose and the keypoints has the keys of both.
         keys = {

@@ -101,6 +101,7 @@ FORMATS: dict[str, dict[str, Format]] = {
     },
     "truth": {
         "3dpw": Format("io.datasets.threedpw:read_3dpw_labels", ("file", "person_id")),
+        "coco": _tool("keypoints:read_coco_labels", "person_id"),
         "human36m": Format(
             "io.datasets.h36m_labels:read_h36m_labels",
             ("file", "file_2d", "subject", "action", "camera"),

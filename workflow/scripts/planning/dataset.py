@@ -6,6 +6,7 @@ sequence from this class.
 
 import os
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import product
 from pathlib import Path
@@ -13,13 +14,19 @@ from typing import Any
 
 from flowpose.errors import InputError, check, format_count
 from flowpose.io.storage.user_files import check_function, suggest_path
-from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
+from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, EstimateSettings
 from flowpose.settings.fields import is_function
 from flowpose.settings.merging import flatten
+from flowpose.settings.parts import ESTIMATORS
 from planning.configuration import SOURCES, TRUTH_KEYS, Config
-from planning.human36m import find_missing_videos, find_unknown_actions, human36m_sequences
+from planning.human36m import (
+    find_missing_videos,
+    find_unknown_actions,
+    human36m_sequences,
+    locate_paper_estimates,
+)
 from planning.labels import match_truth_files
-from planning.methods import TRUE_FLOW_ROW, Study
+from planning.methods import TRUE_FLOW_ROW, Study, describe_preset
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
 from planning.pose_models import check_models
@@ -185,7 +192,11 @@ class Dataset:
             reasons why other sequences were skipped, a note for the captions, and the metrics to
             show.
         """
-        rows = list(map(self.study.describe, self.study.methods))
+        study, rows = self.study, []
+        estimators = {name: self._list_changes(name) for name in self.estimators}
+        for method in study.methods:
+            changes = estimators[method.parts["estimator"]] + study.list_changes(method)
+            rows.append(study.describe(method) | {"changes": changes})
         if any(sequence.true_flow for sequence in self.sequences.values()):
             names = {"id": "truth", "name": TRUE_FLOW_ROW, "label": TRUE_FLOW_ROW}
             rest = {"algorithm": "truth", "parts": {}, "compared_with": None, "settings": {}}
@@ -259,6 +270,22 @@ class Dataset:
         unknown = ", ".join(find_unknown_actions(human36m, found))
         problem = f"no video of {' or '.join(human36m['subjects'])} with labels shows {unknown}"
         check(not unknown, "human36m.actions", problem, "remove the action, or its take number")
+
+    def _list_changes(self, estimator: str) -> list[str]:
+        """Say how an estimator differs from the built-in one of its name, for the tables' captions.
+
+        A source is named by its format or its model, because its path may differ by sequence.
+        """
+        built_in = ESTIMATORS.get(estimator, {})
+        if estimator == "metro" and self.config.human36m:
+            built_in = locate_paper_estimates(self.config.downloads)
+        original, found = EstimateSettings.parse(built_in), defaultdict(set)
+        for sequence in self.sequences.values():
+            for key, value in sequence.get_estimator(estimator):
+                if value != getattr(original, key):
+                    found[key].add(_name_value(value))
+        keys = {key: " or ".join(sorted(texts)) for key, texts in found.items()}
+        return describe_preset("estimator", estimator, keys)
 
     def _describe_protocol(self) -> str:
         """Return a table caption that lists this run's deviations from the Human3.6M protocol.
@@ -426,6 +453,13 @@ class Dataset:
     def _is_missing(self, path: str) -> bool:
         """Tell whether an input file does not exist, and is not made or downloaded by flowpose."""
         return not (self._is_made_by_flowpose(path) or Path(path).exists())
+
+
+def _name_value(value: Any) -> str:
+    """Write the value of an estimator's key for a caption, such as "npz file" or "54"."""
+    if not isinstance(value, dict):
+        return "null" if value is None else f"{value:g}"
+    return value.get("model") or value["format"] + " file" * (value["format"] != "none")
 
 
 def _iter_texts(section: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

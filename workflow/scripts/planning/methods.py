@@ -6,25 +6,32 @@ the algorithm needs, and possibly a number of cycles; the code calls these choic
 `parts`. Each method is one row of the table.
 """
 
+import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import product
 from typing import Any
 
 from flowpose._utils.validation import Model
-from flowpose.errors import check
+from flowpose.errors import InputError, check
 from flowpose.evaluation.tables.controls import is_control
 from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import PaperSettings
 from flowpose.settings.merging import flatten, merge
-from flowpose.settings.parts import NONE, REFINEMENTS
+from flowpose.settings.parts import FINETUNINGS, FLOWS, NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
 
 # The algorithm that changes nothing. Its rows are the initial estimates.
 INITIAL = "initial"
 # The name of the row that the tables add for the ground truth of the flow.
 TRUE_FLOW_ROW = "true flow"
+_BUILT_IN = {
+    "flow": FLOWS,
+    "finetuning": FINETUNINGS,
+    "refinement": {name: keys for group in REFINEMENTS.values() for name, keys in group.items()},
+}
 # The path of a result with wildcards for the presets, or a function that chooses such a path from
 # the presets of a method.
 Output = str | Callable[[Mapping[str, Any]], Any]
@@ -238,6 +245,32 @@ class Study:
             steps are "flow" (on whole frames), "crop_flow" (on crops of the person), "finetuning"
             and "refinement".
         """
+        presets = self._list_presets(method)
+        return {part: preset.model_dump(mode="json") for part, preset in presets.items()}
+
+    def list_changes(self, method: Method) -> list[str]:
+        """Say how a method's presets differ from the built-in ones, for the tables' captions.
+
+        Returns:
+            A text such as "refinement paper (weights.flow: 0.1)" for each preset of a flow, a
+            finetuning or a refinement that differs. A preset with a new name is compared with the
+            defaults.
+        """
+        changes = []
+        for part, settings in self._list_presets(method).items():
+            name, kind = method.parts[part], part.removeprefix("crop_")
+            original = {}
+            # The settings of a user's algorithm may have keys without a default.
+            with suppress(InputError):
+                built_in = type(settings).parse(_BUILT_IN[kind].get(name, {}))
+                original = dict(flatten(built_in.model_dump(mode="json")))
+            values = flatten(settings.model_dump(mode="json"))
+            keys = {key: value for key, value in values if value != original.get(key, [])}
+            changes += describe_preset(kind, name, keys)
+        return list(dict.fromkeys(changes))
+
+    def _list_presets(self, method: Method) -> dict[str, Model]:
+        """Look up the validated preset of each processing step that a method uses."""
         config = self._config
         sections = {
             "flow": config.flows,
@@ -245,11 +278,7 @@ class Study:
             "finetuning": config.finetunings,
             "refinement": self.refinements,
         }
-        return {
-            part: section[method.parts[part]].model_dump(mode="json")
-            for part, section in sections.items()
-            if method.has(part)
-        }
+        return {part: own[method.parts[part]] for part, own in sections.items() if method.has(part)}
 
     def describe(self, method: Method) -> dict[str, Any]:
         """Collect a method's name, options and settings in a dictionary, for the result tables.
@@ -401,6 +430,14 @@ class Study:
         problem = f"{name!r} stands for several rows" if grid else f"no row has the name {name!r}"
         check(name in rows, "show", problem, _offer(grid or self.methods))
         return rows[name]
+
+
+def describe_preset(kind: str, name: str, keys: Mapping[str, Any]) -> list[str]:
+    """Return a list with a text such as "finetuning fast (max_steps: 6)", or [] without any key."""
+    # Values are written as in a config: null and true, but text without quotes.
+    values = (value if isinstance(value, str) else json.dumps(value) for value in keys.values())
+    listed = ", ".join(f"{key}: {value}" for key, value in zip(keys, values, strict=True))
+    return [f"{kind} {name} ({listed})"] if keys else []
 
 
 def _offer(rows: Iterable[Method]) -> str:

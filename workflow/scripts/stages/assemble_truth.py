@@ -2,16 +2,15 @@
 
 from dataclasses import replace
 
-from flowpose.evaluation.assemble_truth import assemble_truth
-from flowpose.formats import read_source
+from flowpose.evaluation.assemble_truth import assemble_truth, read_labels
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.truth_file import write_truth
 from running.job import get_sources, job, read_settings
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
     values = read_settings(snakemake.input.settings)
-    labels = read_source("truth", get_sources(snakemake.input, values["formats"])["truth"])
     header = read_header(snakemake.input.frames)
+    labels = read_labels(get_sources(snakemake.input, values["formats"])["truth"], header)
     # Without 2D labels, the check projects the 3D ones into the frames, and needs the intrinsics.
     if intrinsics := values["intrinsics"]:
         header = replace(header, video=replace(header.video, intrinsics=tuple(intrinsics)))

@@ -33,4 +33,4 @@ with (
     )
     names = {"method": wildcards.method, "sequence": wildcards.sequence}
     scores = replace(scores, **names, precision=flows.precision if has_flow else "")
-    write_scores(snakemake.output[0], scores, truth.names_2d, provenance)
+    write_scores(snakemake.output[0], scores, provenance)

@@ -32,4 +32,4 @@ with (
     # The pose estimate only provides the person's mask, so its own errors are dropped.
     of_flow = {metric.name: scores.metrics[metric.name] for metric in FLOW_METRICS}
     scores = replace(scores, metrics=of_flow, method="truth", sequence=snakemake.wildcards.sequence)
-    write_scores(snakemake.output[0], scores, truth.names_2d, provenance)
+    write_scores(snakemake.output[0], scores, provenance)

@@ -137,7 +137,11 @@ def evaluate(tmp_path, provenance):
         path = tmp_path / "scores.h5"
         frames = np.zeros((T, HEIGHT, WIDTH, 3), np.uint8)
         metrics = score_flow(flows, pose, truth, frames, nobody, true_flows=true_flow)
-        write_scores(path, replace(make_scores({}, T), metrics=metrics), truth.names_2d, provenance)
+        write_scores(
+            path,
+            replace(make_scores({}, T), metrics=metrics, true_joints=truth.names_2d),
+            provenance,
+        )
         return read_scores(path).metrics
 
     return run

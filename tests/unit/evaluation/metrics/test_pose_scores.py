@@ -32,7 +32,7 @@ def evaluate(tmp_path, truth, provenance):
         refined = [poses[0], *(replace(pose, repairs=repairs) for pose in poses[1:])]
         stored = []
         for scores in [score_pose(pose, poses[0], truth, detected, UNSCALED) for pose in refined]:
-            write_scores(path, scores, truth.names_2d, provenance)
+            write_scores(path, scores, provenance)
             stored.append(read_scores(path))
         return stored[-1].flags["scored"], [scores.metrics for scores in stored]
 

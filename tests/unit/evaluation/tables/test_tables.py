@@ -331,7 +331,7 @@ def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, 
 def test_scores_of_other_frames_are_refused(write_study, provenance):
     study, files = write_study(compare(-6))
     names = {"method": "id of guided", "sequence": "a"}
-    write_scores(files[3], make_scores({"mpjpe_mm": 1}, 7, **names), (), provenance)
+    write_scores(files[3], make_scores({"mpjpe_mm": 1}, 7, **names), provenance)
     with pytest.raises(InputError, match=r"^a: .*frames"):
         read_means(study, files)
 
@@ -358,7 +358,7 @@ def test_the_tables_say_which_precision_ran(
     ]
     study, files = write_study([(row, {"mpjpe_mm": [1, 2]}) for row in rows])
     for file, precision in zip(files, ran, strict=True):
-        write_scores(file, replace(read_scores(file), precision=precision), (), provenance)
+        write_scores(file, replace(read_scores(file), precision=precision), provenance)
     result = tabulate(study, files)
     assert read_csv(result.csv, ["precision"])["precision"].tolist() == ran
     heading, *cells = parse_tables(result.md)[0]
@@ -451,3 +451,32 @@ def test_scores_that_are_missing_are_an_error(write_study, tmp_path):
     ):
         with pytest.raises(InputError, match=message):
             read_means(*arguments)
+
+
+def test_every_table_names_the_changed_presets(write_study, tabulate):
+    change = "refinement paper (weights.flow: 0.1)"
+    first, (row, errors) = compare(-1, ("mpjpe_mm", "epe_reference"))
+    results = [first, (replace(row, changes=[change]), errors)]
+    tables = tabulate(*write_study(results, metrics=["mpjpe_mm", "epe_reference"]))
+    assert tables.prose.count(change) == tables.md.count("# ") == 3
+    assert " ".join(tables.main.split()).count(change) == tables.tex.count(change) == 2
+    assert pd.read_csv(tables.means)["changes"].fillna("").tolist() == ["", change]
+
+
+def test_columns_of_different_sequences_say_so(write_study, tabulate):
+    errors = {"mpjpe_mm": [1, 2, np.nan], "pa_mpjpe_mm": [1, 2, np.nan], "epe_px": [np.nan, 2, 3]}
+    tables = tabulate(*write_study([(make_row(INITIAL), errors), (make_row("filter"), errors)]))
+    gaps = "different sequences: no MPJPE, PA-MPJPE in c; no EPE at the joints in a."
+    assert tables.prose.count(gaps) == 2 and gaps in tables.tex
+    assert "different sequences" not in tabulate(*write_study(compare(-1))).prose
+
+
+def test_the_caption_names_the_joints_of_each_metric(write_study, tabulate):
+    some = np.where(np.isin(range(14), [1, 2, 3, 12]), 1.0, np.nan)[None]
+    errors = {"mpjpe_mm": [some, some], "epe_px": [1, some]}
+    names = "nose", *(f"{side}_toe_{n}" for side in "lr" for n in range(6)), "r_eye"
+    prose = tabulate(
+        *write_study([(make_row(INITIAL), errors)], fields={"true_joints": names})
+    ).prose
+    assert "MPJPE is scored at 4 joints (right knee, hips, neck)." in prose
+    assert re.search(r"EPE at the joints is scored at 4 to 14 joints \(nose, .*right eye\)", prose)

@@ -89,7 +89,7 @@ def test_labels_in_3d_need_none_in_2d(read, in_3d):
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        (lambda joints: joints - joints[:, 2:4].mean(1, keepdims=True), "joints_3d: .*behind"),
+        (lambda joints: joints - joints[:, :1].mean(0) - [0, 0, 0.2], "joints_3d: .*behind"),
         (lambda joints: joints * [-1, -1, 1], "joints_3d: .*joints_2d"),
         (lambda joints: joints[..., [0, 2, 1]] * [1, 1, -1] + [0, -4, 2], "joints_3d: .*joints_2d"),
         (
@@ -98,7 +98,7 @@ def test_labels_in_3d_need_none_in_2d(read, in_3d):
         ),
         (lambda joints: joints[1:], r"joints_2d: .*\(4, 14, 2\)"),
     ],
-    ids=["relative to the hips", "y up", "z up", "no hip", "other frames"],
+    ids=["from the floor", "y up", "z up", "no hip", "other frames"],
 )
 def test_labels_in_other_coordinates_are_refused(read, in_3d, change, message):
     with pytest.raises(InputError, match=message):

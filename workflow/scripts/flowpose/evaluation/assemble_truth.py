@@ -12,15 +12,33 @@ import numpy as np
 from flowpose.arrays import Frames
 from flowpose.errors import check
 from flowpose.evaluation.truth_check import check_truth
+from flowpose.formats import FORMATS, SourceKeys, read_source
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.conventions import check_row_count, is_detected
 from flowpose.people.plausibility import check_size
+from flowpose.people.sources.timeline import Timeline
 from flowpose.types.ground_truth import GroundTruth, Labels
 
 _log = logging.getLogger(__name__)
+
+
+def read_labels(source: SourceKeys, header: FramesHeader) -> Labels:
+    """Read the ground-truth joints of a video with the reader of the configured format.
+
+    Args:
+        source: The config's entry, such as `{"format": "coco", "file": "labels.json"}`.
+        header: The video's metadata, for the formats that number or name their frames.
+
+    Raises:
+        InputError: A file is missing, is not of this format, or does not fit the video.
+    """
+    keys = dict(source)
+    if "frames" in FORMATS["truth"][keys["format"]].optional:
+        keys["timeline"] = Timeline(header, keys.pop("frames", None))
+    return read_source("truth", keys)
 
 
 def assemble_truth(
@@ -40,7 +58,7 @@ def assemble_truth(
 
     Returns:
         The 3D and 2D joints in the T frames. The 3D joints are the 14 of the skeleton METRO_14, in
-        metres in camera coordinates. The 2D joints are those of the dataset, in pixels of the
+        metres in the camera's axes. The 2D joints are those of the dataset, in pixels of the
         frames. Frames outside the annotated time span are NaN.
 
     Raises:

@@ -12,10 +12,10 @@ import numpy as np
 
 from flowpose.arrays import File, Joints2D, Progress, Size
 from flowpose.errors import FlowposeError, format_count
-from flowpose.evaluation.assemble_truth import assemble_truth
+from flowpose.evaluation.assemble_truth import assemble_truth, read_labels
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
-from flowpose.formats import SourceKeys, read_source
+from flowpose.formats import SourceKeys
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.video.decoding import probe_video
@@ -132,7 +132,7 @@ def _score_initial_estimate(files: SequenceFiles, threads: int) -> tuple[Scores,
     initial = assemble_estimates(
         keypoints, poses, settings, header=header, calibrated_size=files.calibrated_size
     )
-    truth = assemble_truth(read_source("truth", files.truth), header)
+    truth = assemble_truth(read_labels(files.truth, header), header)
     scores = score_pose(initial.pose, initial.pose, truth, initial.keypoints, header.crop)
     detected, labels = initial.keypoints.detected_joints(), truth.metro_joints_2d()
     to_video = header.crop.to_video

@@ -11,6 +11,8 @@ from flowpose.arrays import Flows, Frames
 from flowpose.evaluation.metrics.flow import score_flow
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
+from flowpose.evaluation.truth_check import check_relative_axes
+from flowpose.geometry.vectors import is_finite, is_root_relative
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
@@ -52,6 +54,9 @@ def score(
             pose lacks joints, or the ground truth has the wrong scale or axes.
     """
     scores = score_pose(pose, initial.pose, truth, initial.keypoints, initial.header.crop)
+    if is_root_relative(truth.joints_3d) and not is_finite(truth.joints_2d).any():
+        keypoints = initial.keypoints.detected_joints()
+        check_relative_axes(truth.joints_3d, keypoints, initial.camera, "truth")
     if flows is None:
         return scores
     assert frames is not None

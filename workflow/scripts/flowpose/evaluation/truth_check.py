@@ -15,15 +15,21 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Frames, Joints2D, Joints3D
-from flowpose.errors import DOES_NOT_FIT
+from flowpose.errors import DOES_NOT_FIT, check
 from flowpose.flow.sparse.lucas_kanade import build_image_pyramid, track_points
-from flowpose.geometry.camera import get_focal_length, get_principal_point
+from flowpose.geometry.camera import (
+    PinholeCamera,
+    get_focal_length,
+    get_principal_point,
+    solve_translation,
+)
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, LIMBS, METRO_14, SHOULDERS
 from flowpose.geometry.vectors import (
     bone_lengths,
     is_finite,
+    is_root_relative,
     mask_points,
     norm,
     person_height,
@@ -59,6 +65,11 @@ _MAX_BONE_FACTOR = 1.7
 _MAX_WRONG_FRACTION = 0.3
 # The tolerated distance of a 2D label from its projected 3D label, relative to the person's height.
 _MAX_DISTANCE = 0.1
+# Labels relative to the hips may be turned this far from the 2D joints without a warning, and
+# without an error. A guessed focal length alone turns a person at the image's edge.
+_DOUBTFUL_ROTATION_DEG, _MAX_ROTATION_DEG = 15, 45
+# A rotation is fitted only to frames with this many joints.
+_MIN_JOINTS = 6
 
 # --- Comparing the labels with the optical flow ---
 # The number of evenly spaced frame pairs that are tested.
@@ -91,9 +102,19 @@ def check_truth(
         frames: The T RGB images, each of shape (H, W, 3). If None, the comparison with the images
             is skipped.
         where: The file and the field that the ground truth came from, for the warning.
+
+    Raises:
+        InputError: The 3D joints are relative to the hips, and their axes do not fit the 2D joints.
     """
     joints_3d, joints_2d = truth.joints_3d, header.crop.to_video(truth.metro_joints_2d())
-    rays = mask_points(joints_3d, joints_3d[..., 2] > 0)
+    placed = joints_3d
+    if is_root_relative(joints_3d):
+        # Without 2D labels, the joints cannot be placed. They become NaN, and are not compared.
+        camera, in_frames = PinholeCamera.from_header(header), truth.metro_joints_2d()
+        check_relative_axes(joints_3d, in_frames, camera, where)
+        is_labelled = is_finite(joints_3d) & is_finite(in_frames)
+        placed = joints_3d + solve_translation(joints_3d, in_frames, is_labelled, camera)[:, None]
+    rays = mask_points(placed, placed[..., 2] > 0)
     rays = rays[..., :2] / rays[..., 2:]
     problem = _find_crossed_sides(joints_3d if is_finite(joints_3d).any() else joints_2d)
     problem = problem or _find_impossible_body(joints_3d) or _compare_labels(rays, joints_2d)
@@ -105,6 +126,39 @@ def check_truth(
         problem = _compare_with_images(candidates, header, frames)
     if problem:
         _log.warning("%s: the ground truth %s: %s", where, DOES_NOT_FIT, problem)
+
+
+def check_relative_axes(
+    joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera, where: str
+) -> None:
+    """Check that 3D labels relative to the hips have the camera's axes.
+
+    Such labels cannot be projected without a position. So the rotation is fitted with which they
+    best match some 2D joints, and it should be small. More than 15 degrees give a warning.
+
+    Args:
+        joints_3d: The labelled joints in m, shape (T, 14, 3); NaN where missing.
+        joints_2d: The 2D labels or keypoints in px of the frames, shape (T, 14, 2); NaN where
+            missing. Nothing is checked if no frame has six joints in both arrays.
+        camera: The camera of the T frames.
+        where: The file and the field that the labels came from, for the messages.
+
+    Raises:
+        InputError: The labels need a rotation of 45 degrees or more.
+    """
+    frames = np.flatnonzero((is_finite(joints_3d) & is_finite(joints_2d)).sum(1) >= _MIN_JOINTS)
+    if not len(frames):
+        return
+    # This import is slow, and other labels do not need it.
+    from flowpose.geometry.orientation import solve_rotation
+
+    rotation = solve_rotation(joints_3d[frames], joints_2d[frames], camera.select_frames(frames))
+    angle_deg = np.degrees(rotation.magnitude())
+    problem = f"the 3D labels are turned by {angle_deg:.0f} degrees from the person in the image"
+    remedy = "labels relative to the hips need the camera's axes: x right, y down, z forward"
+    check(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
+    if angle_deg > _DOUBTFUL_ROTATION_DEG:
+        _log.warning("%s: the ground truth %s: %s (%s)", where, DOES_NOT_FIT, problem, remedy)
 
 
 def _find_crossed_sides(joints: Joints3D | Joints2D) -> str:

@@ -128,6 +128,24 @@ def transform_points(
     return points @ transform[:3, :3].T + transform[:3, 3]
 
 
+def is_root_relative(joints: Points3D) -> bool:
+    """Tell whether the origin of 3D joints lies near the hips in every frame.
+
+    Skeletons put their pelvis up to 10 cm from the midpoint of the hips. So "near" means a third
+    of the distance of the farthest joint from the hips, whatever the unit.
+
+    Args:
+        joints: The joints of `METRO_14`, shape (T, 14, 3); NaN where missing.
+
+    Returns:
+        False also if no frame has both hips.
+    """
+    offsets = norm(joints[:, HIPS].mean(1))
+    if not np.isfinite(offsets).any():
+        return False
+    return bool(np.nanmax(offsets) < np.nanmax(norm(root_relative(joints))) / 3)
+
+
 def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:
     """Translate 3D poses so that the midpoint of the hips is at the origin in every frame.
 

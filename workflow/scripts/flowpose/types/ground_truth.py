@@ -22,7 +22,8 @@ class Labels:
 
     Attributes:
         source: The file or folder that the labels come from, for messages.
-        joints_3d: Positions in metres, in the camera coordinates of each frame, shape (F, J, 3).
+        joints_3d: Positions in metres, in the camera axes of each frame, shape (F, J, 3). The
+            origin is the camera's centre, or the hips.
         skeleton_3d: The names of the J joints of `joints_3d`.
         joints_2d: Positions in pixels of the original video, shape (F, K, 2). The position (0, 0)
             also means that a joint is missing.
@@ -52,8 +53,8 @@ class GroundTruth:
     Missing joints are NaN.
 
     Attributes:
-        joints_3d: The 14 joints of `METRO_14` in metres, in the camera coordinates of each frame,
-            shape (T, 14, 3).
+        joints_3d: The 14 joints of `METRO_14` in metres, in the camera axes of each frame, shape
+            (T, 14, 3). The origin is the camera's centre, or the hips (`is_root_relative`).
         joints_2d: The joints of any skeleton in pixels of the frames, shape (T, K, 2).
         names_2d: The names of the K joints of `joints_2d`.
         time: The time of each frame in seconds after the first frame of the video, shape (T,).

@@ -6,12 +6,14 @@ A `Metric` is a definition, such as MPJPE. `MetricValues` holds its values in on
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
+from itertools import compress
 from typing import Any, Literal
 
 import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.arrays import FrameMask, Values
+from flowpose.geometry.skeletons import METRO_14
 
 
 @dataclass(frozen=True)
@@ -152,6 +154,7 @@ class Scores:
         sequence: The name of the video sequence.
         precision: The number format in which the flow network ran, such as "int8". Empty if no
             network computed the flow.
+        true_joints: The names of the joints in the 2D ground truth.
     """
 
     metrics: dict[str, MetricValues]
@@ -162,7 +165,16 @@ class Scores:
     method: str = ""
     sequence: str = ""
     precision: str = ""
+    true_joints: tuple[str, ...] = METRO_14.joints
 
     def has_values(self, name: str) -> bool:
         """Return whether the named metric was computed and has at least one finite value."""
         return name in self.metrics and bool(self.metrics[name].valid.any())
+
+    def name_joints(self, metric: Metric) -> tuple[str, ...]:
+        """Name the joints at which a metric has values. Some metrics are not measured at joints."""
+        valid = self.metrics[metric.name].valid
+        if metric.span is None or valid.ndim == 1:
+            return ()
+        names = self.true_joints if metric.at_true_joints else METRO_14.joints
+        return tuple(compress(names, np.any(valid, axis=0)))

@@ -24,6 +24,7 @@ from flowpose.geometry.skeletons import HIPS
 from flowpose.geometry.vectors import (
     fit_similarity,
     is_finite,
+    is_root_relative,
     mask_points,
     norm,
     person_height,
@@ -251,7 +252,8 @@ def _acceleration_error(case: PoseCase) -> np.ndarray:
 def _path_error(case: PoseCase) -> np.ndarray:
     """Mean distance between the estimated and the true 3D trajectory of the hips' midpoint.
 
-    A constant offset between the two trajectories is removed first.
+    A constant offset between the two trajectories is removed first. Ground truth that is relative
+    to the hips has no trajectory, and gives no value.
     """
     # A constant offset is no error, because the distance from the camera is ambiguous without the
     # person's size.
@@ -382,7 +384,8 @@ def score_pose(
     estimated_2d = is_finite(initial.joints_2d) & counts
     detected = keypoints.apply_repairs(pose.repairs).detected_joints()
     _check_person_size(true_2d, detected)
-    if not is_finite(true_2d).any():
+    is_relative = is_root_relative(truth.joints_3d)
+    if not (is_relative or is_finite(true_2d).any()):
         _check_axes(truth.joints_3d, detected)
 
     joints_3d = mask_points(pose.in_moving_camera().joints_camera, estimated_3d)
@@ -390,11 +393,15 @@ def score_pose(
     joints_2d, true_2d, detected = map(crop.to_video, (joints_2d, true_2d, detected))
     case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time)
     scored = np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1)
+    metrics = {metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS}
+    if is_relative:
+        metrics["path_mm"].values[:] = np.nan
     return Scores(
-        metrics={metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS},
+        metrics=metrics,
         flags={"scored": scored, **_flag_repairs(pose)},
         rate_hz=frame_rate(truth.time),
         has_person=bool(initial.estimated.any()),
+        true_joints=truth.names_2d,
     )
 
 

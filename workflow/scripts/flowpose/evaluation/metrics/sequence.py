@@ -65,17 +65,13 @@ def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None
     return main
 
 
-def write_scores(
-    path: File, scores: Scores, true_joints: Sequence[str], provenance: Provenance
-) -> None:
+def write_scores(path: File, scores: Scores, provenance: Provenance) -> None:
     """Write one method's metric values in one sequence to an HDF5 file.
 
     Args:
         path: The file to create or replace.
         scores: The values of each metric, and boolean masks that mark special frames, such as
             interpolated ones. Each becomes an HDF5 dataset.
-        true_joints: The names of the joints in the 2D ground truth. They are stored as column names
-            for the metrics that have one value per ground-truth joint.
         provenance: The settings and software versions to record in the file's attributes.
     """
     with hdf5.create(path, provenance) as h5:
@@ -87,7 +83,7 @@ def write_scores(
         for flag, frames in scores.flags.items():
             hdf5.add(h5, flag, frames, axes="frame")
         for name, values in scores.metrics.items():
-            _add_metric(h5, METRICS_BY_NAME[name], values, true_joints)
+            _add_metric(h5, METRICS_BY_NAME[name], values, scores.true_joints)
 
 
 def read_scores(path: File) -> Scores:
@@ -105,6 +101,7 @@ def read_scores(path: File) -> Scores:
     """
     with hdf5.open_file(path) as h5:
         names = [name for name in METRICS_BY_NAME if name in h5]
+        true_joints = hdf5.read_joint_names(h5, "epe_px") if "epe_px" in h5 else ()
         return Scores(
             metrics={name: MetricValues(hdf5.read(h5, name)) for name in names},
             flags={flag: hdf5.read(h5, flag) for flag in FRAME_FLAGS},
@@ -114,6 +111,7 @@ def read_scores(path: File) -> Scores:
             method=hdf5.read_text_attribute(h5, "method"),
             sequence=hdf5.read_text_attribute(h5, "sequence"),
             precision=hdf5.read_text_attribute(h5, "precision"),
+            true_joints=true_joints,
         )
 
 

@@ -21,7 +21,12 @@ from flowpose.evaluation.tables.columns import (
 )
 from flowpose.evaluation.tables.csv_tables import summarise
 from flowpose.evaluation.tables.study import StudyDescription, mean_with_interval, pool
-from flowpose.evaluation.tables.text_tables import TextTable, join_tables
+from flowpose.evaluation.tables.text_tables import (
+    TextTable,
+    describe_changes,
+    describe_joints,
+    join_tables,
+)
 from flowpose.io.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
@@ -102,5 +107,7 @@ def _format(
         counts = " or ".join(map(str, sorted(set(table["n_actions"][table["low"].notna()]))))
         sentences.append(f"± gives the 95 % confidence interval of the mean over {counts} actions.")
     sentences += explain_partial(numbers, ABOUT_PARTIAL_MEANS)
+    sentences += describe_joints(means, [metric])
+    sentences += describe_changes(study.methods[name] for name in table["method"])
     caption = " ".join([*sentences, study.note]).strip()
     return TextTable(metric.heading, table[["method"]], numbers, caption)

@@ -103,9 +103,10 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
         n_sequences=counts[counts > 0].min(axis=1),
         partial=[" ".join(names[row]) for row in is_partial],
         missing=", ".join(study.missing),
+        changes=["; ".join(study.methods[name].changes) for name in summary["method"]],
     )
     parts = dict.fromkeys(["cycles", "estimator", "flow", *study.find_sweeps()])
-    about = ["dataset", "n_sequences", "partial", "missing", "compared_with"]
+    about = ["changes", "dataset", "n_sequences", "partial", "missing", "compared_with"]
     return table.filter(["method", *errors, *pooled, *parts, *about, *intervals])
 
 

@@ -53,6 +53,8 @@ class MethodRow:
         compared_with: The name of the method that serves as this one's baseline, or None. The
             tables show the difference between their errors.
         settings: The values inside those presets, by keys such as "refinement.sigma_flow_m".
+        changes: For each preset that differs from the built-in one of its name, or else from the
+            defaults, a text such as "refinement paper (weights.flow: 0.1)".
     """
 
     id: str
@@ -62,6 +64,7 @@ class MethodRow:
     parts: Mapping[str, str | int] = field(default_factory=dict)
     compared_with: str | None = None
     settings: Mapping[str, Any] = field(default_factory=dict)
+    changes: Sequence[str] = ()
 
     @property
     def final_flow_part(self) -> str:
@@ -239,6 +242,7 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
 
         * `<name>`: the mean.
         * `<name>_count`: the number of values in the mean.
+        * `<name>_joints`: the names of the joints that have values.
         * `<name>_partial`: whether the method lacks frames or joints that another method has.
         * `<name>_difference`: the mean paired difference, method minus baseline.
         * `<name>_difference_partial`: whether these two cover different frames or joints.
@@ -305,6 +309,7 @@ def _compare_rows(
         values = {n: item.metrics[metric] for n, item in scores.items() if item.has_values(metric)}
         in_any = np.any([item.valid for item in values.values()], axis=0)
         for name, own in values.items():
+            means[name][f"{metric}_joints"] = scores[name].name_joints(METRICS_BY_NAME[metric])
             means[name][f"{metric}_partial"] = (own.valid != in_any).any()
             if baseline := values.get(study.methods[name].compared_with or ""):
                 difference = MetricValues(own.values - baseline.values)

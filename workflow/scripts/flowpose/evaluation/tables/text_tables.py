@@ -7,13 +7,14 @@ which settings the methods ran.
 
 import textwrap
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
 import pandas as pd
 
 from flowpose import __version__
+from flowpose._utils.messages import name_some
 from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
 from flowpose.evaluation.metrics.sequence import WITHOUT_TRUTH, select_main_metrics
@@ -48,6 +49,7 @@ _ABOUT_POOLED = (
 )
 _NO_BASELINE = "n/a"
 _MAX_WARNINGS = 10
+_SIDES = {"r_": "right", "l_": "left"}
 
 
 @dataclass(frozen=True)
@@ -117,7 +119,7 @@ def format_all_tables(study: StudyDescription, means: pd.DataFrame, summary: pd.
     metrics = select_main_metrics(list(means), study.metrics)
     tables = _tabulate_means(study, means, summary, metrics)
     if study.compared:
-        tables.append(_tabulate_differences(study, study.compared, summary, metrics))
+        tables.append(_tabulate_differences(study, study.compared, means, summary, metrics))
     return join_tables(study, tables)
 
 
@@ -135,7 +137,7 @@ def format_main_table(study: StudyDescription, means: pd.DataFrame, summary: pd.
     metrics = select_main_metrics(list(means), study.metrics)
     tables = _tabulate_means(study, means, _select_main_rows(study, summary), metrics)
     if own := _list_own_variants(study):
-        tables.append(_tabulate_differences(study, own, summary, metrics))
+        tables.append(_tabulate_differences(study, own, means, summary, metrics))
     return _join_markdown(study, [table.to_markdown() for table in tables])
 
 
@@ -191,7 +193,8 @@ def _tabulate_means(
     code), the list has a second table for comparison with their results. In that table, the errors
     are averaged over the frames of all videos at once.
     """
-    texts = _name_rows(study, [study.methods[name] for name in summary["method"]])
+    rows = [study.methods[name] for name in summary["method"]]
+    texts = _name_rows(study, rows)
     if len(set(summary["precision"]) - {""}) > 1:
         texts["precision"] = list(summary["precision"])
     numbers = [format_means(summary, metric, metric.name) for metric in metrics]
@@ -199,10 +202,14 @@ def _tabulate_means(
     # The caption describes only the sequences that are in the table.
     has_value = means[[metric.name for metric in metrics]].notna().any(axis=1)
     shown = means[has_value.groupby("sequence").transform("any")]
+    about_data = [*_compare_sequences(shown, metrics), *describe_joints(shown, metrics)]
     sentences = [
         *_describe_frames(study, shown, numbers),
+        *about_data,
         *_explain_cycles(summary),
         *about_partial,
+        *_name_shared_presets(study),
+        *describe_changes(rows),
         *_describe_errors(study, shown, metrics),
         *_describe_precisions(study, summary),
     ]
@@ -211,7 +218,8 @@ def _tabulate_means(
     if any(metric.name == "epe_reference" for metric in metrics):
         precise = [replace(metric, digits=max(2, metric.digits)) for metric in metrics]
         numbers = [format_means(summary, metric, f"{metric.name}_pooled") for metric in precise]
-        caption = " ".join([_ABOUT_POOLED.format(name_sequences(numbers)), *about_partial])
+        about_pooled = _ABOUT_POOLED.format(name_sequences(numbers))
+        caption = " ".join([about_pooled, *about_data, *about_partial, *describe_changes(rows)])
         title = "Errors as the authors' code prints them"
         tables.append(TextTable(title, texts, numbers, caption))
     return tables
@@ -260,6 +268,7 @@ def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFra
 def _tabulate_differences(
     study: StudyDescription,
     methods: Sequence[MethodRow],
+    means: pd.DataFrame,
     summary: pd.DataFrame,
     metrics: Sequence[Metric],
 ) -> TextTable:
@@ -277,6 +286,7 @@ def _tabulate_differences(
     sentences = [
         "Each value is the method's result minus that of the row it is compared with,",
         f"averaged over {sequences} of the dataset {study.dataset}.",
+        *_compare_sequences(means, metrics),
     ]
     if max(counts, default=0) >= MIN_SEQUENCES:
         sentences.append("Brackets give the 95 % confidence interval of this mean.")
@@ -285,6 +295,8 @@ def _tabulate_differences(
     sentences += explain_partial(numbers, ABOUT_PARTIAL_DIFFERENCES)
     if any(_NO_BASELINE in column.cells for column in numbers):
         sentences.append(f"{_NO_BASELINE} means that the other row has no value for this metric.")
+    baselines = [study.methods[str(row.compared_with)] for row in methods]
+    sentences += describe_changes([*methods, *baselines])
     return TextTable("Paired differences", texts, numbers, " ".join(sentences))
 
 
@@ -350,6 +362,65 @@ def _describe_frames(
         yield f"These metrics have no value in {format_count(n_others, 'other sequence')}."
 
 
+def _compare_sequences(means: pd.DataFrame, metrics: Sequence[Metric]) -> Iterator[str]:
+    """Yield a sentence for a table's caption if its columns average different videos."""
+    has_value = means[[metric.name for metric in metrics]].notna().groupby("sequence").any()
+    has_value, lacking = has_value[has_value.any(axis=1)], defaultdict(list)
+    for metric in metrics:
+        if absent := list(has_value.index[~has_value[metric.name]]):
+            lacking[name_some(absent)].append(metric.title)
+    if lacking:
+        gaps = (f"no {', '.join(titles)} in {names}" for names, titles in lacking.items())
+        yield f"The columns average different sequences: {'; '.join(gaps)}."
+
+
+def describe_joints(means: pd.DataFrame, metrics: Sequence[Metric]) -> Iterator[str]:
+    """Yield sentences for a table's caption that name the joints at which each metric was scored.
+
+    Args:
+        means: The mean of each metric for each method and video, from `read_means`.
+        metrics: The table's metrics. Those with the same joints share a sentence.
+    """
+    titles = defaultdict(list)
+    for metric in metrics:
+        scored = means[f"{metric.name}_joints"].dropna()
+        if names := dict.fromkeys(name for own in scored for name in own):
+            count = _format_range(scored.map(len))
+            titles[f"{count} joint{'s' * (count != '1')} ({_pair_sides(names)})"].append(
+                metric.title
+            )
+    for joints, own in titles.items():
+        yield f"{', '.join(dict.fromkeys(own))} {'are' if own[1:] else 'is'} scored at {joints}."
+
+
+def _pair_sides(joints: Collection[str]) -> str:
+    """List joints for a reader, such as "hips, left knee, neck" for four of them."""
+    words = []
+    for joint in joints:
+        side, part = joint[:2], joint[2:]
+        if side in _SIDES:
+            has_both = all(other + part in joints for other in _SIDES)
+            joint = f"{part}s" if has_both else f"{_SIDES[side]} {part}"
+        words.append(joint.replace("_", " "))
+    return ", ".join(dict.fromkeys(words))
+
+
+def _name_shared_presets(study: StudyDescription) -> Iterator[str]:
+    """Yield a sentence for a table's caption with the presets that have no column of their own."""
+    parts = [row.parts for row in study.methods.values()]
+    varied = find_varied(parts)
+    same = {key: name for item in parts for key, name in item.items() if key not in varied}
+    if same:
+        settings = ", ".join(f"{key} is {name}" for key, name in same.items())
+        yield f"These settings are the same in all rows that use them: {settings}."
+
+
+def describe_changes(rows: Iterable[MethodRow]) -> Iterator[str]:
+    """Yield a sentence for a table's caption with the presets of its rows that are not built in."""
+    if changes := dict.fromkeys(change for row in rows for change in row.changes):
+        yield f"The config changes or defines these presets: {'; '.join(changes)}."
+
+
 def _explain_cycles(summary: pd.DataFrame) -> Iterator[str]:
     """Yield a sentence for a table's caption that explains why two rows have equal pose errors.
 
@@ -369,18 +440,10 @@ def _describe_errors(
 ) -> Iterator[str]:
     """Yield sentences for a table's caption about the conditions under which errors were measured.
 
-    The sentences state the settings that all methods share, the number of joints, the frame rate
-    and the frame width. An example is "The 3D errors are averaged over 14 joints." Caveats, such as
-    missing ground truth, and any remark from the user's config come last.
+    The sentences state the frame rate and the frame width. Caveats, such as missing ground truth,
+    and any remark from the user's config come last.
     """
-    parts = [row.parts for row in study.methods.values()]
-    varied = find_varied(parts)
-    same = {key: name for item in parts for key, name in item.items() if key not in varied}
-    if same:
-        settings = ", ".join(f"{key} is {name}" for key, name in same.items())
-        yield f"These settings are the same in all rows that use them: {settings}."
     for column, sentence in {
-        "n_joints": "The 3D errors are averaged over {} joints.",
         "rate_hz": "The frames were sampled at {} Hz.",
         "width_px": "The flow is {} px wide, but errors are given in pixels of the original video.",
     }.items():

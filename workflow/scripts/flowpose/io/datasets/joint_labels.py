@@ -16,7 +16,7 @@ from flowpose.arrays import File, Joints3D, Points2D, Points3D
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.camera import correlate_with_image
 from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_skeleton
-from flowpose.geometry.vectors import is_finite, mask_points
+from flowpose.geometry.vectors import is_finite, is_root_relative, mask_points
 from flowpose.io.conventions import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.npz import (
     Arrays,
@@ -31,7 +31,7 @@ from flowpose.types.ground_truth import Labels
 _M_PER_MM = 1e-3
 _DIMENSIONS = {"joints_3d": 3, "joints_2d": 2}
 _ALL_MISSING = "all joints are missing: each is NaN, 0 or unlabelled (check how they were exported)"
-# Labels relative to the hips have about half of their joints behind the camera.
+# Labels in the axes of a room often have many of their joints behind the camera.
 _MIN_FRACTION_IN_FRONT = 0.9
 # The projected 3D labels have at least this correlation with the 2D labels.
 _MIN_CORRELATION = 0.9
@@ -115,9 +115,9 @@ def read_npz_labels(file: File) -> Labels:
 
     Args:
         file: An npz file with the J joint names in `joints`, and at least one of two arrays:
-            `joints_3d` (F, J, 3) in metres in camera coordinates, and `joints_2d` (F, J, 2) in
-            pixels of the video. A joint has no label where it is NaN, or where the optional array
-            `confidence` (F, J) is 0.
+            `joints_3d` (F, J, 3) in metres from the camera's centre or from the hips, and
+            `joints_2d` (F, J, 2) in pixels of the video. A joint has no label where it is NaN, or
+            where the optional array `confidence` (F, J) is 0.
 
     Returns:
         The 3D and 2D labels of all F frames. If the file has only one kind, the other is all NaN.
@@ -145,9 +145,9 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
     """Validate a user's arrays of ground-truth joints, and wrap them as the labels of a video.
 
     Args:
-        points: One or both of `joints_3d` (F, J, 3) in metres in camera coordinates, and
-            `joints_2d` (F, J, 2) in pixels of the video. A joint that is NaN or exactly at the
-            origin has no label.
+        points: One or both of `joints_3d` (F, J, 3) in metres from the camera's centre or from
+            the hips, and `joints_2d` (F, J, 2) in pixels of the video. A joint that is NaN or
+            exactly at the origin has no label.
         skeleton: The names and the order of the J joints.
         sources: For each key of `points`, the file or argument that it came from, for error
             messages.
@@ -198,12 +198,16 @@ def _check_camera_coordinates(
 
     Both hips must be labelled in some frame, over 90 % of the joints must be in front of the
     camera, and their projections must correlate with `joints_2d` if there are 2D labels. `where`
-    names the labels in the error message.
+    names the labels in the error message. Joints relative to the hips need only both hips:
+    `check_relative_axes` checks them once the camera is known.
     """
-    has_hips = is_finite(convert_joints(joints_3d, skeleton, METRO_14)[:, HIPS]).all(1)
+    main_joints = convert_joints(joints_3d, skeleton, METRO_14)
+    has_hips = is_finite(main_joints[:, HIPS]).all(1)
     problem = "no frame has labels for both l_hip and r_hip"
     check(has_hips.any(), where, problem, "add them, as 3D errors are relative to the hips")
-    remedy = "use the camera's coordinates: its centre is the origin, x is right, y down, z forward"
+    if is_root_relative(main_joints):
+        return
+    remedy = "use the camera's axes: x right, y down, z forward, from its centre or from the hips"
     in_front = joints_3d[..., 2] > 0
     fraction = in_front.sum() / is_finite(joints_3d).sum()
     problem = f"{1 - fraction:.0%} of the joints are behind the camera"

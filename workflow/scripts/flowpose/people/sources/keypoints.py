@@ -1,7 +1,7 @@
 """Readers of the files that 2D keypoint detectors write.
 
 They cover COCO and AlphaPose, MMPose, movement, OpenPose and Pose2Sim, and Ultralytics YOLO. Each
-reader returns a `People` table.
+reader returns a `People` table. COCO's files also serve as ground truth.
 """
 
 import json
@@ -16,13 +16,18 @@ import h5py
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Folder, Indices
+from flowpose._utils.messages import name_some
+from flowpose.arrays import File, Folder, Indices, Size
 from flowpose.errors import check, format_count, wrap_parse_errors
 from flowpose.geometry.skeletons import BODY_25, COCO_17, OPENPOSE_18, Skeleton, find_skeleton
+from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.conventions import PEAKS_OR_FLAGS, PROBABILITIES
+from flowpose.io.datasets.joint_labels import make_labels
 from flowpose.io.storage.hdf5 import open_unlocked
 from flowpose.people.sources.conversion import make_people
 from flowpose.people.sources.timeline import Timeline
+from flowpose.people.sources.tool_ids import parse_id
+from flowpose.types.ground_truth import Labels
 from flowpose.types.people import People
 
 _HALPE_EXTRA = "head neck mid_hip l_big_toe r_big_toe l_small_toe r_small_toe l_heel r_heel"
@@ -76,6 +81,53 @@ def read_coco(file: File, timeline: Timeline) -> People:
         InputError: The file is malformed, does not fit the video, or has no people, an unknown
             number of joints, or images of different sizes.
     """
+    frames, skeleton, keypoints, ids, size = _parse_coco(file, timeline)
+    return _make_people(file, timeline, frames, skeleton, keypoints, ids, image_size=size)
+
+
+def read_coco_labels(file: File, timeline: Timeline, person_id: int | None = None) -> Labels:
+    """Read one person's ground-truth 2D joints from COCO annotations, such as CVAT's export.
+
+    Args:
+        file: A JSON file as for `read_coco`. A joint with the visibility 0 has no label, and
+            neither has a frame without an annotation.
+        timeline: The video's metadata, and which video frame each image of the file belongs to.
+        person_id: The `track_id` of the person to score. It is needed only if some image has
+            several people.
+
+    Returns:
+        The 2D labels of all frames of the video, in px.
+
+    Raises:
+        InputError: The file is malformed or does not fit the video, or the person is ambiguous.
+    """
+    frames, skeleton, keypoints, track_ids, size = _parse_coco(file, timeline)
+    n_frames, ids = timeline.header.video.n_frames, np.array(list(map(parse_id, track_ids)))
+    points = mask_points(keypoints[:, : len(skeleton), :2], keypoints[:, : len(skeleton), 2] > 0)
+    is_used = is_finite(points).any(1) & (frames >= 0) & (frames < n_frames)
+    remedy = "give each person a track_id, and name one as person_id beside the format"
+    if known := sorted(set(ids[is_used]) - {""}):
+        remedy = f"set person_id beside the format to one of these track IDs: {name_some(known)}"
+    if person_id is not None:
+        is_used &= ids == str(person_id)
+        check(is_used.any(), file, f"nobody has the track_id {person_id}", remedy)
+    counts = np.bincount(frames[is_used], minlength=n_frames)
+    check(counts.max() < 2, file, f"frame {counts.argmax()} has {counts.max()} people", remedy)
+    joints_2d = np.full((n_frames, len(skeleton), 2), np.nan)
+    joints_2d[frames[is_used]] = points[is_used]
+    labels = make_labels({"joints_2d": joints_2d}, skeleton, {"joints_2d": str(file)})
+    return replace(labels, video_size=size)
+
+
+def _parse_coco(
+    file: File, timeline: Timeline
+) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any], Size | None]:
+    """Parse a JSON file of COCO keypoints.
+
+    Returns:
+        The video's frame of each of the n annotations, their skeleton, their keypoints (x, y and
+        confidence), their raw track IDs, and the size of the images if the file states it.
+    """
     remedy = "if it is AlphaPose's, write it with --format coco"
     with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
         content = json.loads(Path(file).read_bytes())
@@ -108,7 +160,7 @@ def read_coco(file: File, timeline: Timeline) -> People:
             found = timeline.locate_names(file, [Path(name).stem for name in names.values()], first)
             frame_by_id = dict(zip(names, found, strict=True))
             frames = np.array([frame_by_id[image_id] for image_id in ids])
-    return _make_people(file, timeline, frames, skeleton, keypoints, track_ids, image_size=size)
+    return frames, skeleton, keypoints, track_ids, size
 
 
 def read_mmpose(file: File, timeline: Timeline) -> People:

@@ -51,14 +51,14 @@ def parse_ids(values: Sequence[object]) -> ToolIds:
         >>> parse_ids([7, 7.0, [3], "Ada", 0, None, [-1]]).tolist()
         ['7', '7', '3', 'Ada', '0', '', '']
     """
-    ids = np.array([_parse_id(value) for value in values], str)
+    ids = np.array([parse_id(value) for value in values], str)
     return np.full(len(ids), "") if set(ids) <= {"", "0"} else ids
 
 
-def _parse_id(value: object) -> str:
+def parse_id(value: object) -> str:
     """Convert one track ID to a string, or to "" if it is None, NaN, negative or an empty list."""
     if isinstance(value, list):
-        return _parse_id(value[0]) if value else ""
+        return parse_id(value[0]) if value else ""
     if isinstance(value, int | float | np.number):
         return f"{value:.15g}" if float(value) >= 0 else ""
     return "" if value in (None, "-1") else str(value)
