@@ -58,20 +58,23 @@ class TimedFlows(NamedTuple):
     seconds: float
 
 
-def estimate_pose(video: Video, fps: int, person: int) -> flowpose.Clip | None:
+def estimate_pose(
+    video: Video, fps: int, person: int, **frames: int | None
+) -> flowpose.Clip | None:
     """Track one person in a video, and get their keypoints and their initial 3D pose.
 
     Args:
         video: The RGB frames.
         fps: The frame rate in Hz.
         person: The tracker's number of the person, counted from 1.
+        **frames: Keys of the setting `frames` that differ from an own video's defaults.
 
     Returns:
         The person's frames and estimates, or None if the person is not found or flowpose rejects
         the input.
     """
     try:
-        return flowpose.Clip.from_video(video, fps=fps, person=person)
+        return flowpose.Clip.from_video(video, fps=fps, person=person, frames=frames)
     except flowpose.InputError as error:
         if "nobody" not in str(error):
             tqdm.write(f"A clip counts as missed: {error}")
@@ -98,7 +101,8 @@ def estimate_all_flows(video: Video, fps: int, pairs: range) -> dict[str, TimedF
     for name, side in MAX_SIDES.items():
         results[name] = _run_guided(video, pairs, fps=fps, max_side=side)
     start = time.process_time()
-    clip = estimate_pose(video, fps, 1)
+    # The other methods see the whole resolution, so the crop is not scaled down either.
+    clip = estimate_pose(video, fps, 1, max_side=None)
     tracking_s = (time.process_time() - start) / (len(video) - 1)
     return results | estimate_paper_flows(clip, pairs, results[DIS], tracking_s)
 
