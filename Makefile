@@ -10,7 +10,7 @@ CONFIGFILE = $(if $(CONFIG),--configfile $(CONFIG))
 ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
 SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 
-.PHONY: table status video h36m-demo h36m pose detectors ptlflow gpu-check site help
+.PHONY: table status video h36m-demo h36m jhmdb pose detectors ptlflow gpu-check site help
 .DELETE_ON_ERROR:
 
 # The rule table computes nothing. Forcing it prints the table even if all results are up to date.
@@ -42,6 +42,12 @@ h36m-demo: .venv/workflow ## Run the paper's five stages on a miniature of Human
 h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
 	$(SNAKEMAKE) check --configfile config/h36m_fast.yaml $(SET_KEYS)
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m_fast.yaml $(SET_KEYS)
+
+# Without the clones, the first command prints how to get them.
+CLONES ?= data/clones
+jhmdb: .venv/workflow ## Run both methods on 28 real clips of JHMDB, without a GPU.
+	@$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)" JHMDB JHMDB-study
+	@$(CALM) results/table.csv table --forcerun table --configfile config/jhmdb.yaml $(SET_KEYS)
 
 pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 

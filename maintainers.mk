@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure page-picture lock
-.PHONY: results-wild results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
+.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -171,7 +171,6 @@ WRITE_TABLES := $(BIN)/python -m tools.result_tables
 # TABLES='cuts people' leaves out the tables flow, parkour and joints. HALF=test is only for a release.
 # DETECTOR=facebook/detr-resnet-50 writes the table of people for that detector.
 # FLOW=my.py:build only prints the table of the flow, with that network. WEIGHTS is its checkpoint, if it needs one.
-CLONES ?= data/clones
 results-wild: $(if $(FLOW),.venv/workflow,.venv/trackeval) $(if $(DETECTOR),.venv/detectors)
 ifdef FLOW
 	@$(BIN)/python -m benchmarks.wild.own_network "$(FLOW)" $(if $(WEIGHTS),--weights "$(WEIGHTS)") --clones "$(CLONES)"
@@ -179,6 +178,9 @@ else
 	$(ONE_THREAD) -m benchmarks.wild.run $(if $(HALF),--half $(HALF)) $(if $(TABLES),--tables $(TABLES)) \
 	  $(if $(DETECTOR),--detector $(DETECTOR)) --clones "$(CLONES)"
 endif
+
+results-jhmdb: jhmdb
+	$(WRITE_TABLES) jhmdb
 
 results-demo: table
 	$(WRITE_TABLES) demo

@@ -1,7 +1,9 @@
 """Extract the data sets of `make results-wild` from git clones to data/wild.
 
 The data sets are DAVIS, TAP-Vid, JHMDB, MOT15 and LAAS Parkour, and further videos for the
-detection of cuts. `lay_out` is the entry point.
+detection of cuts. `lay_out` is the entry point, which also runs as a program:
+
+    python -m benchmarks.wild.prepare CLONES SET...
 
 The user provides a folder with clones of the repositories in `SOURCES`, which are third parties'
 copies of these data sets. Only data files are read from the clones, at fixed commits. The folder
@@ -16,6 +18,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -23,14 +26,24 @@ from pathlib import Path
 import av
 import cv2
 import numpy as np
+import pandas as pd
 from jaxtyping import Bool, Float
 from scipy.io import loadmat
 from tqdm import tqdm
 
-from benchmarks.wild.clips import DATA, DAVIS, HEAVY_LANDMARKS, N_FRAMES, TAP_VID, WITHOUT_PEOPLE
+from benchmarks.wild.clips import (
+    DATA,
+    DAVIS,
+    HEAVY_LANDMARKS,
+    N_FRAMES,
+    TAP_VID,
+    WITHOUT_PEOPLE,
+    list_clips,
+)
 from benchmarks.wild.people import N_LIMB_JOINTS
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.npz import read_pickle
+from tools import ROOT
 
 # Each source is a repository on GitHub, and the commit whose files are read.
 SOURCES = {
@@ -354,6 +367,30 @@ def write_jhmdb(videos: Repository, masks: Repository, joints: Repository, folde
                 cv2.imwrite(frames / f"{t:05}.png", next(decoded).to_ndarray(format="bgr24"))
 
 
+def write_jhmdb_study(folder: Path) -> None:
+    """Describe the extracted JHMDB clips for the study config/jhmdb.yaml.
+
+    The clips' own names are long and full of symbols, so a sequence is named after its action and
+    its number, such as `golf-2`. Its `subject` is the video from which the clip was cut.
+
+    Args:
+        folder: The destination, which gets a table of sequences for each half, such as
+            development.tsv, and the labels of each clip as `<sequence>.npz`.
+    """
+    folder.mkdir()
+    names = METRO_14.joints[:N_LIMB_JOINTS]
+    for half in "development", "test":
+        rows, counts = [], Counter[str]()
+        for clip in (each for each in list_clips(half) if each.dataset == "JHMDB"):
+            counts[action := clip.folder.parent.name] += 1
+            name, video = f"{action}-{counts[action]}", clip.folder.relative_to(ROOT) / "frames"
+            np.savez(folder / f"{name}.npz", joints=names, joints_2d=clip.read_joints())
+            rows.append(
+                {"sequence": name, "video": video, "subject": clip.source, "action": action}
+            )
+        pd.DataFrame(rows).to_csv(folder / f"{half}.tsv", sep="\t", index=False)
+
+
 # Each set in data/wild has a function that writes it, and the sources that this takes.
 _SETS = {
     "DAVIS": (write_davis, ["DAVIS"]),
@@ -364,6 +401,7 @@ _SETS = {
     "close-ups": (write_close_ups, ["Something-Something"]),
     "Parkour": (write_parkour, ["Parkour"]),
     "JHMDB": (write_jhmdb, ["JHMDB videos", "JHMDB masks", "JHMDB joints"]),
+    "JHMDB-study": (write_jhmdb_study, []),
 }
 
 
@@ -387,3 +425,7 @@ def lay_out(clones: Path, sets: list[str]) -> None:
         if name == "Parkour":
             write_heavy_network(locate_package(clones), HEAVY_LANDMARKS)
         folder.rename(DATA / name)
+
+
+if __name__ == "__main__":
+    lay_out(Path(sys.argv[1]), sys.argv[2:])

@@ -74,7 +74,7 @@ _SETS = {
     "cuts": ["edited", "DAVIS", "nobody", "JHMDB", "close-ups"],
     "flow": ["TAP-Vid"],
     "parkour": ["Parkour"],
-} | {name: ["DAVIS", "nobody", "JHMDB", "MOT15"] for name in TABLES}
+} | {name: ["DAVIS", "nobody", "JHMDB", "JHMDB-study", "MOT15"] for name in TABLES}
 
 Rows = dict[str, list[dict]]
 

@@ -9,7 +9,7 @@ import jsonschema
 import mini_3dpw
 import pytest
 import yaml
-from plans import read_dataset
+from plans import read_dataset, touch
 from snakemake.utils import update_config
 
 import flowpose
@@ -71,6 +71,11 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(
     # The sequences of 3DPW are listed from its labels.
     monkeypatch.chdir(tmp_path)
     mini_3dpw.write_pickle(tmp_path / "data/3dpw/sequenceFiles/test/walk.pkl", {})
+    # Those of JHMDB are in a table that `make jhmdb` writes.
+    if isinstance(table := load(name).get("sequences"), str):
+        names = ["kept", *load(name)["exclude"]]
+        touch(table, *(Path(table).with_name(f"{each}.npz") for each in names))
+        Path(table).write_text("video\n" + "".join(f"{each}.mp4\n" for each in names))
     assert read_dataset(load(name)).study.methods
     schema.validate(load(name))
     with pytest.raises(jsonschema.ValidationError):
