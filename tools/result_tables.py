@@ -18,6 +18,7 @@ import pandas as pd
 
 from flowpose.evaluation.metrics.pose import mpjpe
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
+from flowpose.evaluation.tables.study import mean_with_interval
 from flowpose.geometry.camera import rotate_from_crop_camera
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import METRO_14
@@ -137,6 +138,26 @@ def describe_demo() -> Iterator[Part]:
             for name, weight in PaperWeights()
         ]
     yield "terms", make_table(["term", "weight", "first step", "last step"], rows)
+
+
+def describe_jhmdb() -> Iterator[Part]:
+    """The flow at the labelled joints of JHMDB's clips."""
+    table = pd.read_csv(ROOT / "results/jhmdb/sequences.csv").dropna(subset="epe_px")
+    errors = table.pivot(index=["subject", "sequence"], columns="method", values="epe_px")
+    before, rows = errors["initial estimate"], []
+    for method in table.method.unique()[1:]:
+        differences = errors[method] - before
+        # Clips from one video are not independent, so each video counts once in the last column.
+        samples = differences, differences.groupby("subject").mean()
+        by_clip, by_video = (
+            "{:+.2f} [{:+z.2f}, {:+z.2f}]".format(*mean_with_interval(x)) for x in samples
+        )
+        n_better = str((differences < 0).sum())
+        rows.append([method, f"{errors[method].mean():.2f}", by_clip, n_better, by_video])
+    heading = [f"{len(errors)} clips", "EPE at the joints (px)", "minus RAFT", "clips that gain"]
+    heading.append(f"minus RAFT, by the {len(errors.index.unique('subject'))} videos")
+    rows.insert(0, ["initial flow: RAFT", f"{before.mean():.2f}", "", "", ""])
+    yield "errors", make_table(heading, rows)
 
 
 def describe_sintel() -> Iterator[Part]:
@@ -356,6 +377,7 @@ def tabulate_angle_errors(clips: list[list[dict[str, np.ndarray]]]) -> str:
 
 EXPERIMENTS = {
     "demo": describe_demo,
+    "jhmdb": describe_jhmdb,
     "clips": describe_clips,
     "h36m": describe_h36m,
     "h36m-modes": describe_h36m_modes,

@@ -466,7 +466,7 @@ def test_every_table_names_the_changed_presets(write_study, tabulate):
 def test_columns_of_different_sequences_say_so(write_study, tabulate):
     errors = {"mpjpe_mm": [1, 2, np.nan], "pa_mpjpe_mm": [1, 2, np.nan], "epe_px": [np.nan, 2, 3]}
     tables = tabulate(*write_study([(make_row(INITIAL), errors), (make_row("filter"), errors)]))
-    gaps = "different sequences: no MPJPE, PA-MPJPE in c; no EPE at the joints in a."
+    gaps = "different sequences: no MPJPE or PA-MPJPE in c; no EPE at the joints in a."
     assert tables.prose.count(gaps) == 2 and gaps in tables.tex
     assert "different sequences" not in tabulate(*write_study(compare(-1))).prose
 

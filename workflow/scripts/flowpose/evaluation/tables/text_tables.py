@@ -370,7 +370,7 @@ def _compare_sequences(means: pd.DataFrame, metrics: Sequence[Metric]) -> Iterat
         if absent := list(has_value.index[~has_value[metric.name]]):
             lacking[name_some(absent)].append(metric.title)
     if lacking:
-        gaps = (f"no {', '.join(titles)} in {names}" for names, titles in lacking.items())
+        gaps = (f"no {_join(titles, 'or')} in {names}" for names, titles in lacking.items())
         yield f"The columns average different sequences: {'; '.join(gaps)}."
 
 
@@ -390,7 +390,12 @@ def describe_joints(means: pd.DataFrame, metrics: Sequence[Metric]) -> Iterator[
                 metric.title
             )
     for joints, own in titles.items():
-        yield f"{', '.join(dict.fromkeys(own))} {'are' if own[1:] else 'is'} scored at {joints}."
+        yield f"{_join(own, 'and')} {'are' if own[1:] else 'is'} scored at {joints}."
+
+
+def _join(words: Sequence[str], conjunction: str) -> str:
+    """Join words as in "a, b and c"."""
+    return f" {conjunction} ".join(filter(None, [", ".join(words[:-1]), words[-1]]))
 
 
 def _pair_sides(joints: Collection[str]) -> str:
