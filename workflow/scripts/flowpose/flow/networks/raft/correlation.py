@@ -117,7 +117,8 @@ class TrainablePyramid:
     ) -> Float[Tensor, "1 c rows columns"]:
         """Sample the pyramid as `look_up` does. As in RAFT, `positions` get no gradient."""
         self._positions.append(positions := positions.detach())
-        return look_up(self._pyramid, positions, self._radius).contiguous() + next(self._probes)
+        samples = look_up(self._pyramid, positions, self._radius).contiguous()
+        return samples.add_(next(self._probes))
 
 
 class _Probes(torch.autograd.Function):

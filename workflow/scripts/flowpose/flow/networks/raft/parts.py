@@ -128,11 +128,12 @@ class _Update(nn.Module):
         """Update the GRU with the correlation around the current flow, and correct the flow."""
         dtype, terms = hidden_state.dtype, iter(context_terms)
         motion = self.motion_encoder(flow.to(dtype), correlation.to(dtype))
+        # Operations work in place: temporary tensors would leave gaps between stored activations.
         for gate_conv, candidate_conv in zip(self.gate_convs, self.candidate_convs, strict=True):
-            gates = gate_conv(torch.cat([hidden_state, motion], 1)) + next(terms)
-            update_gate, reset_gate = gates.sigmoid().chunk(2, 1)
+            gates = gate_conv(torch.cat([hidden_state, motion], 1))
+            update_gate, reset_gate = gates.add_(next(terms)).sigmoid_().chunk(2, 1)
             candidate = candidate_conv(torch.cat([reset_gate * hidden_state, motion], 1))
-            candidate = (candidate + next(terms)).tanh()
+            candidate = candidate.add_(next(terms)).tanh_()
             hidden_state = torch.lerp(hidden_state, candidate, update_gate)
         return hidden_state, flow + self.flow_head(hidden_state)
 
