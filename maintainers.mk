@@ -131,7 +131,7 @@ endif
 bench-busy: .venv/workflow
 	$(BENCH_BUSY)
 
-# One exact training step at the paper's size, against torchvision's RAFT. It takes 16 GB, and a quarter of an hour or more.
+# One exact training step at the paper's size, against torchvision's RAFT. It takes 18 GB, and a quarter of an hour or more.
 bench-step: .venv/workflow
 	$(ONE_THREAD) -m benchmarks.bench_step
 

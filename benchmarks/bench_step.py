@@ -1,19 +1,19 @@
 """Measure one exact training step at the paper's frame size, on one core: `make bench-step`.
 
 flowpose's step, with stored and with recomputed activations, is compared with a plain loop over
-torchvision's RAFT. That loop needs 16 GB of memory. The table is printed, written to
+torchvision's RAFT. That loop needs 18 GB of memory. The table is printed, written to
 results/bench-step.csv, and written into docs/how-to/reproduce.md.
 """
 
 import multiprocessing
 import time
+from functools import partial
 
-import numpy as np
 import torch
 
 from benchmarks.bench_finetuning import read_peak_mb
 from benchmarks.bench_flow import make_model, moving_frames, train_step, zero_flows
-from benchmarks.measure import REPEATS, make_row, write_rows
+from benchmarks.measure import make_row, time_alternately, write_rows
 from benchmarks.reference_flow import finetune_step_by_step
 from running.job import keep_freed_memory
 from tools.pages import make_table, write_results
@@ -23,28 +23,28 @@ BASELINE, STORED, RECOMPUTED = "torchvision's RAFT", "flowpose", "flowpose, reco
 
 
 def measure_step(way: str) -> tuple[float, float]:
-    """Take one training step, and return its CPU time in s and this process's peak memory in GB."""
+    """Take a few training steps, and return a step's CPU time in s and the peak memory in GB.
+
+    A single step would mislead: the first is the slowest, and later ones need more memory.
+    """
     keep_freed_memory()
     torch.set_num_threads(1)
     model, frames = make_model("float32", torch.device("cpu")), moving_frames((SIDE_PX,) * 2, 2)
-    start = time.process_time()
-    if way == BASELINE:
-        finetune_step_by_step(model, frames, zero_flows(frames))
-    else:
-        train_step(model, frames, recompute=way == RECOMPUTED)
-    return time.process_time() - start, read_peak_mb() / 1e3
+    baseline = partial(finetune_step_by_step, model, frames, zero_flows(frames))
+    own = partial(train_step, model, frames, recompute=way == RECOMPUTED)
+    (seconds,) = time_alternately(baseline if way == BASELINE else own, clock=time.process_time)
+    return seconds, read_peak_mb() / 1e3
 
 
 def main() -> None:
-    """Run the three ways in turns, and write the medians."""
+    """Measure the three ways, and write the table."""
     ways = [BASELINE, STORED, RECOMPUTED]
-    # Each step gets a new process, because the peak memory of a process never falls.
+    # Each way gets a new process, because the peak memory of a process never falls.
     with multiprocessing.get_context("spawn").Pool(1, maxtasksperchild=1) as pool:
-        runs = [pool.map(measure_step, ways, chunksize=1) for _ in range(REPEATS)]
-    medians = dict(zip(ways, np.median(runs, axis=0), strict=True))
-    baseline_s, baseline_gb = medians[BASELINE]
+        costs = dict(zip(ways, pool.map(measure_step, ways, chunksize=1), strict=True))
+    baseline_s, baseline_gb = costs[BASELINE]
     rows, lines = [], []
-    for way, (seconds, gb) in medians.items():
+    for way, (seconds, gb) in costs.items():
         rows += [make_row(way, seconds, "CPU s", baseline_s), make_row(way, gb, "GB", baseline_gb)]
         lines.append([way, f"{baseline_s / seconds:.1f}", f"{gb:.1f}"])
     write_rows(rows, "bench-step.csv")
