@@ -127,7 +127,7 @@ def test_check_names_each_download_that_fails_and_where_to_put_it(project):
 
 @pytest.fixture
 def long_training(project):
-    """The toy with an exact finetuning of 11 hours, which fails before its first step."""
+    """The toy with an exact finetuning of 8 hours, which fails before its first step."""
     project.keep_only("right")
     project.set("device", "auto")
     project.set("finetunings", {"exact": {"epochs": 5000}})
@@ -140,7 +140,7 @@ def long_training(project):
 @pytest.mark.slow
 def test_an_exact_finetuning_of_hours_stops_at_once_unless_the_cpu_is_asked_for(long_training):
     run = long_training.snakemake()
-    assert not run.ok and not run.jobs() and re.search(NO_GPU, run.text)[1] == "11", run.text
+    assert not run.ok and not run.jobs() and re.search(NO_GPU, run.text)[1] == "8", run.text
     assert long_training.planned()["finetune"] == 1
     run = long_training.snakemake("--config", "device=cpu")
     assert "ValueError: the training begins" in run.text, run.text
@@ -150,7 +150,7 @@ def test_an_exact_finetuning_of_hours_stops_at_once_unless_the_cpu_is_asked_for(
 def test_its_job_stops_too_but_other_targets_run(long_training):
     """In a module, nothing is checked at the start."""
     run = long_training.snakemake("--no-hooks")
-    assert run.jobs()["finetune"] == 1 and re.search(NO_GPU, run.text)[1] == "11", run.text
+    assert run.jobs()["finetune"] == 1 and re.search(NO_GPU, run.text)[1] == "8", run.text
     run = long_training.snakemake("--force", target="results/toy/right/truth.h5")
     assert run.ok and run.jobs() == {"assemble_truth": 1}, run.text
 

@@ -1,5 +1,6 @@
 """What flow jobs ask for. test_meta_device.py compares the estimates with counted tensors."""
 
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -27,7 +28,7 @@ def resources(tmp_path, monkeypatch):
     ("shape", "iterations", "recompute"),
     [
         ((96, 96), 20, False),
-        ((576, 576), 20, False),
+        ((656, 656), 20, False),
         ((680, 680), 2, False),
         ((432, 432), 40, False),
         ((1002, 1000), 20, True),
@@ -40,6 +41,15 @@ def test_a_job_recomputes_only_if_its_frames_are_large(shape, iterations, recomp
     assert asked < 8000
     options = {"iterations": iterations, "memory_mb": asked}
     assert should_recompute(torch.device("cpu"), shape, **options) == recompute
+
+
+@pytest.mark.parametrize(("side", "used_mb"), [(656, 5570), (1000, 12_180)])
+def test_activations_are_stored_only_with_room_for_the_measured_peak_of_several_steps(
+    side, used_mb
+):
+    """The process needs more than its tensors, because its memory fragments."""
+    recomputes = partial(should_recompute, torch.device("cpu"), (side, side), iterations=20)
+    assert recomputes(memory_mb=used_mb + SNAKEMAKE_MB) and not recomputes(memory_mb=1.2 * used_mb)
 
 
 @pytest.mark.slow

@@ -56,9 +56,9 @@ COSTS = {
     "GPU network":               Cost(4000,      0,     0,     0,  0,     0.08, 0.3,    0),
     "GPU network and fusion":    Cost(4000,      0,     0,  1000,  0,     1.1,  0.3,    0),
     "training":                  Cost(1400,  10500,  4650,     0,  0,     0,    0,    120),
-    "RAFT training":             Cost(1400,   8600,  1470,     0,  0,     0,    0,     85),
+    "RAFT training":             Cost(1400,  10750,  1850,     0,  0,     0,    0,     85),
     "recomputing training":      Cost(1400,   2500,  1470,     0,  0,     0,    0,    110),
-    "GPU training":              Cost(4000,      0,     0,     0,  0,     0.2,  0.84,   0),
+    "GPU training":              Cost(4000,      0,     0,     0,  0,     0.2,  0.74,   0),
     "guided refinement":         Cost( 600,     50,     0,     0,  0.5,   0,    0,      0),
     "paper refinement":          Cost(1100,     50,     0,     0,  0.6,   0,    0,      0),
 }
@@ -194,7 +194,7 @@ def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> fl
     Returns:
         The processor time in seconds, summed over all cores.
     """
-    step_s = COSTS["training"].core_s_per_mpx * extent.frame_px / 1e6
+    step_s = COSTS["RAFT training"].core_s_per_mpx * extent.frame_px / 1e6
     return count_steps(finetuning, extent.n_pairs) * step_s
 
 

@@ -16,9 +16,9 @@ from torch.utils.checkpoint import checkpoint
 from flowpose._utils.memory import PROCESS_MB, estimate_training_mb
 from flowpose.flow.networks.tensors import preserve_buffers
 
-# Activations may fill this fraction of a GPU's free memory. The rest is left for cuDNN's workspaces
-# and for fragmentation.
-_USABLE_GPU_FRACTION = 0.8
+# Tensors may fill this fraction of the free memory. The rest is left for the convolutions'
+# workspaces, and for fragmentation, which is largest in the second step.
+_USABLE_FRACTION = 0.8
 
 _log = logging.getLogger(__name__)
 
@@ -39,21 +39,21 @@ def should_recompute(
     """
     if device.type == "cuda":
         torch.cuda.empty_cache()
-        available_mb = _USABLE_GPU_FRACTION * torch.cuda.mem_get_info(device)[0] / 1e6
+        free_mb = torch.cuda.mem_get_info(device)[0] / 1e6
     elif memory_mb is not None:
-        available_mb = memory_mb - PROCESS_MB
+        free_mb = memory_mb - PROCESS_MB
     else:
         return False
-    needed_mb = estimate_training_mb(*image_shape, iterations=iterations)
-    if needed_mb > available_mb:
+    needed_mb = estimate_training_mb(*image_shape, iterations=iterations) / _USABLE_FRACTION
+    if needed_mb > free_mb:
         _log.info(
             "gradient checkpointing, which is slower but gives the same weights: storing all "
             "activations would take %.0f MB, and %s leaves %.0f MB",
             needed_mb,
             "the GPU" if device.type == "cuda" else "this job's allowance (the resource mem_mb)",
-            available_mb,
+            free_mb,
         )
-    return needed_mb > available_mb
+    return needed_mb > free_mb
 
 
 def call(function: Callable[..., Any], *inputs: Tensor, recompute: bool) -> Any:
