@@ -1207,9 +1207,9 @@ $defs:
         - type: 'null'
         default: null
         description: 'Maximum length in px of the longer side of the cropped frames; larger frames are
-          scaled down.
+          scaled down,
 
-          Set either this key or `width`.'
+          which [costs accuracy](#what-scaling-down-costs). Set either this key or `width`.'
       jpeg:
         default: false
         description: '`true` compresses a video file''s scaled frames as JPEG, as the paper''s authors

@@ -85,8 +85,8 @@ class FrameSettings(Model):
     """Width in px to which the cropped frames are scaled."""
 
     max_side: Side | None = None
-    """Maximum length in px of the longer side of the cropped frames; larger frames are scaled down.
-    Set either this key or `width`.
+    """Maximum length in px of the longer side of the cropped frames; larger frames are scaled down,
+    which [costs accuracy](#what-scaling-down-costs). Set either this key or `width`.
     """
 
     jpeg: bool = False
