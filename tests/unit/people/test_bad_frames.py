@@ -17,6 +17,7 @@ from flowpose.io.storage.pose_file import read_initial_estimate, write_initial_e
 from flowpose.paper.refine_pose_paper import refine_pose_paper
 from flowpose.people.join import assemble_estimates
 from flowpose.settings import FilterSettings, PaperSettings, PoseSettings, VideoSettings
+from flowpose.types.bad_frames import choose_starting_pose
 
 SCENE, T, BAD = walker(), 20, 1
 FLOWS = JointFlow(SCENE.pixels)
@@ -116,7 +117,7 @@ def move_away(points):
     return points + [SIZE[0] - 5 - points[..., 0].max(), 0]
 
 
-def assemble(joints, points, is_one_file=False):
+def assemble(joints, points, is_one_file=False, **keys):
     header = video(T, SIZE)
     both = from_arrays("both.npz", header, joints_3d=joints, joints_2d=points)
     keypoints = from_arrays("keypoints.npz", header, joints_2d=points)
@@ -125,25 +126,43 @@ def assemble(joints, points, is_one_file=False):
         if is_one_file
         else (keypoints, from_arrays("pose.npz", header, joints_3d=joints))
     )
-    return assemble_estimates(*sources, VideoSettings(focal_length=f"{FOCAL_PX} px"), header=header)
+    settings = VideoSettings(focal_length=f"{FOCAL_PX} px", **keys)
+    return assemble_estimates(*sources, settings, header=header)
 
 
 @pytest.mark.parametrize("is_one_file", [False, True])
 @pytest.mark.parametrize(
     ("spoil", "frames"), [(shrink, np.s_[8:11]), (shrink, np.s_[-2:]), (move_away, np.s_[1:2])]
 )
-def test_a_good_pose_is_kept_where_only_its_keypoints_jump(caplog, spoil, frames, is_one_file):
+def test_a_good_pose_is_kept_where_only_its_keypoints_jump(
+    tmp_path, provenance, caplog, spoil, frames, is_one_file
+):
     joints, points = SCENE.estimate().joints_3d, SCENE.pixels.copy()
     clean = assemble(joints, points, is_one_file)
     points[frames] = spoil(points[frames])
-    found = assemble(joints, points, is_one_file)
+    paths = tmp_path / "pose_0.h5", tmp_path / "keypoints.h5"
+    write_initial_estimate(*paths, assemble(joints, points, is_one_file), provenance)
+    found = read_initial_estimate(*paths)
     (warning,) = caplog.messages
     assert warning.startswith("both.npz:" if is_one_file else "keypoints.npz:")
-    assert not found.pose.missing and not found.keypoints.raw_confidence[frames].any()
-    np.testing.assert_array_equal(found.pose.joints_3d, clean.pose.joints_3d)
-    np.testing.assert_allclose(found.pose.root_translation, clean.pose.root_translation, atol=0.3)
+    repaired = choose_starting_pose(found.pose, found.header.time)
+    assert not repaired.missing and not found.keypoints.confidence[frames].any()
+    np.testing.assert_allclose(repaired.joints_3d, clean.pose.joints_3d, atol=1e-6)
+    np.testing.assert_allclose(repaired.root_translation, clean.pose.root_translation, atol=0.3)
+    projected = found.camera.project(repaired.joints_camera)
+    assert np.linalg.norm(repaired.joints_2d - projected, axis=-1)[frames].mean() < 1
     filtered, expected = (filter_pose(each, FilterSettings()) for each in (found, clean))
     np.testing.assert_allclose(filtered.joints_3d, expected.joints_3d, atol=1e-6)
+
+
+def test_neither_the_initial_estimate_nor_a_run_without_the_repair_gets_a_new_position(caplog):
+    joints, points = SCENE.estimate().joints_3d, SCENE.pixels.copy()
+    depth = assemble(joints, points).pose.root_translation[9, 2]
+    points[8:11] = shrink(points[8:11])
+    on, off = (assemble(joints, points, interpolate_bad_poses=each) for each in (True, False))
+    kept = choose_starting_pose(off.pose, off.header.time)
+    assert on.pose.root_translation[9, 2] == kept.root_translation[9, 2] > 1.5 * depth
+    assert off.keypoints.raw_confidence[9].all() and "interpolate_bad_poses" in caplog.messages[1]
 
 
 @pytest.mark.parametrize(

@@ -94,15 +94,7 @@ def check_estimates(
     if checks_pose:
         _check_projection(fit, header, poses.source)
     if given:
-        effect = "These frames count as interpolated, but are still scored"
-        if not settings.interpolate_bad_poses:
-            effect = "The paper's method keeps these poses, as interpolate_bad_poses is off"
-        plausibility.report_jumps(given.jumps, header, effect, strict=checks_pose)
-        if given.misplaced is not None:
-            source = poses.source if poses.confidence.any() else person.source
-            effect = "The 3D pose is steady there, so only its position is interpolated"
-            jumps = plausibility.Jumps(given.misplaced, [], source)
-            plausibility.report_jumps(jumps, header, effect, strict=False)
+        _report_jumps_of_pose(given, person, header, interpolates=settings.interpolate_bad_poses)
         agreement.check_same_person(fit.keypoints, given.joints_2d, person.source)
     if checks_pose and given:
         projected = mask_points(fit.pose.joints_2d, assembly.pose.estimated[:, None])
@@ -112,6 +104,23 @@ def check_estimates(
     plausibility.report_jumps(assembly.jumps, header, effect, strict=checks_keypoints)
     if checks_keypoints and (flow := measure_flow()):
         agreement.check_keypoints(assembly.keypoints, flow.joints, header, person.source)
+
+
+def _report_jumps_of_pose(
+    given: GivenPose, person: People, header: FramesHeader, *, interpolates: bool
+) -> None:
+    """Report where a given pose jumps, and where only its 2D joints do, each with its source."""
+    poses, jumps = given.rows, given.jumps
+    of_pose = jumps._replace(is_bad=jumps.is_bad & ~given.is_steady)
+    source_2d = poses.source if poses.confidence.any() else person.source
+    of_points = plausibility.Jumps(given.is_steady, [], source_2d)
+    for found, effect in (
+        (of_pose, "These frames count as interpolated, but are still scored"),
+        (of_points, "The 3D pose is steady there, so only its position is interpolated"),
+    ):
+        if not interpolates:
+            effect = "The paper's method keeps these poses, as interpolate_bad_poses is off"
+        plausibility.report_jumps(found, header, effect, strict=poses.needs_checks)
 
 
 def _check_given_joints(

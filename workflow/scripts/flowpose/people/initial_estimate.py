@@ -13,7 +13,7 @@ import numpy as np
 from flowpose.arrays import FrameMask, Joints2D, Joints3D
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.interpolation import fill_gaps, resample_linear
+from flowpose.geometry.interpolation import fill_gaps
 from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.guided.lifting.network import lift_pose
@@ -44,15 +44,15 @@ class GivenPose(NamedTuple):
         joints_2d: The estimator's own 2D joints, or the projected pose if it has none, in px of the
             frames, shape (T, 14, 2).
         jumps: The frames in which the pose changes its position or size impossibly fast.
-        misplaced: The frames in which only the 2D joints jump, while the 3D pose is steady, shape
-            (T,). These frames are not among `jumps`. None if there are none.
+        is_steady: Those of these frames in which only the 2D joints jump, and not the 3D pose,
+            shape (T,).
     """
 
     rows: People
     joints_3d: Joints3D
     joints_2d: Joints2D
     jumps: Jumps
-    misplaced: FrameMask | None = None
+    is_steady: FrameMask
 
 
 class PoseFit(NamedTuple):
@@ -184,39 +184,14 @@ def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> Pose
     own_2d = pose.joints_2d if own_2d is None else own_2d
     px_per_m = np.where(placement.is_failed, np.nan, pose.px_per_m)
     jumps = find_jumps(mask_points(own_2d, ~missing[:, None]), header, poses, px_per_m)
-    fit = PoseFit(pose, keypoints, placement, GivenPose(poses, given_3d, own_2d, jumps))
     # METRO's camera is a part of its estimate, so a jump of that camera is the estimator's failure.
-    is_steady = find_steady_poses(given_3d, jumps.is_bad, missing, header.time)
-    if weak_camera or not is_steady.any():
-        return fit
-    if targets is keypoints or poses.source == person.source:
-        fit = fit._replace(keypoints=_discard_frames(keypoints, is_steady))
-    return _interpolate_position(fit, is_steady, header)
-
-
-def _interpolate_position(fit: PoseFit, frames: FrameMask, header: FramesHeader) -> PoseFit:
-    """Keep a given 3D pose in frames whose 2D joints jump, and interpolate only its position."""
-    pose, keypoints, placement, given = fit
-    assert given is not None
-    time, is_good = header.time, placement.is_solved & ~given.jumps.is_bad
-    root = pose.root_translation.copy()
-    root[frames] = resample_linear(root[is_good], time[is_good], time[frames])
-    pose = pose.with_joints(pose.joints_3d, root, PinholeCamera.from_header(header))
-    targets = placement.targets.without_frames(frames)
-    placement = Placement(root, targets, placement.is_solved | frames, placement.source)
-    given = given._replace(
-        joints_2d=np.where(frames[:, None, None], pose.joints_2d, given.joints_2d),
-        jumps=given.jumps._replace(is_bad=given.jumps.is_bad & ~frames),
-        misplaced=frames,
-    )
-    return PoseFit(pose, keypoints, placement, given)
-
-
-def _discard_frames(keypoints: Keypoints, frames: FrameMask) -> Keypoints:
-    """Discard the keypoints of some frames, also for the paper's method, which takes raw ones."""
-    kept = keypoints.without_frames(frames)
-    assert kept.raw_confidence is not None
-    return replace(kept, raw_confidence=kept.raw_confidence * ~frames[:, None])
+    is_steady = find_steady_poses(given_3d, jumps.is_bad & (not weak_camera), missing, header.time)
+    if is_steady.any():
+        steady_frames = tuple(np.flatnonzero(is_steady).tolist())
+        pose = replace(pose, traits=replace(pose.traits, steady_frames=steady_frames))
+        if targets is keypoints or poses.source == person.source:
+            keypoints = keypoints.without_frames(is_steady)
+    return PoseFit(pose, keypoints, placement, GivenPose(poses, given_3d, own_2d, jumps, is_steady))
 
 
 def _mark_bad_frames(pose: Pose, jumps: Jumps) -> Pose:

@@ -9,7 +9,7 @@ from dataclasses import replace
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import FrameMask, Times
+from flowpose.arrays import FrameMask, Joints3D, Times
 from flowpose.geometry.interpolation import Series, fill_gaps, resample_linear
 from flowpose.geometry.vectors import mask_points
 from flowpose.types.pose import PaperVariables, Pose
@@ -32,7 +32,8 @@ def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
     """Replace the frames in `estimate.traits.bad_frames` by linear interpolation over time.
 
     In these frames, the person's position or size changes impossibly fast. The joints, the root,
-    and the variables of the paper's method are interpolated from the usable frames.
+    and the variables of the paper's method are interpolated from the usable frames. The frames in
+    `traits.steady_frames` keep their 3D joints, and then no longer count as missing.
 
     Args:
         estimate: The estimated pose in T frames.
@@ -52,14 +53,26 @@ def bridge_bad_frames(estimate: Pose, time: Times) -> Pose:
     if keypoints is not None:
         is_bad = np.isin(np.arange(len(time)), estimate.traits.bad_frames)
         keypoints = _bridge_keypoints(keypoints, is_bad, time)
-    return replace(
+    bridged = replace(
         estimate,
         joints_3d=bridge(estimate.joints_3d),
         root_translation=bridge(estimate.root_translation),
         joints_2d=bridge(estimate.joints_2d),
         paper=PaperVariables(camera and camera.apply(bridge), keypoints),
-        traits=replace(estimate.traits, bad_frames=()),
+        traits=replace(estimate.traits, bad_frames=(), steady_frames=()),
     )
+    return _restore_joints(bridged, estimate.joints_3d, list(estimate.traits.steady_frames))
+
+
+def _restore_joints(bridged: Pose, joints: Joints3D, frames: list[int]) -> Pose:
+    """Give some frames of an interpolated pose their own 3D joints back."""
+    joints_3d, joints_2d = bridged.joints_3d.copy(), bridged.joints_2d.copy()
+    # A pose has no camera, but a weak perspective is close enough for such a small change.
+    change_m = (joints - joints_3d)[frames, :, :2]
+    joints_2d[frames] += bridged.px_per_m[frames, None, None] * change_m
+    joints_3d[frames] = joints[frames]
+    missing = tuple(t for t in bridged.missing if t not in frames)
+    return replace(bridged, joints_3d=joints_3d, joints_2d=joints_2d, missing=missing)
 
 
 def _bridge_keypoints(

@@ -74,12 +74,15 @@ class EstimateTraits:
             physically impossible. These frames are also listed in `Pose.missing`. Their wrong joint
             positions stay in the pose until `bridge_bad_frames` replaces them by interpolation.
         keeps_bad_frames: Whether the filter and the paper's method take these poses as they are.
+        steady_frames: Those of `bad_frames` in which only the pose's position is wrong, because it
+            was fitted to wrong 2D joints. `bridge_bad_frames` keeps their 3D joints.
     """
 
     in_crop_camera: bool = False
     needs_lifting: bool = False
     bad_frames: tuple[int, ...] = ()
     keeps_bad_frames: bool = False
+    steady_frames: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -264,11 +264,14 @@ def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
     * `needs_lifting`: the depth of the joints must still be predicted from the 2D keypoints.
     * `bad`: an optional mask of the frames whose pose is implausible.
     * `keeps_bad_frames`: the filter and the paper's method do not interpolate these frames.
+    * `steady`: an optional mask of those bad frames in which only the pose's position is wrong.
     """
     h5.attrs.update(in_crop_camera=traits.in_crop_camera, needs_lifting=traits.needs_lifting)
     if traits.bad_frames:
         hdf5.add(h5, "bad", np.isin(range(n_frames), traits.bad_frames), axes="frame")
         h5.attrs["keeps_bad_frames"] = traits.keeps_bad_frames
+    if traits.steady_frames:
+        hdf5.add(h5, "steady", np.isin(range(n_frames), traits.steady_frames), axes="frame")
 
 
 def _read_traits(h5: h5py.Group) -> EstimateTraits:
@@ -278,6 +281,7 @@ def _read_traits(h5: h5py.Group) -> EstimateTraits:
         needs_lifting=bool(h5.attrs["needs_lifting"]),
         bad_frames=_list_frames(hdf5.read(h5, "bad")) if "bad" in h5 else (),
         keeps_bad_frames=bool(h5.attrs.get("keeps_bad_frames")),
+        steady_frames=_list_frames(hdf5.read(h5, "steady")) if "steady" in h5 else (),
     )
 
 
