@@ -185,16 +185,18 @@ def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folde
 @pytest.mark.slow
 def test_a_step_of_0_rounds_no_flow(toy):
     methods = [PAPER | {"finetuning": "short", "cycles": 1}, {"algorithm": "guided"}]
+    methods.append({"algorithm": "drawn"})
     methods = [method | {"estimator": "own", "flow": "small"} for method in methods]
     keys = {"videos": "images", "follow": "own", "device": "cpu", "methods": methods}
     toy.write_config(TOY_VIDEO | PARTS | keys | {"dataset": "unrounded", "flow_step_px": 0})
     run = toy.snakemake(target="results/unrounded/table.csv")
     assert run.ok, run.text
-    files = list(toy.folder.glob("results/unrounded/**/flow_?.h5"))
-    assert len(files) == 3
+    files = list(toy.folder.glob("results/unrounded/**/flow_*.h5"))
+    assert len(files) == 4
     for file in files:
         with open_flows(file) as flows:
-            assert np.mean(128 * flows[0] % 1 == 0) < 0.01, file
+            # The drawn flow has some multiples of 1/128, because the pose is rounded.
+            assert np.mean(128 * flows[0] % 1 == 0) < (0.2 if "drawn" in file.name else 0.01), file
 
 
 def run_in_python(algorithm, estimator, **parts):

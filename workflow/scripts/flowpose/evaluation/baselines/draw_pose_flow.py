@@ -27,11 +27,11 @@ def draw_pose_flow(flows: Flows, pose: Pose) -> Iterator[FlowResult]:
             pose in either of its two frames is only interpolated.
 
     Yields:
-        The new flow of each pair of frames, with the shape and unit of the input. It is rounded to
-        the precision of saved flow files, and comes without a forward-backward error map.
+        The new flow of each pair of frames, with the shape and unit of the input. It comes without
+        a forward-backward error map.
     """
     body = Body(pose)
     for t in range(len(flows)):
         flow = flows[t]
         limbs = body.render(t, flow.shape[:2])
-        yield FlowResult(np.where(limbs.mask[..., None], limbs.flow, flow)).round()
+        yield FlowResult(np.where(limbs.mask[..., None], limbs.flow, flow))
