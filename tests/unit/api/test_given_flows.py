@@ -67,6 +67,15 @@ def test_wrong_flows_are_refused(clip, wrong_flows, name):
             TAKERS[name](clip, flows)
 
 
+def test_true_flows_of_other_frames_are_refused(clip, wrong_flows):
+    own = steps.estimate_flow(clip)
+    for pattern, flows in wrong_flows:
+        # A true flow may be unknown at some pixels.
+        if pattern != "not finite":
+            with pytest.raises(flowpose.InputError, match=f"^true_flows: .*{pattern}"):
+                flowpose.evaluate(clip, clip.pose, flows=own, true_flows=flows)
+
+
 @pytest.mark.parametrize("name", TAKERS)
 def test_the_flows_of_another_video_get_a_warning(clip, caplog, name):
     backward = steps.estimate_flow(make_clip(FRAMES[::-1]))

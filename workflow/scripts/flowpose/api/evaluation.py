@@ -9,7 +9,7 @@ from numpy.typing import ArrayLike
 
 from flowpose.api.arrays import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
-from flowpose.api.flows import OpticalFlow, parse_fields
+from flowpose.api.flows import OpticalFlow, check_origin, parse_fields
 from flowpose.errors import check
 from flowpose.evaluation.assemble_true_flow import check_true_flows
 from flowpose.evaluation.assemble_truth import assemble_truth
@@ -126,6 +126,8 @@ def _parse_true_flows(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow
     `true_flows` has the shape (T-1, H, W, 2), at the size of the video or of the clip's frames.
     """
     name, header = "true_flows", clip.header
+    if isinstance(true_flows, OpticalFlow):
+        check_origin(true_flows, clip, name)
     given = to_floats(true_flows, name, len(clip.frames) - 1, "H", "W", 2).astype(np.float32)
     check_flow_size(given[0], header, name)
     flows = list(given)

@@ -368,7 +368,7 @@ def parse_flows(clip: Clip, flows: ArrayLike, name: str = "flows") -> list[FlowR
     """
     n_pairs, header = len(clip.frames) - 1, clip.header
     remedy = "give a dense flow, without NaN or infinite values"
-    if isinstance(flows, OpticalFlow) and _is_made_for(flows, clip, name):
+    if isinstance(flows, OpticalFlow) and check_origin(flows, clip, name):
         results = [result for (result,) in flows.source.read(flows.pairs)]
         is_finite = all(np.isfinite(result.flow).all() for result in results)
         check(is_finite, name, "some values are not finite", remedy)
@@ -385,10 +385,18 @@ def parse_fields(clip: Clip, flows: ArrayLike, name: str = "flows") -> list[Flow
     return [result.flow for result in parse_flows(clip, flows, name)]
 
 
-def _is_made_for(flows: OpticalFlow, clip: Clip, name: str) -> bool:
-    """Tell whether flowpose has computed these flows on the very frames of a clip.
+def check_origin(flows: OpticalFlow, clip: Clip, name: str) -> bool:
+    """Check that flows from flowpose cover a clip's frames, if they are of the clip's video.
 
     The flows of another video may still fit, as that video may be a copy. Only the frames can tell.
+
+    Args:
+        flows: The flows that a user has passed.
+        clip: The clip whose frames the flows should connect.
+        name: The name of the user's argument, for messages.
+
+    Returns:
+        Whether the flows were computed on the clip's own cropped and scaled frames.
 
     Raises:
         InputError: The flows are of the clip's video, but of other frames or of another crop.
