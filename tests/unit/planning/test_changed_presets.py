@@ -44,8 +44,19 @@ NPZ = {"format": "npz", "file": "{sequence}.npz"}
             {"algorithm": "filter"},
             ["estimator mediapipe (pose: npz file, error_mm: 30)"],
         ),
+        (
+            {"estimators": {"mediapipe": {"pose": NPZ | {"axes": "crop"}}}},
+            {"algorithm": "filter"},
+            ["estimator mediapipe (pose: npz file, pose.axes: crop)"],
+        ),
     ],
 )
 def test_a_row_lists_the_keys_that_differ_from_the_built_in_presets(keys, method, changes):
     config = {"videos": "a.mp4", "methods": [{"algorithm": "paper"} | method]} | keys
     assert read_dataset(config).describe_tables()["methods"][-1]["changes"] == changes
+
+
+@pytest.mark.parametrize("repairs", [True, False])
+def test_the_note_says_if_impossible_poses_are_kept(repairs):
+    dataset = read_dataset({"videos": "a.mp4", "interpolate_bad_poses": repairs})
+    assert ("interpolate_bad_poses" in dataset.describe_tables()["note"]) != repairs

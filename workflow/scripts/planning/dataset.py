@@ -4,6 +4,7 @@ A sequence is one person in one video. The Snakemake rules get the files and the
 sequence from this class.
 """
 
+import json
 import os
 import re
 from collections import defaultdict
@@ -208,6 +209,8 @@ class Dataset:
         protocol = self._describe_protocol() if self.config.human36m else ""
         joints = ABOUT_JOINTS if self.config.threedpw else ""
         step = self.config.describe_coarse_step() if self.flows else ""
+        repairs = all(item.settings.interpolate_bad_poses for item in self.sequences.values())
+        repair = "" if repairs else "The config sets interpolate_bad_poses: false."
         return {
             "dataset": self.config.dataset,
             "methods": rows,
@@ -215,7 +218,7 @@ class Dataset:
             "missing": self.missing,
             "left_out": self.left_out,
             "recordings": {name: pair for name, pair in labels.items() if any(pair)},
-            "note": " ".join(filter(None, [self.config.note, protocol, step, joints])),
+            "note": " ".join(filter(None, [self.config.note, protocol, repair, step, joints])),
             "metrics": self.config.metrics,
         }
 
@@ -274,7 +277,7 @@ class Dataset:
     def _list_changes(self, estimator: str) -> list[str]:
         """Say how an estimator differs from the built-in one of its name, for the tables' captions.
 
-        A source is named by its format or its model, because its path may differ by sequence.
+        The keys of a source, such as `pose.weights`, are left out if they differ by sequence.
         """
         built_in = ESTIMATORS.get(estimator, {})
         if estimator == "metro" and self.config.human36m:
@@ -283,8 +286,13 @@ class Dataset:
         for sequence in self.sequences.values():
             for key, value in sequence.get_estimator(estimator):
                 if value != getattr(original, key):
-                    found[key].add(_name_value(value))
-        keys = {key: " or ".join(sorted(texts)) for key, texts in found.items()}
+                    for name, text in _describe_key(key, value):
+                        found[name].add(text)
+        keys = {
+            key: " or ".join(sorted(texts))
+            for key, texts in found.items()
+            if len(texts) == 1 or "." not in key
+        }
         return describe_preset("estimator", estimator, keys)
 
     def _describe_protocol(self) -> str:
@@ -455,11 +463,18 @@ class Dataset:
         return not (self._is_made_by_flowpose(path) or Path(path).exists())
 
 
-def _name_value(value: Any) -> str:
-    """Write the value of an estimator's key for a caption, such as "npz file" or "54"."""
+def _describe_key(key: str, value: Any) -> Iterator[tuple[str, str]]:
+    """Yield an estimator's key and value for a caption, such as "pose" and "npz file".
+
+    A source's further keys follow, such as "pose.axes", but not the place of its files.
+    """
     if not isinstance(value, dict):
-        return "null" if value is None else f"{value:g}"
-    return value.get("model") or value["format"] + " file" * (value["format"] != "none")
+        yield key, "null" if value is None else f"{value:g}"
+        return
+    yield key, value.get("model") or value["format"] + " file" * (value["format"] != "none")
+    for name, item in flatten(value):
+        if name not in ("model", "format", "file", "folder"):
+            yield f"{key}.{name}", item if isinstance(item, str) else json.dumps(item)
 
 
 def _iter_texts(section: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
