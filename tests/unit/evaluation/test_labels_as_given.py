@@ -69,6 +69,28 @@ def test_doubtful_relative_labels_get_a_warning(clip, caplog, truth, truth_2d, p
     assert any(DOES_NOT_FIT in text and problem in text for text in caplog.messages)
 
 
+def keep(points, index):
+    kept = np.full_like(points, np.nan)
+    kept[index] = points[index]
+    return kept
+
+
+@pytest.mark.parametrize(
+    ("in_3d", "in_2d"),
+    [(np.s_[:], np.s_[:, :4]), (np.s_[:10], np.s_[10:])],
+    ids=["four joints", "other frames"],
+)
+def test_the_keypoints_reveal_wrong_axes_if_the_2d_labels_cannot(clip, in_3d, in_2d):
+    truth, truth_2d = keep(turn("x", 180), in_3d), keep(PIXELS, in_2d)
+    with pytest.raises(flowpose.InputError, match=r"^truth: .*y down"):
+        flowpose.evaluate(clip, clip.pose, truth, truth_2d=truth_2d)
+
+
+def test_a_warning_says_if_too_few_joints_are_labelled_to_check_the_axes(clip, caplog):
+    flowpose.evaluate(clip, clip.pose, keep(turn("x", 180), np.s_[:, 1:5]))
+    assert any("6 labelled" in text and "y down" in text for text in caplog.messages)
+
+
 @pytest.fixture
 def read_coco(clip, tmp_path):
     """Write annotations, given as (frame, track ID, keypoints), and read them as ground truth."""
@@ -91,8 +113,9 @@ def read_coco(clip, tmp_path):
             }
             for t, track, rows in annotations
         ]
-        content = {"images": images, "annotations": people}
-        content["categories"] = [{"keypoints": METRO_14.joints}]
+        balls = [{"image_id": 100, "bbox": [1, 2, 3, 4]}, {"image_id": 101, "keypoints": []}]
+        content = {"images": images, "annotations": balls + people}
+        content["categories"] = [{"keypoints": METRO_14.joints}, {"name": "ball", "keypoints": []}]
         (file := tmp_path / "labels.json").write_text(json.dumps(content))
         labels = read_labels({"format": "coco", "file": file, **keys}, clip.header)
         return assemble_truth(labels, clip.header).joints_2d
@@ -126,6 +149,8 @@ def test_one_of_several_people_is_chosen_by_the_track_id(read_coco):
         read_coco(both, person_id=1)
     with pytest.raises(flowpose.InputError, match=r"frame 0 has 2 people.*track_id"):
         read_coco(2 * annotate(range(T)))
+    with pytest.raises(flowpose.InputError, match=r"2 people.*person_id.*0, 7"):
+        read_coco(annotate(range(9), 0) + annotate(range(9, T), 7))
 
 
 def test_coco_labels_of_another_image_size_are_refused(read_coco):

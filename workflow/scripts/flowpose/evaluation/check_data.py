@@ -14,7 +14,7 @@ from flowpose.arrays import File, Joints2D, Progress, Size
 from flowpose.errors import FlowposeError, format_count
 from flowpose.evaluation.assemble_truth import assemble_truth, read_labels
 from flowpose.evaluation.metrics.metric import Scores
-from flowpose.evaluation.metrics.pose import score_pose
+from flowpose.evaluation.score import score
 from flowpose.formats import SourceKeys
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite, norm
@@ -133,7 +133,7 @@ def _score_initial_estimate(files: SequenceFiles, threads: int) -> tuple[Scores,
         keypoints, poses, settings, header=header, calibrated_size=files.calibrated_size
     )
     truth = assemble_truth(read_labels(files.truth, header), header)
-    scores = score_pose(initial.pose, initial.pose, truth, initial.keypoints, header.crop)
+    scores = score(initial.pose, initial, truth)
     detected, labels = initial.keypoints.detected_joints(), truth.metro_joints_2d()
     to_video = header.crop.to_video
     return scores, describe_shift(to_video(detected), to_video(labels), header)

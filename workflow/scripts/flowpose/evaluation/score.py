@@ -11,8 +11,8 @@ from flowpose.arrays import Flows, Frames
 from flowpose.evaluation.metrics.flow import score_flow
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
-from flowpose.evaluation.truth_check import check_relative_axes
-from flowpose.geometry.vectors import is_finite, is_root_relative
+from flowpose.evaluation.truth_check import can_check_axes, check_relative_axes
+from flowpose.geometry.vectors import is_root_relative
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
@@ -54,9 +54,11 @@ def score(
             pose lacks joints, or the ground truth has the wrong scale or axes.
     """
     scores = score_pose(pose, initial.pose, truth, initial.keypoints, initial.header.crop)
-    if is_root_relative(truth.joints_3d) and not is_finite(truth.joints_2d).any():
+    true_3d = truth.joints_3d
+    # With enough 2D labels, the axes were checked when the labels were read.
+    if is_root_relative(true_3d) and not can_check_axes(true_3d, truth.metro_joints_2d()):
         keypoints = initial.keypoints.detected_joints()
-        check_relative_axes(truth.joints_3d, keypoints, initial.camera, "truth")
+        check_relative_axes(true_3d, keypoints, initial.camera, "truth")
     if flows is None:
         return scores
     assert frames is not None

@@ -14,7 +14,7 @@ from itertools import compress
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Frames, Joints2D, Joints3D
+from flowpose.arrays import Frames, Indices, Joints2D, Joints3D
 from flowpose.errors import DOES_NOT_FIT, check
 from flowpose.flow.sparse.lucas_kanade import build_image_pyramid, track_points
 from flowpose.geometry.camera import (
@@ -111,7 +111,8 @@ def check_truth(
     if is_root_relative(joints_3d):
         # Without 2D labels, the joints cannot be placed. They become NaN, and are not compared.
         camera, in_frames = PinholeCamera.from_header(header), truth.metro_joints_2d()
-        check_relative_axes(joints_3d, in_frames, camera, where)
+        if can_check_axes(joints_3d, in_frames):
+            check_relative_axes(joints_3d, in_frames, camera, where)
         is_labelled = is_finite(joints_3d) & is_finite(in_frames)
         placed = joints_3d + solve_translation(joints_3d, in_frames, is_labelled, camera)[:, None]
     rays = mask_points(placed, placed[..., 2] > 0)
@@ -128,6 +129,16 @@ def check_truth(
         _log.warning("%s: the ground truth %s: %s", where, DOES_NOT_FIT, problem)
 
 
+def can_check_axes(joints_3d: Joints3D, joints_2d: Joints2D) -> bool:
+    """Tell whether some frame has enough joints in both arrays for `check_relative_axes`."""
+    return bool(len(_list_full_frames(joints_3d, joints_2d)))
+
+
+def _list_full_frames(joints_3d: Joints3D, joints_2d: Joints2D) -> Indices:
+    """List the frames in which enough joints are known, in both 3D and 2D, to fit a rotation."""
+    return np.flatnonzero((is_finite(joints_3d) & is_finite(joints_2d)).sum(1) >= _MIN_JOINTS)
+
+
 def check_relative_axes(
     joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera, where: str
 ) -> None:
@@ -139,15 +150,18 @@ def check_relative_axes(
     Args:
         joints_3d: The labelled joints in m, shape (T, 14, 3); NaN where missing.
         joints_2d: The 2D labels or keypoints in px of the frames, shape (T, 14, 2); NaN where
-            missing. Nothing is checked if no frame has six joints in both arrays.
+            missing. If no frame has six joints in both arrays, a warning says so.
         camera: The camera of the T frames.
         where: The file and the field that the labels came from, for the messages.
 
     Raises:
         InputError: The labels need a rotation of 45 degrees or more.
     """
-    frames = np.flatnonzero((is_finite(joints_3d) & is_finite(joints_2d)).sum(1) >= _MIN_JOINTS)
+    remedy = "labels relative to the hips need the camera's axes: x right, y down, z forward"
+    frames = _list_full_frames(joints_3d, joints_2d)
     if not len(frames):
+        message = "%s: the axes cannot be checked, as no frame has %d labelled, visible joints (%s)"
+        _log.warning(message, where, _MIN_JOINTS, remedy)
         return
     # This import is slow, and other labels do not need it.
     from flowpose.geometry.orientation import solve_rotation
@@ -155,7 +169,6 @@ def check_relative_axes(
     rotation = solve_rotation(joints_3d[frames], joints_2d[frames], camera.select_frames(frames))
     angle_deg = np.degrees(rotation.magnitude())
     problem = f"the 3D labels are turned by {angle_deg:.0f} degrees from the person in the image"
-    remedy = "labels relative to the hips need the camera's axes: x right, y down, z forward"
     check(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
         _log.warning("%s: the ground truth %s: %s (%s)", where, DOES_NOT_FIT, problem, remedy)

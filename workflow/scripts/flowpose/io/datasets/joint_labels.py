@@ -204,10 +204,12 @@ def _check_camera_coordinates(
     main_joints = convert_joints(joints_3d, skeleton, METRO_14)
     has_hips = is_finite(main_joints[:, HIPS]).all(1)
     problem = "no frame has labels for both l_hip and r_hip"
-    check(has_hips.any(), where, problem, "add them, as 3D errors are relative to the hips")
+    remedy = "3D errors are relative to the hips' midpoint; a joint at (0, 0, 0) has no label"
+    check(has_hips.any(), where, problem, remedy)
     if is_root_relative(main_joints):
         return
-    remedy = "use the camera's axes: x right, y down, z forward, from its centre or from the hips"
+    remedy = "use the camera's axes: x right, y down, z forward"
+    remedy += ", from its centre or from the hips' midpoint"
     in_front = joints_3d[..., 2] > 0
     fraction = in_front.sum() / is_finite(joints_3d).sum()
     problem = f"{1 - fraction:.0%} of the joints are behind the camera"

@@ -92,7 +92,7 @@ def read_coco_labels(file: File, timeline: Timeline, person_id: int | None = Non
         file: A JSON file as for `read_coco`. A joint with the visibility 0 has no label, and
             neither has a frame without an annotation.
         timeline: The video's metadata, and which video frame each image of the file belongs to.
-        person_id: The `track_id` of the person to score. It is needed only if some image has
+        person_id: The `track_id` of the person to score. It is needed only if the file has
             several people.
 
     Returns:
@@ -113,6 +113,7 @@ def read_coco_labels(file: File, timeline: Timeline, person_id: int | None = Non
         check(is_used.any(), file, f"nobody has the track_id {person_id}", remedy)
     counts = np.bincount(frames[is_used], minlength=n_frames)
     check(counts.max() < 2, file, f"frame {counts.argmax()} has {counts.max()} people", remedy)
+    check(person_id is not None or len(known) < 2, file, f"there are {len(known)} people", remedy)
     joints_2d = np.full((n_frames, len(skeleton), 2), np.nan)
     joints_2d[frames[is_used]] = points[is_used]
     labels = make_labels({"joints_2d": joints_2d}, skeleton, {"joints_2d": str(file)})
@@ -132,7 +133,9 @@ def _parse_coco(
     with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
         content = json.loads(Path(file).read_bytes())
         people = content["annotations"] if isinstance(content, dict) else content
-        check(people, file, "the file contains no people", "check the detector's output")
+        # A labelling project may also have boxes of other things.
+        people = [person for person in people if person.get("keypoints")]
+        check(people, file, "the file contains no people with keypoints", "check the tool's output")
         ids = [person["image_id"] for person in people]
         track_ids = [_get_coco_track_id(person) for person in people]
         keypoints = np.array([person["keypoints"] for person in people], np.float64)
@@ -333,7 +336,7 @@ def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
     Raises:
         InputError: Not exactly one category has keypoints. The message begins with `where`.
     """
-    name_lists = [category["keypoints"] for category in categories if "keypoints" in category]
+    name_lists = [category["keypoints"] for category in categories if category.get("keypoints")]
     problem = f"expected 1 keypoint category, found {len(name_lists)}"
     check(len(name_lists) == 1, where, problem, "list keypoint names only in the person category")
     return find_skeleton(name_lists[0], where)
