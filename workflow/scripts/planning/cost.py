@@ -68,7 +68,7 @@ _ITERATIONS = 20
 # A time limit is this multiple of the expected time, plus some minutes for the start of the job.
 _TIME_MARGIN, _START_MINUTES = 2, 10
 # If RAFT needs more than this to store the activations of a training step, the job reserves only
-# what it needs to recompute them. That takes 1.3 to 1.4 times as long.
+# what it needs to recompute them. That takes about 1.5 times as long.
 _MAX_STORED_MB = 4000
 # With `device: auto`, exact finetunings may take this long without a GPU.
 _MAX_EXACT_HOURS = 2
