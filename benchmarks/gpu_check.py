@@ -199,7 +199,8 @@ def toy_errors(device: str) -> pd.DataFrame:
         project = new_project(Path(folder), config)
         write_inputs(project.folder / "inputs")
         # Two flow jobs start at once. If there is only one GPU, one of them has to wait.
-        run = project.snakemake("--resources", "gpu=2")
+        # A forked job would inherit this program's modules, and with them a wrong time of start.
+        run = project.snakemake("--resources", "gpu=2", fork_jobs=False)
         if not run.ok:
             raise RuntimeError(run.text)
         table = project.read_table()

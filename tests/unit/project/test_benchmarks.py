@@ -2,6 +2,7 @@
 
 import copy
 import re
+import subprocess
 import sys
 
 import golden_check
@@ -42,6 +43,14 @@ def test_a_gpu_check_goes_on_after_an_error_and_fails(tmp_path, monkeypatch):
     *_, one, two = gpu_check.REPORT.read_text().splitlines()
     assert "ZeroDivisionError" in one and "not ok" in one
     assert re.fullmatch(r"\| two \| px: 1\b.*\b2\b.*\| ok \|", two)
+
+
+@pytest.mark.release
+def test_a_gpu_check_runs_the_workflow():
+    options = ["--device", "cpu", "--only", "workflow"]
+    command = [sys.executable, "-m", "benchmarks.gpu_check", *options]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0 and "MPJPE" in done.stdout, done.stdout + done.stderr
 
 
 def test_a_gpu_check_needs_a_gpu(monkeypatch, capsys):
