@@ -238,7 +238,7 @@ def predict_flow(
     features = call(model.feature_encoder, images, recompute=recompute).to(images.dtype)
     pyramid = TrainablePyramid(features, model.corr_block.radius, iterations)
     hidden_state, *context_terms = parts.prepare(encoded)
-    grid = _locate_cells(features)
+    grid = _locate_cells(features[:1])
     flow = torch.zeros_like(grid)
     for _ in range(iterations):
         # As in RAFT's paper, gradients reach earlier iterations only through the hidden state.
