@@ -22,7 +22,7 @@ SIDE_PX = 1000
 BASELINE, STORED, RECOMPUTED = "torchvision's RAFT", "flowpose", "flowpose, recomputing"
 
 
-def measure_step(way: str) -> tuple[float, float]:
+def measure_step(variant: str) -> tuple[float, float]:
     """Take a few training steps, and return a step's CPU time in s and the peak memory in GB.
 
     A single step would mislead: the first is the slowest, and later ones need more memory.
@@ -31,22 +31,26 @@ def measure_step(way: str) -> tuple[float, float]:
     torch.set_num_threads(1)
     model, frames = make_model("float32", torch.device("cpu")), moving_frames((SIDE_PX,) * 2, 2)
     baseline = partial(finetune_step_by_step, model, frames, zero_flows(frames))
-    own = partial(train_step, model, frames, recompute=way == RECOMPUTED)
-    (seconds,) = time_alternately(baseline if way == BASELINE else own, clock=time.process_time)
+    own = partial(train_step, model, frames, recompute=variant == RECOMPUTED)
+    step = baseline if variant == BASELINE else own
+    (seconds,) = time_alternately(step, clock=time.process_time)
     return seconds, read_peak_mb() / 1e3
 
 
 def main() -> None:
-    """Measure the three ways, and write the table."""
-    ways = [BASELINE, STORED, RECOMPUTED]
-    # Each way gets a new process, because the peak memory of a process never falls.
+    """Measure the three variants, and write the table."""
+    variants = [BASELINE, STORED, RECOMPUTED]
+    # Each variant gets a new process, because the peak memory of a process never falls.
     with multiprocessing.get_context("spawn").Pool(1, maxtasksperchild=1) as pool:
-        costs = dict(zip(ways, pool.map(measure_step, ways, chunksize=1), strict=True))
+        costs = dict(zip(variants, pool.map(measure_step, variants, chunksize=1), strict=True))
     baseline_s, baseline_gb = costs[BASELINE]
     rows, lines = [], []
-    for way, (seconds, gb) in costs.items():
-        rows += [make_row(way, seconds, "CPU s", baseline_s), make_row(way, gb, "GB", baseline_gb)]
-        lines.append([way, f"{baseline_s / seconds:.1f}", f"{gb:.1f}"])
+    for variant, (seconds, gb) in costs.items():
+        rows += [
+            make_row(variant, seconds, "CPU s", baseline_s),
+            make_row(variant, gb, "GB", baseline_gb),
+        ]
+        lines.append([variant, f"{baseline_s / seconds:.1f}", f"{gb:.1f}"])
     write_rows(rows, "bench-step.csv")
     heading = [f"one step at {SIDE_PX} x {SIDE_PX} px", "relative speed", "peak memory (GB)"]
     write_results("make bench-step", "step", make_table(heading, lines))
