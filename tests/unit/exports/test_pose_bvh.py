@@ -14,19 +14,13 @@ from puppet import changed, filmed, puppet, squats
 from scipy.spatial.transform import Rotation
 
 from benchmarks.mocap import read_recordings
-from flowpose.exports.bvh import (
-    _NODES,
-    _find_shortest_arc,
-    _fit_animation,
-    _measure_offsets,
-    _unwrap_euler,
-    write_bvh,
-)
+from flowpose.exports.bvh import _unwrap_euler, write_bvh
+from flowpose.exports.rig import NODES, _find_shortest_arc, _fit_animation, _measure_offsets
 from flowpose.exports.trajectories import ground_aligned_joints
 from flowpose.geometry.skeletons import HIPS, METRO_14, MIRRORED, TRUNK, WITH_FEET
 from flowpose.people.person import read_person
 
-NODE_NAMES = {node.joint: node.name for node in _NODES if node.joint in METRO_14.index}
+NODE_NAMES = {node.joint: node.name for node in NODES if node.joint in METRO_14.index}
 
 
 def fit(joints):
@@ -112,7 +106,7 @@ def test_the_rest_pose_has_no_rotations(rng):
 def rest_pose(rng):
     """METRO_14 joints in the rest pose, y up."""
     positions = {"Hips": np.zeros(3)}
-    for node in _NODES[1:]:
+    for node in NODES[1:]:
         length = 0.4 if node.joint == "neck" else rng.uniform(0.1, 0.5)
         if node.joint.endswith("hip"):
             length = 0.13
@@ -155,12 +149,12 @@ def test_a_straight_limb_has_no_twist(rng):
     raised = Rotation.from_euler("yz", [20, 50], degrees=True)
     joints[arm] = shoulder + raised.apply(joints[arm] - shoulder)
     animation = fit(joints[None])
-    (node,) = (node for node in _NODES if node.name == "RightArm")
+    (node,) = (node for node in NODES if node.name == "RightArm")
     rotation_vector = (
         animation.rotations[node.parent].inv() * animation.rotations[node.name]
     ).as_rotvec()[0]
     assert np.linalg.norm(rotation_vector) > 0.5 and abs(rotation_vector[0]) < 1e-9
-    (forearm,) = (node for node in _NODES if node.name == "RightForeArm")
+    (forearm,) = (node for node in NODES if node.name == "RightForeArm")
     assert (
         animation.rotations[forearm.parent].inv() * animation.rotations[forearm.name]
     ).magnitude()[0] < 1e-7
@@ -189,7 +183,7 @@ def test_channels_do_not_wrap_around(tmp_path, body, provenance):
     path, _ = write(tmp_path, joints, provenance)
     rows = path.read_text().partition("Frame Time")[2].splitlines()[1:]
     values = np.array([row.split() for row in rows], float)
-    assert values.shape == (26, 3 + 3 * (len(_NODES) - 2))
+    assert values.shape == (26, 3 + 3 * (len(NODES) - 2))
     heading = values[:, 3]
     assert abs(heading[-1] - heading[0]) > 360 and np.abs(np.diff(heading)).max() < 100
 
@@ -326,7 +320,7 @@ def test_rigid_legs_keep_the_feet_in_place(tmp_path, rng):
     joints *= [1, -1, -1]
     path, _ = export(tmp_path, joints)
     positions = read_back(path, 20)
-    for node in _NODES:
+    for node in NODES:
         if node.joint.endswith(("ankle", "toe")):
             expected = joints[:, WITH_FEET.index[node.joint]]
             np.testing.assert_allclose(positions[node.name], expected, atol=1e-5)

@@ -5,6 +5,6 @@
 * `bvh`: BVH, for animation software.
 * `flow_formats`: optical flow as Middlebury's .flo, KITTI's PNG and denseflow's JPEG files.
 
-`trajectories` and `coco_keypoints` prepare the joints for these writers.
+`trajectories`, `rig` and `coco_keypoints` prepare the joints for these writers.
 docs/reference/exports.md describes the files.
 """
