@@ -21,6 +21,7 @@ dependencies:
       - isal==1.9.1
       - cdflib==1.3.16
       - c3d==0.6.0
+      - pygltflib==1.16.5
       - pandas==3.1.2
       - matplotlib==3.11.2
       - pillow==13.0.0
