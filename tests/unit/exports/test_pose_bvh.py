@@ -3,6 +3,7 @@
 import logging
 import re
 from dataclasses import replace
+from itertools import product
 from pathlib import Path
 
 import bvhio
@@ -184,7 +185,7 @@ def test_channels_do_not_wrap_around(tmp_path, body, provenance):
     rows = path.read_text().partition("Frame Time")[2].splitlines()[1:]
     values = np.array([row.split() for row in rows], float)
     assert values.shape == (26, 3 + 3 * (len(NODES) - 2))
-    heading = values[:, 3]
+    heading = values[:, 5]
     assert abs(heading[-1] - heading[0]) > 360 and np.abs(np.diff(heading)).max() < 100
 
 
@@ -283,16 +284,23 @@ def test_a_deep_squat_has_one_curve_for_each_flexion(tmp_path):
         np.testing.assert_allclose(list(curves[node].values()), 0, atol=0.01)
 
 
-def test_motion_capture_stays_away_from_gimbal_lock(tmp_path):
-    """The usual order of a shoulder would lock in some of these recordings."""
+def test_motion_capture_has_one_order_of_channels_and_smooth_hinges(tmp_path):
     recordings = read_recordings(Path(__file__).parents[3] / "resources/mocap/feet", "validation")
-    orders = set()
     for recording in recordings:
         _, curves = export(tmp_path, recording.joints[:90])
-        orders.add("".join(curves["LeftArm"]))
-        for node, (_, middle, _) in curves.items():
-            assert np.abs(curves[node][middle]).max() < 80, (recording.name, node)
-    assert len(orders) > 1
+        assert {"".join(axes) for axes in curves.values()} == {"ZXY"}
+        for side, (node, hinge) in product(("Left", "Right"), [("Leg", "X"), ("ForeArm", "Y")]):
+            others = [curve for axis, curve in curves[side + node].items() if axis != hinge]
+            assert np.abs(others).max() < 25, (recording.name, node)
+            assert np.abs(np.diff(others)).max() < 20, (recording.name, node)
+
+
+@pytest.mark.parametrize("flexion", [np.full(60, 90), np.linspace(115, 65, 51)])
+def test_a_knee_stays_a_hinge_at_the_gimbal_lock_of_its_channels(tmp_path, rng, flexion):
+    turned = Rotation.from_euler("Y", rng.normal(20, 5, (len(flexion), 1)), degrees=True)
+    curves = export(tmp_path, move_limbs("Leg", turned, flexion), 120)[1]["LeftLeg"]
+    np.testing.assert_allclose(curves.pop("X"), flexion, atol=0.1)
+    np.testing.assert_allclose(list(curves.values()), 0, atol=0.01)
 
 
 @pytest.mark.parametrize("n_joints", [14, 18])

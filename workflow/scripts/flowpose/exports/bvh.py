@@ -1,10 +1,7 @@
 """Export of a 3D pose sequence as BVH (Biovision Hierarchy), for animation software."""
 
-from collections.abc import Mapping
-
 import numpy as np
 from jaxtyping import Float
-from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import File, Vectors
 from flowpose.exports.rig import END_SITES, Animation, animate, strip_side
@@ -13,9 +10,9 @@ from flowpose.geometry.vectors import norm
 from flowpose.io.storage.atomic import write_text
 from flowpose.people.person import Person
 
-# Euler angles are in gimbal lock if the middle angle is 90 degrees, and harmless up to this angle.
-_MAX_MIDDLE_ANGLE_DEG = 70
-_EULER_ORDERS = ("XYZ", "XZY", "YXZ", "YZX", "ZXY", "ZYX")
+# All joints have the same order of intrinsic Euler angles, because widely used readers apply the
+# root's order to all of them. Of the six orders, this one did best in recorded motions.
+_EULER_ORDER = "ZXY"
 
 
 def write_bvh(path: File, person: Person) -> None:
@@ -32,10 +29,10 @@ def write_bvh(path: File, person: Person) -> None:
         InputError: One of the 14 body joints has no 3D position.
     """
     animation = animate(person, path)
-    orders, channels = _compute_channels(animation)
+    channels = _compute_channels(animation)
     lines = [
         "HIERARCHY",
-        *_format_hierarchy(animation, orders, "Hips"),
+        *_format_hierarchy(animation, "Hips"),
         "MOTION",
         f"Frames: {len(channels)}",
         f"Frame Time: {1 / measure_fps(person.header):.8f}",
@@ -44,64 +41,47 @@ def write_bvh(path: File, person: Person) -> None:
     write_text(path, "\n".join(lines) + "\n")
 
 
-def _compute_channels(
-    animation: Animation,
-) -> tuple[dict[str, str], Float[np.ndarray, "T channels"]]:
-    """Compute each node's order of Euler angles, and the numbers of a BVH file's MOTION section.
+def _compute_channels(animation: Animation) -> Float[np.ndarray, "T channels"]:
+    """Compute the numbers of a BVH file's MOTION section.
 
     Each row is a frame. It has the root's position in m, and then each node's Euler angles in
     degrees, relative to its parent.
     """
-    global_rotations = {"": Rotation.identity(), **animation.rotations}
-    orders, channels = {}, [animation.root_trajectory]
+    channels = [animation.root_trajectory]
     for node in animation.nodes:
-        local_rotation = global_rotations[node.parent].inv() * global_rotations[node.name]
-        orders[node.name] = order = _choose_order(local_rotation, node.order)
-        angles = local_rotation.as_euler(order, degrees=True, suppress_warnings=True)
+        rotation = animation.compute_local_rotation(node)
+        angles = rotation.as_euler(_EULER_ORDER, degrees=True, suppress_warnings=True)
         channels.append(_unwrap_euler(angles))
-    return orders, np.hstack(channels)
-
-
-def _choose_order(rotations: Rotation, usual: str) -> str:
-    """Choose the usual order of Euler angles, unless another one stays further from gimbal lock.
-
-    No order suits every motion of a shoulder: "XYZ" locks if a hand lies on the belly.
-    """
-
-    def measure_excess(order: str) -> float:
-        middle = rotations.as_euler(order, degrees=True, suppress_warnings=True)[:, 1]
-        return float(np.maximum(np.abs(middle) - _MAX_MIDDLE_ANGLE_DEG, 0).sum())
-
-    return min((usual, *_EULER_ORDERS), key=measure_excess)
+    return np.hstack(channels)
 
 
 def _unwrap_euler(angles: Vectors) -> Vectors:
     """Remove jumps from a sequence of Euler angles in degrees, without changing the rotations.
 
-    Each frame gets the equivalent triple of angles that is closest to the previous frame's.
+    Each frame gets the equivalent triple of angles that is closest to the previous frame's. The
+    first frame gets the triple that is closest to the rest pose.
     """
     # Animation tools interpolate each angle separately. A rotation has two triples of Euler angles,
     # and multiples of 360 degrees can be added to each angle.
-    unwrapped = angles.copy()
-    for t in range(1, len(angles)):
-        first, middle, last = angles[t]
+    unwrapped, previous = np.empty_like(angles), np.zeros(3)
+    for t, (first, middle, last) in enumerate(angles):
         candidates = np.array([angles[t], [first + 180, 180 - middle, last + 180]])
-        steps = (candidates - unwrapped[t - 1] + 180) % 360 - 180
-        unwrapped[t] = unwrapped[t - 1] + steps[np.abs(steps).sum(1).argmin()]
+        steps = (candidates - previous + 180) % 360 - 180
+        unwrapped[t] = previous = previous + steps[np.abs(steps).sum(1).argmin()]
     return unwrapped
 
 
-def _format_hierarchy(animation: Animation, orders: Mapping[str, str], name: str) -> list[str]:
+def _format_hierarchy(animation: Animation, name: str) -> list[str]:
     """Format the named node and its descendants as lines of a BVH file's HIERARCHY section."""
     is_root = name == "Hips"
     channels = [f"{axis}position" for axis in "XYZ"] if is_root else []
-    channels += [f"{axis}rotation" for axis in orders[name]]
+    channels += [f"{axis}rotation" for axis in _EULER_ORDER]
     offset = animation.offsets[name]
     block = [_format_offset(offset), f"CHANNELS {len(channels)} {' '.join(channels)}"]
 
     children = [node.name for node in animation.nodes if node.parent == name]
     for child in children:
-        block += _format_hierarchy(animation, orders, child)
+        block += _format_hierarchy(animation, child)
     if not children:
         direction, ratio = END_SITES.get(name) or END_SITES[strip_side(name)]
         end_site = ratio * norm(offset) * np.array(direction)

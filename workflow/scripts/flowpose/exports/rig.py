@@ -34,6 +34,9 @@ _WAIST_FRACTION = 0.2
 # A straight knee or elbow is estimated with about this flexion, in any direction. So only a larger
 # flexion shows the limb's twist, and the weight of that twist rises with this power of the flexion.
 _STRAIGHT_RAD, _TWIST_WEIGHT_POWER = np.radians(15), 8
+# Beyond this flexion, the twist is not smoothed, so that the joint is an exact hinge. Euler angles
+# would magnify the least remainder where a knee passes 90 degrees.
+_BENT_RAD = np.radians(60)
 # A limb that bends backward by up to this further angle is overextended, and not twisted.
 _OVEREXTENSION_RAD = np.radians(25)
 # The time constant with which a straight limb loses its twist.
@@ -61,39 +64,36 @@ class Node:
         parent: The name of the parent node; empty for the root.
         joint: The name of the estimated joint that gives the node's position, such as "r_hip".
         direction: The unit vector from the parent to this node in the rest pose (a T-pose).
-        order: The usual order of the node's intrinsic Euler angles. Its middle axis is the one
-            about which the joint turns least.
     """
 
     name: str
     parent: str
     joint: str
     direction: tuple[float, float, float]
-    order: str
 
 
 # In depth-first order, which is also the order of the channels in the file.
 NODES = (
-    Node("Hips", "", "mid_hip", _NO_OFFSET, "YZX"),
-    Node("RightUpLeg", "Hips", "r_hip", _RIGHT, "XZY"),
-    Node("RightLeg", "RightUpLeg", "r_knee", _DOWN, "XZY"),
-    Node("RightFoot", "RightLeg", "r_ankle", _DOWN, "YZX"),
-    Node("RightToeBase", "RightFoot", "r_toe", _ANKLE_TO_TOE, "YZX"),
-    Node("LeftUpLeg", "Hips", "l_hip", _LEFT, "XZY"),
-    Node("LeftLeg", "LeftUpLeg", "l_knee", _DOWN, "XZY"),
-    Node("LeftFoot", "LeftLeg", "l_ankle", _DOWN, "YZX"),
-    Node("LeftToeBase", "LeftFoot", "l_toe", _ANKLE_TO_TOE, "YZX"),
-    Node("Spine", "Hips", "waist", _UP, "XZY"),
-    Node("RightShoulder", "Spine", "neck", _UP, "YZX"),
-    Node("RightArm", "RightShoulder", "r_shoulder", _RIGHT, "XYZ"),
-    Node("RightForeArm", "RightArm", "r_elbow", _RIGHT, "YZX"),
-    Node("RightHand", "RightForeArm", "r_wrist", _RIGHT, "ZYX"),
-    Node("LeftShoulder", "Spine", "neck", _UP, "YZX"),
-    Node("LeftArm", "LeftShoulder", "l_shoulder", _LEFT, "XYZ"),
-    Node("LeftForeArm", "LeftArm", "l_elbow", _LEFT, "YZX"),
-    Node("LeftHand", "LeftForeArm", "l_wrist", _LEFT, "ZYX"),
-    Node("Neck", "Spine", "neck", _UP, "XZY"),
-    Node("Head", "Neck", "head", _UP, "YZX"),
+    Node("Hips", "", "mid_hip", _NO_OFFSET),
+    Node("RightUpLeg", "Hips", "r_hip", _RIGHT),
+    Node("RightLeg", "RightUpLeg", "r_knee", _DOWN),
+    Node("RightFoot", "RightLeg", "r_ankle", _DOWN),
+    Node("RightToeBase", "RightFoot", "r_toe", _ANKLE_TO_TOE),
+    Node("LeftUpLeg", "Hips", "l_hip", _LEFT),
+    Node("LeftLeg", "LeftUpLeg", "l_knee", _DOWN),
+    Node("LeftFoot", "LeftLeg", "l_ankle", _DOWN),
+    Node("LeftToeBase", "LeftFoot", "l_toe", _ANKLE_TO_TOE),
+    Node("Spine", "Hips", "waist", _UP),
+    Node("RightShoulder", "Spine", "neck", _UP),
+    Node("RightArm", "RightShoulder", "r_shoulder", _RIGHT),
+    Node("RightForeArm", "RightArm", "r_elbow", _RIGHT),
+    Node("RightHand", "RightForeArm", "r_wrist", _RIGHT),
+    Node("LeftShoulder", "Spine", "neck", _UP),
+    Node("LeftArm", "LeftShoulder", "l_shoulder", _LEFT),
+    Node("LeftForeArm", "LeftArm", "l_elbow", _LEFT),
+    Node("LeftHand", "LeftForeArm", "l_wrist", _LEFT),
+    Node("Neck", "Spine", "neck", _UP),
+    Node("Head", "Neck", "head", _UP),
 )
 # For each knee and elbow: the direction in which it bends in the rest pose, and the middle of the
 # range through which the thigh or the upper arm can twist. An arm twists further up than down.
@@ -131,6 +131,11 @@ class Animation:
     root_trajectory: Vectors
     offsets: Mapping[str, Float[np.ndarray, "3"]]
     rotations: Mapping[str, Rotation]
+
+    def compute_local_rotation(self, node: Node) -> Rotation:
+        """Compute a node's T rotations relative to its parent, or the root's in the world."""
+        rotation = self.rotations[node.name]
+        return self.rotations[node.parent].inv() * rotation if node.parent else rotation
 
     def compute_errors(self, joints: Points3D) -> Float[np.ndarray, "T 14"]:
         """Measure how far the skeleton's joints are from the 3D joints that it was fitted to.
@@ -294,7 +299,7 @@ def _find_limb_twist(hinge: Node, lower_bone: Vectors, fps: float) -> Values:
     bands[1] = weights + 1
     bands[1, 1:] += stiffness
     bands[1, :-1] += stiffness
-    return np.asarray(solve_banded((1, 1), bands, weights * twist))
+    return np.where(flexion > _BENT_RAD, twist, solve_banded((1, 1), bands, weights * twist))
 
 
 def _find_shortest_arc(source: Float[np.ndarray, "3"], targets: Vectors) -> Rotation:
