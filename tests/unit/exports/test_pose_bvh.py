@@ -22,6 +22,7 @@ from flowpose.geometry.skeletons import HIPS, METRO_14, MIRRORED, TRUNK, WITH_FE
 from flowpose.people.person import read_person
 
 NODE_NAMES = {node.joint: node.name for node in NODES if node.joint in METRO_14.index}
+LEG = ("hip", "knee", "ankle", "heel", "toe")
 
 
 def fit(joints):
@@ -320,9 +321,7 @@ def test_all_bones_have_a_length_that_is_the_same_on_both_sides(tmp_path, rng, n
 def test_rigid_legs_keep_the_feet_in_place(tmp_path, rng):
     joints = puppet(*rng.uniform([-20, 10, -20], [90, 120, 20], (20, 2, 3)).transpose(2, 0, 1))
     for side in "r_", "l_":
-        hip, *leg = (
-            WITH_FEET.index[side + name] for name in ["hip", "knee", "ankle", "heel", "toe"]
-        )
+        hip, *leg = (WITH_FEET.index[side + name] for name in LEG)
         turned = Rotation.from_rotvec(rng.normal(0, 0.3, (20, 3))).as_matrix()
         joints[:, leg] = joints[:, [hip]] + (joints[:, leg] - joints[:, [hip]]) @ turned
     joints *= [1, -1, -1]
@@ -345,3 +344,29 @@ def test_a_foot_rolls_with_its_heel(tmp_path):
     joints[:, foot] = joints[:, [ankle]] + (joints[:, foot] - joints[:, [ankle]]) @ rolled.T
     curves = export(tmp_path, joints * [1, -1, -1])[1]["LeftFoot"]
     np.testing.assert_allclose([curves[axis][0] for axis in "XYZ"], [0, 0, 20], atol=0.5)
+
+
+@pytest.mark.parametrize(
+    ("turnout", "knee", "ankle"),
+    [
+        ((45, 45), 0, 0),
+        ((-30, -30), 0, 0),  # Turned in.
+        ((0, 60), 0, 0),
+        ((80, 80), 0, -70),  # On pointe.
+        ((70, 70), -15, 0),  # Overextended.
+        ((45, 45), np.linspace(0, 80, 30), 0),  # From straight to bent.
+        (np.linspace((0, 0), (50, 50), 30), 0, 0),  # Turning out within a second.
+    ],
+)
+def test_a_leg_turns_out_at_the_hip(tmp_path, turnout, knee, ankle):
+    turnout = np.broadcast_to(turnout, (30, 2))
+    joints = puppet(0 * turnout, np.c_[knee, knee], ankle) * [1, -1, -1]
+    for side, degrees in zip("rl", (turnout * [-1, 1]).T, strict=True):
+        hip, *leg = (WITH_FEET.index[f"{side}_{name}"] for name in LEG)
+        turned = Rotation.from_euler("y", degrees[:, None], degrees=True).as_matrix()
+        joints[:, leg] = joints[:, [hip]] + (joints[:, leg] - joints[:, [hip]]) @ turned.mT
+    _, curves = export(tmp_path, joints)
+    for side, degrees in zip(("Right", "Left"), (turnout * [-1, 1]).T, strict=True):
+        np.testing.assert_allclose(curves[f"{side}UpLeg"]["Y"], degrees, atol=0.1)
+        for node, axis in product(("Leg", "Foot"), "YZ"):
+            np.testing.assert_allclose(curves[side + node][axis], 0, atol=0.1)

@@ -39,10 +39,11 @@ _STRAIGHT_RAD, _TWIST_WEIGHT_POWER = np.radians(15), 8
 _BENT_RAD = np.radians(60)
 # A limb that bends backward by up to this further angle is overextended, and not twisted.
 _OVEREXTENSION_RAD = np.radians(25)
-# The time constant with which a straight limb loses its twist.
+# The time constant with which a straight arm loses its twist, and a straight leg takes its foot's.
 _UNTWIST_S = 0.5
 
 # Directions in the rest pose, a T-pose that faces +z with y up.
+_Direction = tuple[float, float, float]
 _RIGHT = (-1, 0, 0)
 _LEFT = (1, 0, 0)
 _UP = (0, 1, 0)
@@ -69,7 +70,7 @@ class Node:
     name: str
     parent: str
     joint: str
-    direction: tuple[float, float, float]
+    direction: _Direction
 
 
 # In depth-first order, which is also the order of the channels in the file.
@@ -250,22 +251,31 @@ def _fit_animation(
         if child := animated.get(node.name):
             axis = np.array(child.direction, float)
             rotation = rotation * _find_shortest_arc(axis, rotation.inv().apply(bones[child.name]))
-            twist = np.zeros(len(joints))
+            # A thigh first turns with its foot, too, since an ankle hardly turns about the shank.
+            side = node.name.removesuffix("UpLeg").removesuffix("Foot")
+            if f"{side}Foot" in animated:
+                foot_left = rotation.inv().apply(_measure_foot_axis(joints, side))
+                rotation = _twist(rotation, axis, _measure_twist(axis, _LEFT, foot_left))
             if child.name in _HINGES and child.name in animated:
                 lower_bone = rotation.inv().apply(bones[animated[child.name].name])
-                twist = _find_limb_twist(child, lower_bone, fps)
-            elif child.joint.endswith("toe"):
-                heel = joints[:, WITH_FEET.index[child.joint.replace("toe", "heel")]]
-                to_heel = rotation.inv().apply(heel - positions[node.name])
-                twist = _measure_twist(axis, np.array(_DOWN, float), to_heel)
-            rotation = rotation * Rotation.from_rotvec(twist[:, None] * axis)
+                rotation = _twist(rotation, axis, _find_limb_twist(child, lower_bone, fps))
         rotations[node.name] = rotation
     return Animation(nodes, positions["Hips"], offsets, rotations)
 
 
-def _measure_twist(
-    axis: Float[np.ndarray, "3"], source: Float[np.ndarray, "3"], targets: Vectors
-) -> Values:
+def _measure_foot_axis(joints: Points3D, side: str) -> Vectors:
+    """Find where the left of the "Left" or "Right" foot is, as the normal of its three joints."""
+    names = (f"{side[0].lower()}_{name}" for name in ("ankle", "heel", "toe"))
+    ankle, heel, toe = (joints[:, WITH_FEET.index[name]] for name in names)
+    return np.cross(toe - ankle, heel - ankle)
+
+
+def _twist(rotation: Rotation, axis: Float[np.ndarray, "3"], angles: Values) -> Rotation:
+    """Turn a node about one of its own unit axes, by an angle in radians for each frame."""
+    return rotation * Rotation.from_rotvec(angles[:, None] * axis)
+
+
+def _measure_twist(axis: Float[np.ndarray, "3"], source: _Direction, targets: Vectors) -> Values:
     """Measure the angle about a unit axis from one vector to each target, from -pi to pi."""
     sideways = np.cross(axis, source)
     return np.arctan2(targets @ sideways, targets @ np.cross(sideways, axis))
@@ -282,7 +292,7 @@ def _find_limb_twist(hinge: Node, lower_bone: Vectors, fps: float) -> Values:
     """
     axis, (bend, middle) = np.array(hinge.direction, float), _HINGES[hinge.name]
     lower_bone = np.nan_to_num(lower_bone)
-    twist = _measure_twist(axis, np.array(bend, float), lower_bone)
+    twist = _measure_twist(axis, bend, lower_bone)
     flexion = np.arctan2(norm(np.cross(axis, lower_bone)), lower_bone @ axis)
     flexion -= _OVEREXTENSION_RAD * np.maximum(-np.cos(twist - middle), 0)
     weights = (flexion.clip(0) / _STRAIGHT_RAD) ** _TWIST_WEIGHT_POWER
