@@ -18,7 +18,7 @@ from benchmarks.mocap import read_recordings
 from flowpose.exports.bvh import _unwrap_euler, write_bvh
 from flowpose.exports.rig import NODES, _find_shortest_arc, _fit_animation, _measure_offsets
 from flowpose.exports.trajectories import ground_aligned_joints
-from flowpose.geometry.skeletons import HIPS, METRO_14, MIRRORED, TRUNK, WITH_FEET
+from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, MIRRORED, NECK, TRUNK, WITH_FEET
 from flowpose.people.person import read_person
 
 NODE_NAMES = {node.joint: node.name for node in NODES if node.joint in METRO_14.index}
@@ -370,3 +370,13 @@ def test_a_leg_turns_out_at_the_hip(tmp_path, turnout, knee, ankle):
         np.testing.assert_allclose(curves[f"{side}UpLeg"]["Y"], degrees, atol=0.1)
         for node, axis in product(("Leg", "Foot"), "YZ"):
             np.testing.assert_allclose(curves[side + node][axis], 0, atol=0.1)
+
+
+@pytest.mark.parametrize(("neck", "head"), [(-20, -20), (0, 0), (15, 0), (45, 30)])
+def test_the_head_is_upright_although_the_ears_are_ahead_of_the_shoulders(tmp_path, neck, head):
+    joints = puppet(np.zeros((5, 2)), 0) * [1, -1, -1]
+    lean = np.radians(neck)
+    joints[:, HEAD] = joints[:, NECK] + 0.2 * np.array([np.sin(lean), np.cos(lean), 0])
+    path, curves = export(tmp_path, joints)
+    np.testing.assert_allclose(curves["Neck"]["X"] + curves["Head"]["X"], head, atol=0.01)
+    np.testing.assert_allclose(read_back(path, 5)["Head"], joints[:, HEAD], atol=1e-4)

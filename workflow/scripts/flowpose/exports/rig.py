@@ -42,6 +42,10 @@ _OVEREXTENSION_RAD = np.radians(25)
 # The time constant with which a straight arm loses its twist, and a straight leg takes its foot's.
 _UNTWIST_S = 0.5
 
+# The ears are in front of the shoulders. So the line from the neck to the head's joint leans forward
+# by this angle while a person looks ahead, as measured with MediaPipe in two clips.
+_NECK_LEAN_RAD = np.radians(15)
+
 # Directions in the rest pose, a T-pose that faces +z with y up.
 _Direction = tuple[float, float, float]
 _RIGHT = (-1, 0, 0)
@@ -260,7 +264,22 @@ def _fit_animation(
                 lower_bone = rotation.inv().apply(bones[animated[child.name].name])
                 rotation = _twist(rotation, axis, _find_limb_twist(child, lower_bone, fps))
         rotations[node.name] = rotation
+    rotations["Head"] = _raise_head(rotations["Neck"])
     return Animation(nodes, positions["Hips"], offsets, rotations)
+
+
+def _raise_head(neck: Rotation) -> Rotation:
+    """Find the head's rotation, which is the neck's without its natural forward lean.
+
+    Some estimators put the head straight above the neck, so the head is raised at most to level.
+    """
+    lean = _measure_dip(neck, _FORWARD).clip(0, _NECK_LEAN_RAD)
+    return _twist(neck, np.array(_RIGHT, float), lean)
+
+
+def _measure_dip(rotation: Rotation, direction: _Direction) -> Values:
+    """Measure how far a direction of a rotated node points below the horizon, in radians."""
+    return np.arcsin(-rotation.apply(direction)[:, 1].clip(-1, 1))
 
 
 def _measure_foot_axis(joints: Points3D, side: str) -> Vectors:
