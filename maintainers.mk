@@ -11,7 +11,7 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-pythons test-conda test-windows unit golden faults
-.PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion docs animation flow-figure page-picture lock
+.PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
 .PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-toes results-page
 
 test: .venv/dev
@@ -160,6 +160,10 @@ train-fusion: .venv/dev fusion-pairs
 results-fusion: .venv/scenes/installed
 	$(ONE_THREAD) -m training.fusion.render_pairs data/fusion --split validation
 	$(ONE_THREAD) -m training.fusion.validate_fusion data/fusion
+
+# Convert anny's average body to the one that GLB files show.
+average-body: .venv/scenes/installed
+	$(BIN)/python -m tools.average_body
 
 # Write what follows from the code: the schema, the tables of keys, formats and metrics, docs/reference/api.md, and the pictures of the rules.
 docs: .venv/dev

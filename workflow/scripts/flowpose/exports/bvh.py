@@ -4,9 +4,8 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Vectors
-from flowpose.exports.rig import END_SITES, Animation, animate, strip_side
+from flowpose.exports.rig import Animation, animate
 from flowpose.exports.trajectories import measure_fps
-from flowpose.geometry.vectors import norm
 from flowpose.io.storage.atomic import write_text
 from flowpose.people.person import Person
 
@@ -83,9 +82,7 @@ def _format_hierarchy(animation: Animation, name: str) -> list[str]:
     for child in children:
         block += _format_hierarchy(animation, child)
     if not children:
-        direction, ratio = END_SITES.get(name) or END_SITES[strip_side(name)]
-        end_site = ratio * norm(offset) * np.array(direction)
-        block += ["End Site", "{", f"  {_format_offset(end_site)}", "}"]
+        block += ["End Site", "{", f"  {_format_offset(animation.find_end_site(name))}", "}"]
     keyword = "ROOT" if is_root else "JOINT"
     return [f"{keyword} {name}", "{", *(f"  {line}" for line in block), "}"]
 

@@ -29,7 +29,7 @@ _MIN_QUATERNION_NORM = 1e-6
 _MIN_SINE = 1e-6
 # The spine bends at this fraction of the distance from the hips to the neck. A bend at the hips
 # themselves would need a bone without length, which Blender replaces by an arbitrary one.
-_WAIST_FRACTION = 0.2
+WAIST_FRACTION = 0.2
 
 # A straight knee or elbow is estimated with about this flexion, in any direction. So only a larger
 # flexion shows the limb's twist, and the weight of that twist rises with this power of the flexion.
@@ -42,8 +42,8 @@ _OVEREXTENSION_RAD = np.radians(25)
 # The time constant with which a straight arm loses its twist, and a straight leg takes its foot's.
 _UNTWIST_S = 0.5
 
-# The ears are in front of the shoulders. So the line from the neck to the head's joint leans forward
-# by this angle while a person looks ahead, as measured with MediaPipe in two clips.
+# The ears are in front of the shoulders. So the line from the neck to the head's joint leans
+# forward by this angle while a person looks ahead, as measured with MediaPipe in two clips.
 _NECK_LEAN_RAD = np.radians(15)
 
 # Directions in the rest pose, a T-pose that faces +z with y up.
@@ -111,7 +111,7 @@ _HINGES = {
 # The pose has no fingertips and no top of the head, so the last bone of each chain has an adult's
 # typical shape: its direction, and its length relative to the bone before it. The foot is the last
 # bone if the pose has no toes.
-END_SITES = {
+_END_SITES = {
     "Foot": (_ANKLE_TO_TOE, 0.45),
     "ToeBase": (_FORWARD, 0.2),
     "RightHand": (_RIGHT, 0.7),
@@ -136,6 +136,11 @@ class Animation:
     root_trajectory: Vectors
     offsets: Mapping[str, Float[np.ndarray, "3"]]
     rotations: Mapping[str, Rotation]
+
+    def find_end_site(self, name: str) -> Float[np.ndarray, "3"]:
+        """Find where a node without children ends in the rest pose, in m relative to the node."""
+        direction, ratio = _END_SITES.get(name) or _END_SITES[_strip_side(name)]
+        return ratio * norm(self.offsets[name]) * np.array(direction)
 
     def compute_local_rotation(self, node: Node) -> Rotation:
         """Compute a node's T rotations relative to its parent, or the root's in the world."""
@@ -199,7 +204,7 @@ def _locate_nodes(joints: Points3D) -> dict[str, Vectors]:
     by_joint["mid_hip"] = joints[:, list(HIPS)].mean(1)
     spine = by_joint["neck"] - by_joint["mid_hip"]
     pelvis_up = _build_basis(-left_to_right(joints, HIPS), spine)[..., 1]
-    by_joint["waist"] = by_joint["mid_hip"] + _WAIST_FRACTION * norm(spine).mean() * pelvis_up
+    by_joint["waist"] = by_joint["mid_hip"] + WAIST_FRACTION * norm(spine).mean() * pelvis_up
     return {node.name: by_joint[node.joint] for node in NODES if node.joint in by_joint}
 
 
@@ -209,14 +214,13 @@ def _measure_offsets(joints: Points3D) -> dict[str, Float[np.ndarray, "3"]]:
     nodes = [node for node in NODES[1:] if node.name in positions]
     offsets = {"Hips": np.zeros(3)}
     for node in nodes:
-        sides = [other for other in nodes if strip_side(other.name) == strip_side(node.name)]
+        sides = [other for other in nodes if _strip_side(other.name) == _strip_side(node.name)]
         length = np.mean([norm(positions[side.name] - positions[side.parent]) for side in sides])
         offsets[node.name] = length * np.array(node.direction)
     return offsets
 
 
-def strip_side(name: str) -> str:
-    """Remove "Right" or "Left" from the name of a node."""
+def _strip_side(name: str) -> str:
     return name.removeprefix("Right").removeprefix("Left")
 
 
