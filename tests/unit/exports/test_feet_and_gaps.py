@@ -48,8 +48,9 @@ def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     assert table["confidence"][["l_hip", "l_knee", "l_toe"]].tolist() == [1, 0, 0]
     empty = pd.read_csv(tmp_path / "trc", sep="\t", skiprows=6, header=None).isna().all()
     assert np.flatnonzero(empty[2::3]).tolist() == [0, 1, 4, 5, 14, 15, 16, 17]
-    nodes = read_back(tmp_path / "bvh", len(time))
-    assert np.ptp(nodes["LeftFoot"] - nodes["Hips"], axis=0).max() < 1e-4
+    # Straight legs would reach through the floor, which lies under the guessed ones.
+    ankle = read_back(tmp_path / "bvh", len(time))["LeftFoot"]
+    np.testing.assert_allclose(ankle, pose.joints_world[:, INDEX["l_ankle"]], atol=1e-4)
     assert re.fullmatch(r"\D*legs\D+0\.0\D+4\.0 s\D*", list_caveats(pose)[-1])
 
 

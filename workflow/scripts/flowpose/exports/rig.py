@@ -5,7 +5,7 @@ estimates joint positions. So this module solves a simple inverse kinematics pro
 """
 
 import logging
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 import numpy as np
@@ -20,9 +20,6 @@ from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
 from flowpose.people.person import Person
 
-# A rig cannot mark a joint as missing. So a limb that is inside the image in less than this
-# fraction of the frames is held in the rest pose.
-_MIN_IN_IMAGE_FRACTION = 0.1
 # Below this norm of the half-way quaternion, two directions are opposite and define no axis.
 _MIN_QUATERNION_NORM = 1e-6
 # Below this sine of their angle, two vectors are collinear and define no plane.
@@ -173,8 +170,8 @@ def animate(person: Person, path: File) -> Animation:
 
     Each bone gets its mean length over all frames and both sides of the body. This moves the joints
     slightly, and the size of that change is logged. Planted legs already have such lengths, so that
-    resting feet stay in place. Knees and elbows are hinges. A limb that is inside the image in less
-    than a tenth of the frames is not animated, and stays as in the T-pose.
+    resting feet stay in place. Knees and elbows are hinges. A rig cannot have gaps, so a joint that
+    is not seen keeps its guessed position.
 
     Args:
         person: The person's estimated pose over time.
@@ -187,11 +184,9 @@ def animate(person: Person, path: File) -> Animation:
         InputError: One of the 14 body joints has no 3D position.
     """
     joints = ground_aligned_joints(person, path, range(len(METRO_14)))
-    rarely_in_image = person.in_image.mean(0) < _MIN_IN_IMAGE_FRACTION
-    frozen_joints = np.array(person.joints)[rarely_in_image].tolist()
     fps = measure_fps(person.header)
     # Interpolation shortens a swinging bone, so the bones are measured before it.
-    animation = _fit_animation(joints, _measure_offsets(person.joints_world), fps, frozen_joints)
+    animation = _fit_animation(joints, _measure_offsets(person.joints_world), fps)
     errors_mm = 1000 * animation.compute_errors(joints)
     amount = f"{errors_mm.mean():.2f} mm on average, at most {errors_mm.max():.2f} mm"
     _log.info("%s: constant bone lengths move the joints by %s", path, amount)
@@ -225,10 +220,7 @@ def _strip_side(name: str) -> str:
 
 
 def _fit_animation(
-    joints: Points3D,
-    offsets: Mapping[str, Float[np.ndarray, "3"]],
-    fps: float,
-    frozen_joints: Collection[str] = (),
+    joints: Points3D, offsets: Mapping[str, Float[np.ndarray, "3"]], fps: float
 ) -> Animation:
     """Convert joint positions to joint rotations of a rigid skeleton (inverse kinematics).
 
@@ -236,8 +228,6 @@ def _fit_animation(
         joints: Positions in m with y up, shape (T, J, 3).
         offsets: The skeleton's rest pose, from `_measure_offsets`.
         fps: The frame rate in Hz.
-        frozen_joints: The names of joints that are too unreliable to animate. A bone that ends at
-            such a joint stays in the rest pose, relative to its parent.
     """
     joints = np.asarray(joints, float)
     positions = _locate_nodes(joints)
@@ -251,21 +241,21 @@ def _fit_animation(
     rotations = {"Hips": Rotation.from_matrix(pelvis), "Spine": Rotation.from_matrix(thorax)}
 
     # Every other node points at its only child, and then twists about that bone.
-    animated = {node.parent: node for node in nodes if node.joint not in frozen_joints}
+    children = {node.parent: node for node in nodes}
     for node in nodes:
         if node.name in rotations:
             continue
         rotation = rotations[node.parent]
-        if child := animated.get(node.name):
+        if child := children.get(node.name):
             axis = np.array(child.direction, float)
             rotation = rotation * _find_shortest_arc(axis, rotation.inv().apply(bones[child.name]))
             # A thigh first turns with its foot, too, since an ankle hardly turns about the shank.
             side = node.name.removesuffix("UpLeg").removesuffix("Foot")
-            if f"{side}Foot" in animated:
+            if f"{side}Foot" in children:
                 foot_left = rotation.inv().apply(_measure_foot_axis(joints, side))
                 rotation = _twist(rotation, axis, _measure_twist(axis, _LEFT, foot_left))
-            if child.name in _HINGES and child.name in animated:
-                lower_bone = rotation.inv().apply(bones[animated[child.name].name])
+            if child.name in _HINGES:
+                lower_bone = rotation.inv().apply(bones[children[child.name].name])
                 rotation = _twist(rotation, axis, _find_limb_twist(child, lower_bone, fps))
         rotations[node.name] = rotation
     rotations["Head"] = _raise_head(rotations["Neck"])
