@@ -380,3 +380,14 @@ def test_the_head_is_upright_although_the_ears_are_ahead_of_the_shoulders(tmp_pa
     path, curves = export(tmp_path, joints)
     np.testing.assert_allclose(curves["Neck"]["X"] + curves["Head"]["X"], head, atol=0.01)
     np.testing.assert_allclose(read_back(path, 5)["Head"], joints[:, HEAD], atol=1e-4)
+
+
+@pytest.mark.parametrize(("ankle_m", "share"), [(0.07, 1), (0.0, 1), (0.5, 0)])
+def test_the_floor_keeps_a_foot_without_toes_level(tmp_path, ankle_m, share):
+    """In the squat, the shanks lean forward by up to 25 degrees."""
+    joints = squats(1)[0][:, :14] * [1, -1, -1]
+    joints[..., 1] += ankle_m - joints[0, 0, 1]
+    _, curves = export(tmp_path, joints)
+    lean = curves["LeftUpLeg"]["X"] + curves["LeftLeg"]["X"]
+    assert lean.max() == pytest.approx(25)
+    np.testing.assert_allclose(curves["LeftFoot"]["X"], -share * lean, atol=0.01)

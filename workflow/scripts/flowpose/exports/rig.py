@@ -259,6 +259,9 @@ def _fit_animation(
                 rotation = _twist(rotation, axis, _find_limb_twist(child, lower_bone, fps))
         rotations[node.name] = rotation
     rotations["Head"] = _raise_head(rotations["Neck"])
+    for foot in {"LeftFoot", "RightFoot"} - children.keys():
+        length = _END_SITES["Foot"][1] * norm(offsets[foot])
+        rotations[foot] = _raise_foot(rotations[foot], positions[foot][:, 1] / length)
     return Animation(nodes, positions["Hips"], offsets, rotations)
 
 
@@ -269,6 +272,17 @@ def _raise_head(neck: Rotation) -> Rotation:
     """
     lean = _measure_dip(neck, _FORWARD).clip(0, _NECK_LEAN_RAD)
     return _twist(neck, np.array(_RIGHT, float), lean)
+
+
+def _raise_foot(shank: Rotation, ankle_height: Values) -> Rotation:
+    """Find the rotation of a foot without toes, which is the shank's unless the floor raises it.
+
+    `ankle_height` is the ankle's height above the floor, in lengths of the foot's bone.
+    """
+    # Even under a low ankle, the sole is raised at most to level.
+    max_dip = np.arcsin(ankle_height.clip(-_ANKLE_TO_TOE[1], 1))
+    dorsiflexion = (_measure_dip(shank, _ANKLE_TO_TOE) - max_dip).clip(0)
+    return _twist(shank, np.array(_RIGHT, float), dorsiflexion)
 
 
 def _measure_dip(rotation: Rotation, direction: _Direction) -> Values:
