@@ -33,7 +33,7 @@ LINUX_ANGLES = Path(__file__).with_name("linux_angles.csv")
 # No code page of Windows has all these letters.
 NAME = "Zoë 歩く"
 FRAMES = {"end": 0.5, "step": 3}
-EXPORTS = ["bvh", "trc", "c3d", "openpose", "coco", "overlay", "flo", "kitti", "denseflow"]
+EXPORTS = ["bvh", "glb", "trc", "c3d", "openpose", "coco", "overlay", "flo", "kitti", "denseflow"]
 OPTIONS = [f"{NAME}.mp4", "--max-side=320", *(f"--{key}={n}" for key, n in FRAMES.items())]
 OPTIONS += [f"--export={name}" for name in EXPORTS]
 DATA_SET = ["clips", "--fps=20", "--jobs=2", "--export=denseflow"]
@@ -90,7 +90,7 @@ def test_the_angles_are_those_of_linux_in_the_median(out):
 
 def test_every_export_is_written_and_no_text_has_a_carriage_return(out):
     files = list(list_dates(out))
-    suffixes = ".bvh .trc .c3d .json .mp4 .flo .png .jpg .html .csv .npz .h5"
+    suffixes = ".bvh .glb .trc .c3d .json .mp4 .flo .png .jpg .html .csv .npz .h5"
     assert {file.suffix for file in files} == set(suffixes.split())
     for file in files:
         if file.suffix in (".bvh", ".trc", ".json", ".html", ".csv"):

@@ -2558,6 +2558,7 @@ properties:
       - pose.trc
       - pose.c3d
       - pose.bvh
+      - pose.glb
       - pose.coco.json
       - openpose
       - flow/flo

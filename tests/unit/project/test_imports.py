@@ -56,6 +56,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
 
 
 def test_an_export_does_not_wait_for_pandas():
-    modules = ", ".join(f"flowpose.exports.{name}" for name in ("bvh", "markers", "pose_formats"))
+    names = "bvh", "glb", "markers", "pose_formats"
+    modules = ", ".join(f"flowpose.exports.{name}" for name in names)
     code = f"import sys, {modules}; assert 'pandas' not in sys.modules"
     subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)

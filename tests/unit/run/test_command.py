@@ -15,6 +15,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 from fake_mediapipe import BODY, FakeMediaPipe
+from glb_reader import Glb
 from page_content import read_data
 from spot_clips import pretend_version, write_clip
 from video_files import write_video
@@ -100,6 +101,20 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     run("--page", exports=names.split()[::-1])
     run("--export bvh")
     assert list_dates() == dates and "c3d, flo," in caplog.text
+
+
+def test_each_shot_has_a_glb_with_its_people_at_their_times():
+    run("--export glb --cuts 4")
+    assert sorted(path.name for path in OUT.rglob("*.glb")) == ["shot_1.glb", "shot_2.glb"]
+    for shot, n_people in (1, 1), (2, 2):
+        glb = Glb(OUT / f"shot_{shot}.glb")
+        poses = [np.load(file) for file in sorted(OUT.glob("people/*/pose.npz"))]
+        expected = [pose["time_s"][[0, -1]] for pose in poses if pose["shot"] == shot]
+        keys = [times for (_, path), (times, _) in glb.channels.items() if path == "translation"]
+        assert len(keys) == n_people
+        np.testing.assert_allclose([times[[0, -1]] for times in keys], expected, atol=0.002)
+    hips = [glb.joints(0.5, skin)["Hips"] for skin in (0, 1)]
+    assert np.linalg.norm(hips[0] - hips[1]) == pytest.approx(2.6, abs=0.3)
 
 
 def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(searches, caplog):

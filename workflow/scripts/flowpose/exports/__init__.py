@@ -3,8 +3,9 @@
 * `pose_formats`: NPZ, CSV, and the JSON formats of OpenPose and COCO.
 * `markers`: TRC and C3D, for biomechanics software such as OpenSim.
 * `bvh`: BVH, for animation software.
+* `glb`: glTF with a moving body, for game engines and 3D viewers.
 * `flow_formats`: optical flow as Middlebury's .flo, KITTI's PNG and denseflow's JPEG files.
 
-`trajectories`, `rig` and `coco_keypoints` prepare the joints for these writers.
+`trajectories`, `rig`, `character` and `coco_keypoints` prepare the data for these writers.
 docs/reference/exports.md describes the files.
 """

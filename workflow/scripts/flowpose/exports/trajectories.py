@@ -1,8 +1,8 @@
-"""Preparation of 3D joint trajectories for the motion capture formats BVH, TRC and C3D.
+"""Preparation of 3D joint trajectories for the motion capture formats BVH, GLB, TRC and C3D.
 
 These formats need world coordinates and a constant frame rate. But a video's frame rate may vary,
 and the pose may have been estimated only in every n-th frame. So the joints are resampled to
-uniform timestamps, which are the same in all three formats.
+uniform timestamps, which are the same in all these formats.
 """
 
 from collections.abc import Sequence
@@ -43,7 +43,7 @@ def uniform_frames(header: FramesHeader) -> Indices:
 
 
 def uniform_times(header: FramesHeader) -> Values:
-    """Return the evenly spaced times, in s, at which a pose is exported to BVH, TRC and C3D.
+    """Return the evenly spaced times, in s, at which a pose is exported to BVH, GLB, TRC and C3D.
 
     There is one time for each video frame from the first processed frame to the last. Each time is
     a whole multiple of 1 / fps, because a C3D file cannot begin between two frames.

@@ -239,10 +239,10 @@ class Person:
         docs/reference/exports.md describes the formats.
 
         Args:
-            path: The file to write. A name that ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or
-                `.coco.json` gets the pose in that format. A name that ends with `angles.csv` gets
-                the table of joint angles instead. A name that ends with `openpose` becomes a new
-                folder of OpenPose's JSON files.
+            path: The file to write. A name that ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh`,
+                `.glb` or `.coco.json` gets the pose in that format. A name that ends with
+                `angles.csv` gets the table of joint angles instead. A name that ends with
+                `openpose` becomes a new folder of OpenPose's JSON files.
 
         Raises:
             InputError: The name indicates no known format, the format needs joints that are

@@ -13,6 +13,7 @@ POSE_WRITERS = {
     "pose.trc": "flowpose.exports.markers:write_trc",
     "pose.c3d": "flowpose.exports.markers:write_c3d",
     "pose.bvh": "flowpose.exports.bvh:write_bvh",
+    "pose.glb": "flowpose.exports.glb:write_glb",
     "pose.coco.json": "flowpose.exports.pose_formats:write_coco",
     "openpose": "flowpose.exports.pose_formats:write_openpose",
 }

@@ -10,6 +10,7 @@ from flowpose.api.clip import load_mediapipe, make_progress_bar
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import PoseEstimation, check_span
 from flowpose.errors import InputError, ModelError, format_count, reraise_as
+from flowpose.exports.glb import write_glb
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.people_file import read_groups, read_people, write_people
 from flowpose.io.storage.result_folder import status
@@ -98,8 +99,10 @@ def write_poses(extraction: Extraction, people: VideoPoses) -> None:
     asked, video = extraction.results.asked, extraction.task.video
     extraction.update("poses", partial(_save_each, people, ["angles.csv", "pose.npz", "pose.csv"]))
     for file in POSE_WRITERS:
-        if (name := file.removeprefix("pose.")) in asked:
+        if (name := file.removeprefix("pose.")) in asked and name != "glb":
             extraction.update(name, partial(_save_each, people, [file]))
+    if "glb" in asked:
+        extraction.update("glb", partial(_save_shots, people))
     if "pose.coco.json" in asked:
         if people.settings.rotate and video.is_dir():
             message = "pose.coco.json refers to the rotated frames, so also rotate the images in %s"
@@ -122,3 +125,16 @@ def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
             person.save(file)
         except InputError as error:
             _log.warning("person %d: %s", number, str(error).replace(str(file), f"no {name}"))
+
+
+def _save_shots(people: VideoPoses, path: Path) -> None:
+    """Save the people of each shot in one GLB file, such as shot_1.glb, beside `path`.
+
+    A shot without people gets no file. If a file cannot be written, it is skipped with a warning.
+    """
+    for shot in sorted({person.shot for person in people.values()}):
+        file = path.with_name(f"shot_{shot}.glb")
+        try:
+            write_glb(file, *(person for person in people.values() if person.shot == shot))
+        except InputError as error:
+            _log.warning("%s", str(error).replace(str(file), f"no {file.name}"))

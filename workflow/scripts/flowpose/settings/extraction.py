@@ -14,7 +14,7 @@ from flowpose.settings.merging import get_value
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX, WORKING_SIDE_PX
 
 FlowExport = Literal["flo", "kitti", "denseflow"]
-Export = Literal["bvh", "trc", "c3d", "openpose", "coco", "overlay", FlowExport]
+Export = Literal["bvh", "glb", "trc", "c3d", "openpose", "coco", "overlay", FlowExport]
 
 
 def only_guides(flow: Any) -> bool:
