@@ -16,6 +16,7 @@ from flowpose.people.plausibility import (
     check_shape,
     check_size,
     find_jumps,
+    is_mirrored,
     report_jumps,
     warn_of_small_body,
 )
@@ -106,6 +107,15 @@ def test_mirrored_poses_are_refused(flexed, joints_2d, mirrored):
     check_shape(flexed, joints_2d, header(30), "p.npz")
     with pytest.raises(InputError, match=r"p.npz: .*mirrored"):
         check_shape(flexed * mirrored, joints_2d, header(30), "p.npz")
+
+
+@pytest.mark.parametrize(("degrees", "mirrored"), [(9, False), (18, False), (30, True)])
+def test_overextended_knees_are_no_mirror_image(flexed, degrees, mirrored):
+    middle = (flexed[:, [0, 5]] + flexed[:, [2, 3]]) / 2
+    backward = (middle - flexed[:, [1, 4]]) / 0.1
+    half_leg = np.linalg.norm(middle - flexed[:, [2, 3]], axis=-1, keepdims=True)
+    flexed[:, [1, 4]] = middle + backward * half_leg * np.tan(np.radians(degrees / 2))
+    assert is_mirrored(flexed) == mirrored
 
 
 def test_left_and_right_swapped_in_some_frames_are_not_reported_as_mirrored(flexed, joints_2d):

@@ -50,9 +50,10 @@ FLAT_POSE_REMEDY = (
 
 # Knees flex forward: on average, 0.6 to 1 of their offset from the line between hip and ankle
 # points forward. If more than this fraction points backward, the pose is mirrored.
-_MAX_BACKWARD_FRACTION = 0.3
-# With a smaller offset, the legs are too straight to tell.
-_MIN_KNEE_OFFSET_M = 0.03
+_MAX_BACKWARD_FRACTION = 0.4
+# But a real knee may be overextended. So the knees must also bend backward by more than this angle,
+# in this fraction of the frames.
+_MAX_OVEREXTENSION_RAD, _MIN_BENT_FRACTION = np.radians(22), 0.1
 
 # If 3D joints are really fractions of the image, their scale in px per unit equals the image's size
 # in all frames. This is assumed if the median scale is within this relative tolerance of that size,
@@ -357,18 +358,18 @@ def is_mirrored(joints: Joints3D) -> bool:
         joints: The 14 body joints in m, shape (T, 14, 3).
 
     Returns:
-        True if the knees mostly point backward. False if the legs are too straight to tell.
+        True if the knees mostly point backward, and farther than real knees can be overextended.
     """
     spine = root_relative(joints)[:, NECK]
     forward = normalize(np.cross(spine, left_to_right(joints, HIPS)))[:, None]
     leg_axes = normalize(joints[:, ANKLES] - joints[:, HIPS])
-    thighs = joints[:, KNEES] - joints[:, HIPS]
-    # The offsets of the knees from the lines between hip and ankle.
+    thighs = normalize(joints[:, KNEES] - joints[:, HIPS])
+    # The knees' offsets from the lines between hip and ankle are the sines of half their flexion.
     offsets = np.nan_to_num(thighs - np.vecdot(thighs, leg_axes)[..., None] * leg_axes)
-    forward_offset_m = np.vecdot(offsets, np.nan_to_num(forward)).mean()
-    offset_m = norm(offsets).mean()
-    is_backward = forward_offset_m <= -_MAX_BACKWARD_FRACTION * offset_m
-    return bool(is_backward and offset_m >= _MIN_KNEE_OFFSET_M)
+    backward = -np.vecdot(offsets, np.nan_to_num(forward))
+    is_backward = backward.mean() >= _MAX_BACKWARD_FRACTION * norm(offsets).mean()
+    is_bent = backward > np.sin(_MAX_OVEREXTENSION_RAD / 2)
+    return bool(is_backward and is_bent.mean() >= _MIN_BENT_FRACTION)
 
 
 def _warn_of_image_fractions(
