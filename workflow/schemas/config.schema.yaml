@@ -2381,17 +2381,6 @@ properties:
               description: Expected rate of change of the hip-shoulder distance, as the back can bend.
               exclusiveMinimum: 0
               type: number
-            sigma_contact_m:
-              default: 0.02
-              description: Expected speed of an ankle while its foot touches the ground briefly.
-              exclusiveMinimum: 0
-              type: number
-            sigma_stance_m:
-              default: 0.004
-              description: Expected speed of an ankle whose foot stays on the ground for about 0.5 s or
-                longer.
-              exclusiveMinimum: 0
-              type: number
             sigma_acceleration_m:
               default: 0.05
               description: "Expected acceleration of a slow joint relative to the root, in m per (0.1\

@@ -67,6 +67,27 @@ def test_people_get_a_common_ground_although_a_travelling_camera_hides_their_con
     np.testing.assert_allclose(heights, 0.07, atol=0.03)
 
 
+def film_without_contacts(joints):
+    person = filmed(joints, TIME)
+    return changed(person, contact=np.zeros_like(person.contact))
+
+
+def test_a_child_without_contacts_gets_its_size():
+    """The feet of a skating child never rest."""
+    camera = [0, 0, -4]
+    poses = {1: filmed(JOINTS, TIME), 2: film_without_contacts((JOINTS - camera) * 1.5 + camera)}
+    adult, child = (person.joints_world for person in place_people(poses).values())
+    np.testing.assert_allclose(child, adult, atol=0.03)
+
+
+@pytest.mark.parametrize(("scale", "with_height"), [(3, ()), (1.5, (1, 2))])
+def test_a_person_who_cannot_be_scaled_is_not_under_the_ground(scale, with_height):
+    camera = [0, 0, -4]
+    poses = {1: filmed(JOINTS, TIME), 2: filmed((JOINTS - camera) * scale + camera, TIME)}
+    lowest = [p.joints_world[..., 1].min() for p in place_people(poses, with_height).values()]
+    assert lowest[1] == pytest.approx(0, abs=0.15) and lowest[0] > -0.1
+
+
 def test_an_unsure_track_neither_tilts_nor_scales_a_sure_one():
     tilted = JOINTS @ Rotation.from_euler("z", 20, degrees=True).as_matrix() + [1, -0.3, 0]
     sure, unsure = filmed(JOINTS, TIME), changed(filmed(tilted, TIME), track=TrackInfo(doubt="low"))

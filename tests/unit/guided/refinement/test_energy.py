@@ -13,7 +13,7 @@ from flowpose.settings import EnergySettings
 T = 4
 CONFIG = EnergySettings()
 TIME = np.array([0, 0.1, 0.14, 0.3])
-TERMS = ("prior", "keypoints", "flow", "bones", "contact", "acceleration", "rotation")
+TERMS = ("prior", "keypoints", "flow", "bones", "acceleration", "rotation")
 
 
 @pytest.fixture
@@ -30,7 +30,6 @@ def energy(rng, body):
         rng.uniform(0, 1, (T, 14)),
         rng.normal(0, 4, (T - 1, 14, 2)),
         rng.uniform(0, 1, (T - 1, 14)),
-        rng.uniform(0, 1, (T - 1, 2)),
     )
     return PoseEnergy(joints, root, observations, camera, rng.uniform(0.3, 1, (T, 14)), CONFIG)
 
@@ -141,9 +140,7 @@ def standing(body, *, velocity=(0, 0, 0), prior_weight=1.0, **observations):
     root = np.tile([0, 0, DISTANCE], (T, 1))
     keypoints = CAMERA.project(joints + root[:, None])
     ones = np.ones((T, 14))
-    exact = Observations(
-        TIME, keypoints, ones, np.diff(keypoints, axis=0), ones[:-1], np.ones((T - 1, 2))
-    )
+    exact = Observations(TIME, keypoints, ones, np.diff(keypoints, axis=0), ones[:-1])
     return PoseEnergy(
         joints,
         root,
@@ -198,15 +195,10 @@ def test_residuals_of_motion_are_velocities(body):
     """The frames are 0.1, 0.04 and 0.16 s apart."""
     ankle = METRO_14.index["l_ankle"]
     inv_dt = 0.1 / np.diff(TIME)
-    foot_contact = np.tile([0.0, 0.7], (T - 1, 1))
     flow_weights = np.ones((T - 1, 14))
     flow_weights[1, ankle] = 0.3
-    energy = standing(body, flow_weights=flow_weights, foot_contact=foot_contact)
+    energy = standing(body, flow_weights=flow_weights)
     terms = residuals(energy, joint=ankle, offset=(0.01, 0, 0))
-    np.testing.assert_allclose(
-        terms["contact"][1:, 1, 0], 0.7 * inv_dt[1:] * [0.01, -0.01] / CONFIG.sigma_contact_m
-    )
-    assert not terms["contact"][:, 0].any() and not terms["contact"][0].any()
     offset_in_image = 0.01 * DISTANCE / (DISTANCE + body[ankle, 2])
     flow = [0.3, 1] * inv_dt[1:] * [offset_in_image, -offset_in_image] / CONFIG.sigma_flow_m
     np.testing.assert_allclose(terms["flow"][1:, ankle, 0], flow)
@@ -277,9 +269,7 @@ def test_variables_that_nothing_depends_on_stay(body):
     """In two frames without keypoints, nothing says where the hips are."""
     keypoints = np.full((2, 14, 2), np.nan)
     zeros = np.zeros((2, 14))
-    observations = Observations(
-        TIME[:2], keypoints, zeros, np.zeros((1, 14, 2)), zeros[1:], np.zeros((1, 2))
-    )
+    observations = Observations(TIME[:2], keypoints, zeros, np.zeros((1, 14, 2)), zeros[1:])
     root = np.tile([0, 0, DISTANCE], (2, 1))
     energy = PoseEnergy(
         np.array([body, body]),

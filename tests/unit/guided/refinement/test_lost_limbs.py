@@ -148,7 +148,7 @@ def test_votes_follow_a_swap_but_do_not_count_near_its_ends():
     weights = np.ones((40, 14))
     confidence = np.where(np.arange(14) < 6, 0.4, 0.8) * weights
     observations = Observations(
-        np.arange(40) / FPS, keypoints, confidence, 0 * keypoints[1:], weights[1:], weights[1:, :2]
+        np.arange(40) / FPS, keypoints, confidence, 0 * keypoints[1:], weights[1:]
     )
     votes = np.full_like(keypoints, np.nan)
     votes[:, NEAR_ANKLE] = 300

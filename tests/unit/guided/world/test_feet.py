@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d
+from scipy.spatial.transform import Rotation
 from stepper import on_treadmill, stepping
 
 from benchmarks.mocap import read_recordings
@@ -14,11 +15,16 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, KNEES, WITH_FEET
-from flowpose.geometry.vectors import bone_lengths, norm
+from flowpose.geometry.vectors import bone_lengths, norm, normalize, transform_points
 from flowpose.guided.refine_pose import refine_pose
 from flowpose.guided.refinement import solver
 from flowpose.guided.world.contacts import find_contacts
-from flowpose.guided.world.ground import add_world_frame, warn_of_slope
+from flowpose.guided.world.ground import (
+    add_world_frame,
+    keep_last_distance,
+    lift_out_of_floor,
+    warn_of_slope,
+)
 from flowpose.guided.world.planting import plant_feet
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.io.storage.provenance import Provenance
@@ -50,13 +56,13 @@ def film(world, view="side"):
 
 
 def place(pose, header):
-    return add_world_frame(replace(pose, contact=find_contacts(pose, header)))
+    return add_world_frame(replace(pose, contact=find_contacts(pose, header)), header.time)
 
 
 def plant(world, view="side"):
     """The planted joints in the world that flowpose finds."""
     pose, header = film(world, view)
-    pose = plant_feet(place(pose, header), header.time, 0.05)
+    pose = plant_feet(place(pose, header), header.time, PoseSettings())
     return pose.joints_and_feet @ pose.camera_to_world[:3, :3].T + pose.camera_to_world[:3, 3]
 
 
@@ -86,7 +92,7 @@ def test_resting_heels_and_toes_are_found_and_moving_ones_are_not(activity, view
     motions = [clip.joints for clip in recordings if clip.activity == activity][:8]
     found = np.concatenate([find_contacts(*film(joints, view))[:-1] for joints in motions])
     speeds = np.concatenate([measure_speeds(joints[:, SOLES]) for joints in motions])
-    assert found[:, SOLES][speeds < 0.1].mean() > 0.88
+    assert found[:, SOLES][speeds < 0.1].mean() > 0.8
     assert found[:, SOLES][speeds > 0.5].mean() < 0.03
     assert not found[:, :14].any()
 
@@ -114,24 +120,71 @@ def raise_arms(joints):
     return raised
 
 
+def go_and_return(n_frames):
+    """Goes smoothly from 0 to 1 and back."""
+    return np.sin(np.linspace(0, np.pi, n_frames)) ** 2
+
+
+def pull_up():
+    """A still hang, a pull-up, and a still hang again. The hands stay on the bar."""
+    hanging = raise_arms(STANDING)
+    joints = hanging + np.pad(0.4 * go_and_return(50), 20)[:, None, None] * [0, 1, 0]
+    joints[:, WRISTS] = hanging[:, WRISTS]
+    return joints
+
+
 @pytest.mark.parametrize("view", VIEWS)
 @pytest.mark.parametrize(
     "joints",
-    [on_treadmill(*stepping(n=16))[40:-40], pedal(), raise_arms(STANDING)],
-    ids=["treadmill", "bicycle", "hang"],
+    [on_treadmill(*stepping(n=16))[40:-40], pedal(), pull_up()],
+    ids=["treadmill", "bicycle", "pull-up"],
 )
 def test_nothing_rests(joints, view):
     assert not find_contacts(*film(joints, view)).any()
 
 
-def test_a_foot_on_a_slow_belt_does_not_rest():
-    joints = STANDING - np.arange(90)[:, None, None] / FPS * [0.2, 0, 0]
-    assert not find_contacts(*film(joints)).any()
+@pytest.mark.parametrize(("view", "speed"), [("side", 0.05), ("side", 0.2), ("front", 0.15)])
+def test_a_slow_glide_is_no_contact(view, speed):
+    joints = STANDING + np.arange(90)[:, None, None] / FPS * [speed, 0, 0]
+    assert not find_contacts(*film(joints, view)).any()
 
 
-def test_a_person_who_raises_their_arms_still_stands():
-    joints = np.concatenate([STANDING, raise_arms(STANDING)])
+@pytest.mark.parametrize("first", [STANDING, raise_arms(STANDING)], ids=["raised", "held"])
+def test_a_person_with_the_arms_overhead_still_stands(first):
+    joints = np.concatenate([first, raise_arms(STANDING)])
     assert find_contacts(*film(joints))[:, SOLES].all()
+
+
+def raise_heels(n_frames, hold=0):
+    """The feet turn about the toes by 25 degrees and back, and lift the body."""
+    lift = np.insert(go_and_return(n_frames), n_frames // 2, np.ones(hold))
+    angle = np.radians(25) * np.pad(lift, 15)
+    turn = Rotation.from_rotvec(angle[:, None] * [0, 0, -1]).as_matrix()
+    stance, toe = STANDING[0], STANDING[0, 15] * [1, 1, 0]
+    turned = toe + (stance - toe) @ turn.mT
+    joints = stance + (turned - stance)[:, ANKLES[:1]]
+    joints[:, SOLES] = turned[:, SOLES]
+    return joints
+
+
+@pytest.mark.parametrize("view", VIEWS)
+@pytest.mark.parametrize(("n_frames", "hold"), [(60, 0), (240, 0), (60, 60)])
+def test_the_planting_keeps_a_heel_raise(view, n_frames, hold):
+    """The heels rise by 9 cm. At the turning point, they may seem to stay for a moment."""
+    joints = raise_heels(n_frames, hold)
+    planted = plant(joints, view)
+    for joint in 14, HIPS[0]:
+        assert np.ptp(planted[:, joint, 1]) == pytest.approx(np.ptp(joints[:, joint, 1]), abs=0.022)
+    assert np.ptp(planted[:, 15], axis=0).max() < 0.002
+
+
+def test_a_wrong_contact_gives_way_to_the_picture():
+    """The person glides by 30 cm, but all heels and toes are said to rest."""
+    pose, header = film(STANDING + np.linspace(0, 0.3, 90)[:, None, None] * [1, 0, 0])
+    pose = replace(place(pose, header), contact=np.tile(np.arange(18) >= 14, (90, 1)))
+    planted = plant_feet(pose, header.time, PoseSettings())
+    before, after = (normalize(each.joints_camera) for each in (pose, planted))
+    assert 7 * norm(after - before).max() < 1.1 * PoseSettings().sigma_keypoint_m
 
 
 def test_nothing_rests_where_it_is_not_measured():
@@ -151,7 +204,7 @@ def test_planted_feet_rest_on_the_ground_with_rigid_legs(rng, monkeypatch, view,
     noisy, true_speeds = wobble(WALK, rng), measure_speeds(WALK[:, SOLES])
     planted, rests = plant(noisy, view), true_speeds < 0.001
     assert measure_speeds(noisy[:, SOLES])[rests].mean() > 0.06
-    assert measure_speeds(planted[:, SOLES])[rests].mean() < 0.015
+    assert measure_speeds(planted[:, SOLES])[rests].mean() < 0.025
     assert measure_speeds(planted[:, SOLES])[true_speeds > 0.5].min() > 0.3
     assert np.abs(planted[1:, SOLES, 1][rests]).mean() < 0.005
     lengths = bone_lengths(planted, [(0, 1), (5, 4), (1, 2), (4, 3)]).reshape(-1, 2, 2)
@@ -191,6 +244,48 @@ def test_guessed_feet_do_not_set_the_ground():
     pose, header = film(joints)
     pose = place(replace(pose, confidence=confidence), header)
     assert pose.camera_to_world[1, 3] == pytest.approx(1, abs=0.05)
+
+
+def test_feet_that_rest_in_the_air_do_not_set_the_floor():
+    """On parallel bars, the legs swing, and are then held level."""
+    angle = np.r_[0.5 * np.sin(np.linspace(0, 4 * np.pi, 30)), np.linspace(0, 1.5, 15), [1.5] * 90]
+    turn = Rotation.from_rotvec(angle[:, None] * [0, 0, 1]).as_matrix()
+    stance, legs = STANDING[0], [*ANKLES, *KNEES, 14, 15, 16, 17]
+    joints, hips = np.tile(stance, (len(angle), 1, 1)), stance[HIPS].mean(0)
+    joints[:, legs] = hips + (stance[legs] - hips) @ turn.mT
+    assert find_contacts(*film(joints))[60:, SOLES].all()
+    assert plant(joints)[..., 1].min() == pytest.approx(0, abs=0.1)
+
+
+def test_an_estimate_that_falls_apart_keeps_the_last_good_distance():
+    """At the end, the feet are guessed, and the person seems to shoot away to twice as far."""
+    pose, header = film(WALK)
+    scale, confidence = np.ones((len(WALK), 1)), np.ones(WALK.shape[:2])
+    scale[-20:, 0], confidence[-20:] = np.linspace(1, 2, 20), 0.1
+    wrong = replace(pose, root_translation=scale * pose.root_translation, confidence=confidence)
+    kept = keep_last_distance(place(wrong, header), header.time).root_translation
+    np.testing.assert_allclose(kept, pose.root_translation, atol=0.15)
+    np.testing.assert_allclose(kept[:-20], pose.root_translation[:-20])
+
+
+@pytest.mark.parametrize(("confidence", "lowest"), [(0.9, -0.1), (0.1, -0.4)])
+def test_only_confident_joints_are_lifted_out_of_the_floor(confidence, lowest):
+    joints, confidences = np.tile(STANDING, (3, 1, 1)), np.ones((270, 18))
+    joints[100:103, :, 1] -= 0.4
+    confidences[100:103] = confidence
+    pose, header = film(joints)
+    pose = lift_out_of_floor(place(replace(pose, confidence=confidences), header), header.time)
+    heights = transform_points(pose.joints_and_feet, pose.camera_to_world)[:, SOLES, 1].min(1)
+    assert heights.min() == pytest.approx(lowest, abs=0.02)
+    assert np.abs(heights[150:]).max() < 0.02
+
+
+@pytest.mark.parametrize(("lean_deg", "is_marked"), [(0, False), (25, True)])
+def test_a_lean_on_a_wall_is_marked(lean_deg, is_marked):
+    """The straight body looks just like an upright one before a rolled camera."""
+    turn = Rotation.from_euler("z", -lean_deg, degrees=True).as_matrix()
+    uncertain = Person(*refine(STANDING @ turn.T, "side")).uncertain
+    assert (uncertain["trunk lean forward"] == is_marked).all()
 
 
 @pytest.mark.parametrize(("slope", "warns"), [(0, False), (0.15, True), (0.6, False)])

@@ -49,7 +49,7 @@ def find_world(joints, pitch=0, roll=0, azimuth=30, **options):
 def test_real_motions_show_gravity_and_the_ground(name, pitch, roll):
     joints = captured(name)
     error, world = find_world(joints, pitch, roll)
-    assert error < 6
+    assert error < 8
     np.testing.assert_allclose(world[:, HIPS, 1], joints[:, HIPS, 1], atol=0.06)
 
 

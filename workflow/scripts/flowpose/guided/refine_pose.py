@@ -11,14 +11,11 @@ import numpy as np
 
 from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
-from flowpose.arrays import FbErrorMap, Flows, Joints2D, Joints3D, Progress, Vectors
+from flowpose.arrays import FbErrorMap, Flows, Joints2D, Progress
 from flowpose.errors import check, format_count
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import norm
 from flowpose.guided.lifting.feet import add_feet
-from flowpose.guided.refinement.energy import Observations
 from flowpose.guided.refinement.flow_weights import sample_joint_flow
 from flowpose.guided.refinement.initialisation import initialise_pose
 from flowpose.guided.refinement.other_tools import (
@@ -29,13 +26,18 @@ from flowpose.guided.refinement.preparation import compute_prior_weights, repair
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.contacts import find_contacts
-from flowpose.guided.world.ground import add_world_frame, warn_of_slope
+from flowpose.guided.world.ground import (
+    add_world_frame,
+    keep_last_distance,
+    lift_out_of_floor,
+    warn_of_slope,
+)
 from flowpose.guided.world.planting import plant_feet
 from flowpose.settings import PoseSettings
 from flowpose.types.bad_frames import bridge_bad_frames
 from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
-from flowpose.types.pose import CameraEstimate, EstimateTraits, Pose
+from flowpose.types.pose import EstimateTraits, Pose
 
 # The mean joint position error (MPJPE) that is assumed if the user gives none: for most estimators,
 # and for poses that are from MediaPipe or lifted from keypoints.
@@ -61,7 +63,7 @@ def refine_pose(
     Gross errors such as left/right swaps are repaired first. Then a least-squares fit finds a
     smooth pose sequence that stays near the estimate, projects onto the keypoints and moves with
     the flow. Finally, foot joints are added, the direction of gravity and the ground are estimated,
-    and the resting feet are held in place.
+    the resting feet are held in place, and the person is kept above the floor.
 
     Args:
         initial: One person's estimated 3D pose and 2D keypoints in T frames, with the timestamps,
@@ -130,14 +132,6 @@ def refine_pose(
             observations, weights, tilted, root, camera
         )
 
-    def build_pose(joints: Joints3D, root: Vectors) -> Pose:
-        pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root, camera)
-        pose = replace(pose, feet=None, traits=EstimateTraits(), repairs=repairs)
-        return _project(pose, observations.keypoints, camera)
-
-    observations = _add_ankle_contacts(
-        observations, build_pose(joints, root), camera, motion, initial.header
-    )
     if not settings.follow_flow:
         observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
     joints, root, history = minimise_stabilised_energy(
@@ -145,16 +139,21 @@ def refine_pose(
     )
 
     # 5. Add the feet, remove the camera's rotation from the pose, and find the ground.
+    pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root, camera)
+    pose = replace(pose, feet=None, traits=EstimateTraits(), repairs=repairs)
+    pose = _project(pose, observations.keypoints, camera)
     keypoints = initial.keypoints.apply_repairs(repairs)
-    pose = add_feet(build_pose(joints, root), keypoints, camera, time).in_first_camera(motion)
-    pose = add_world_frame(replace(pose, contact=find_contacts(pose, initial.header)))
+    pose = add_feet(pose, keypoints, camera, time).in_first_camera(motion)
+    pose = add_world_frame(replace(pose, contact=find_contacts(pose, initial.header)), time)
     warn_of_slope(pose, time)
 
-    # 6. Hold the resting feet in place.
+    # 6. Hold the resting feet in place, and keep the person above the floor.
+    placed = keep_last_distance(pose, time)
     if settings.plant_feet:
-        planted = plant_feet(pose, time, settings.sigma_prior_m)
-        # The residual serves as a sign of wrong keypoints, which the planting's shifts are not.
-        pose = replace(_project(planted, observations.keypoints, camera), residual=pose.residual)
+        placed = plant_feet(placed, time, settings)
+    placed = _project(lift_out_of_floor(placed, time), observations.keypoints, camera)
+    # The residual serves as a sign of wrong keypoints, which these shifts are not.
+    pose = replace(placed, residual=pose.residual)
     pose = pose.with_detections(detections.keypoints, detections.confidence)
     return replace(pose.round(), loss=history.total, terms=history.terms)
 
@@ -216,25 +215,6 @@ def _get_joint_flow(
     # The votes (positions of low-confidence keypoints, predicted by tracking) always come from the
     # sparse flow. They need the flow in both directions, and dense flow did not improve them.
     return replace(flow, votes=initial.joint_flow.votes) if initial.joint_flow else flow
-
-
-def _add_ankle_contacts(
-    observations: Observations,
-    start: Pose,
-    camera: PinholeCamera,
-    motion: CameraEstimate,
-    header: FramesHeader,
-) -> Observations:
-    """Find when the ankles of the solver's starting pose rest. Heels and toes do not exist yet."""
-    # The keypoints show more exactly than the 3D pose whether a foot moves in the image. So each
-    # joint is first moved onto its keypoint, at a constant depth.
-    joints, root = start.joints_3d.copy(), start.root_translation[:, None]
-    on_rays = camera.unproject(observations.keypoints) * start.joints_camera[..., 2:]
-    joints[..., :2] = np.where(np.isfinite(on_rays), on_rays - root[..., :2], joints[..., :2])
-    moved = replace(start, joints_3d=joints, confidence=observations.confidence)
-    moved = _project(moved, observations.keypoints, camera).in_first_camera(motion)
-    contact = find_contacts(moved, header)[:-1, ANKLES]
-    return replace(observations, foot_contact=contact.astype(float))
 
 
 def _project(pose: Pose, keypoints: Joints2D, camera: PinholeCamera) -> Pose:

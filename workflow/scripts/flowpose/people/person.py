@@ -19,7 +19,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, name_angles, unwrap_degrees
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, NECK, SHOULDERS, WITH_FEET
-from flowpose.geometry.vectors import mask_points, transform_points
+from flowpose.geometry.vectors import is_finite, mask_points, transform_points
 from flowpose.guided.expected_errors.visibility import (
     BLOCK_FRAMES,
     MAX_CERTAIN_ERROR_DEG,
@@ -28,6 +28,7 @@ from flowpose.guided.expected_errors.visibility import (
 )
 from flowpose.guided.world.contacts import find_contacts
 from flowpose.guided.world.ground import add_world_frame
+from flowpose.guided.world.vertical import Body, estimate_false_tilt
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_keypoints, read_pose, read_track
@@ -109,7 +110,7 @@ class Person:
             self.carried[:, : len(METRO_14)] = pose.repairs.carried
         self.contact = find_contacts(refined, clip.header) if pose.contact is None else pose.contact
         if refined.camera_to_world is None:
-            refined = add_world_frame(replace(refined, contact=self.contact))
+            refined = add_world_frame(replace(refined, contact=self.contact), self.time)
         assert refined.camera_to_world is not None
         self.camera_to_world = refined.camera_to_world
 
@@ -169,8 +170,11 @@ class Person:
             seen[:, len(METRO_14) :] &= ~self.carried[:, ANKLE_OF]
         # A trunk that is squeezed into the image also displaces the hips and the knees.
         seen[self.is_cut_off & self.in_image[:, NECK]] = False
+        tilt = None
+        if is_finite(joints[:, HIPS]).all(1).any():
+            tilt = estimate_false_tilt(Body(joints, self.confidence), self.up)
         return estimate_angle_errors(
-            joints, self.time, seen, residual, self.up, is_lifted=self.is_lifted
+            joints, self.time, seen, residual, self.up, is_lifted=self.is_lifted, false_tilt=tilt
         )
 
     @property

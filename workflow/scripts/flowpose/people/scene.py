@@ -12,9 +12,14 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Transform
-from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import transform_points
-from flowpose.guided.world.ground import estimate_camera_to_world, measure_ground_levels
+from flowpose.guided.world.contacts import find_hanging
+from flowpose.guided.world.ground import (
+    estimate_camera_to_world,
+    find_floor,
+    measure_levels,
+    smooth_confidence,
+)
 from flowpose.people.person import Person
 
 # If the camera is lower than this, the position of the feet in the image says little about depth.
@@ -29,7 +34,7 @@ def place_people(
     """Put the people of a video into a common world coordinate system with one ground plane.
 
     Each shot (the part of a video between two cuts) gets its own coordinate system. A single camera
-    cannot tell a tall person from a near one. So each standing person is scaled about the camera's
+    cannot tell a tall person from a near one. So each person is scaled about the camera's
     centre until all feet are on the same ground. This does not change the 2D joints. A person who
     is alone in their shot stays unchanged.
 
@@ -103,14 +108,14 @@ def _group_by_time(people: Mapping[int, Person]) -> list[dict[int, Person]]:
 def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> dict[int, Person]:
     """Rescale people's 3D poses about the camera centre so that all stand on one ground plane.
 
-    The feet of each standing person give an estimate of the camera's height above the ground. Each
-    person is scaled until their estimate equals the median of these estimates.
+    The lowest level that each person reaches gives an estimate of the camera's height above the
+    ground. Each person is scaled until their estimate equals the median of these estimates.
 
-    `with_height` has the IDs of the people whose true body height is known. They keep their size.
-    If any of them are standing, the median is taken over them alone.
+    `with_height` has the IDs of the people whose true body height is known. They keep their size,
+    and the lowest of them sets the ground.
 
-    People also keep their size if they never stand, or if they would need a scale factor outside
-    the range 0.5 to 2.
+    People also keep their size if their level is unknown, or if they would need a scale factor
+    outside the range 0.5 to 2. If they would then be under the ground, they are raised onto it.
     """
     measured = {number: _measure_camera_height(person) for number, person in people.items()}
     heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
@@ -118,33 +123,28 @@ def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> d
         return people
     # Every pose starts with an adult's size, which puts a child too far away and too low. With the
     # lower median, the taller of two people keeps that size.
-    standing = {number: people[number] for number in heights}
-    references = [n for n in standing if n in with_height] or _prefer_confident(standing)
-    common = median_low(heights[n] for n in references)
+    typical = median_low(heights[n] for n in _prefer_confident({n: people[n] for n in heights}))
+    common = max((heights[n] for n in heights if n in with_height), default=typical)
     placed = {}
     for number, person in people.items():
         scale = common / heights.get(number, common)
         if number in with_height or not 1 / _MAX_SCALE < scale < _MAX_SCALE:
             scale = 1
         to_world = person.camera_to_world.copy()
-        to_world[1, 3] = common
+        to_world[1, 3] = max(common, scale * measured[number])
         placed[number] = person.place(to_world, scale)
     return placed
 
 
 def _measure_camera_height(person: Person) -> float:
-    """Measure how high the camera is above a person's feet while these rest on the ground, in m.
+    """Measure how high the camera is above the lowest level that a person reaches, in m.
 
-    The result is 0 if no foot ever rests.
+    The result is 0 if the feet are never visible, or if the person always hangs from their hands.
     """
-    rests = person.contact.any(1)
-    # A travelling camera hides when the feet rest, but the lower foot is mostly on the ground.
-    if (travels := person.pose.camera_estimate.travels) is not None:
-        rests |= travels & person.seen[:, ANKLES].any(1)
-    if not rests.any():
-        return 0.0
-    levels = measure_ground_levels(person.joints_camera[rests], person.up, person.contact[rests])
-    return -float(np.median(levels))
+    joints, time, contact = person.joints_camera, person.time, person.contact
+    levels = measure_levels(joints, person.up, smooth_confidence(person.pose, time), contact)
+    levels[find_hanging(joints, time, contact)] = np.nan
+    return 0.0 if np.isnan(levels).all() else -find_floor(levels, contact)
 
 
 def _align_cameras(people: Mapping[int, Person]) -> dict[int, Transform]:

@@ -50,12 +50,6 @@ class EnergySettings(Model):
     sigma_trunk_m: Positive = 0.05
     """Expected rate of change of the hip-shoulder distance, as the back can bend."""
 
-    sigma_contact_m: Positive = 0.02
-    """Expected speed of an ankle while its foot touches the ground briefly."""
-
-    sigma_stance_m: Positive = 0.004
-    """Expected speed of an ankle whose foot stays on the ground for about 0.5 s or longer."""
-
     sigma_acceleration_m: Positive = 0.05
     """Expected acceleration of a slow joint relative to the root, in m per (0.1 s)²."""
 

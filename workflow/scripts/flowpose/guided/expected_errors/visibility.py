@@ -147,6 +147,7 @@ def estimate_angle_errors(
     up: Float[np.ndarray, "3"],
     *,
     is_lifted: bool,
+    false_tilt: Float[np.ndarray, "3"] | None = None,
 ) -> dict[str, JointValues]:
     """Estimate the mean absolute error of each joint angle in each frame, without ground truth.
 
@@ -168,6 +169,8 @@ def estimate_angle_errors(
         up: The unit vector that points up, in the camera's axes, shape (3,).
         is_lifted: Whether the joints' depth is a monocular estimate by MediaPipe or by flowpose's
             2D-to-3D lifting network.
+        false_tilt: An error of `up` that is expected beyond the usual one, as a vector to add to
+            `up`, shape (3,).
 
     Returns:
         For each kind of angle in `ANGLES`, such as "flexion", the expected error in degrees at each
@@ -190,7 +193,7 @@ def estimate_angle_errors(
         errors[:, LIMBS[:, 1]] += _TILT_ERROR_DEG * sines.max(2) ** _TILT_POWERS
         errors[:, LIMBS[1, 0]] += _TILT_ERROR_DEG[1] * sines[:, 1, 0] ** _SHOULDER_TILT_POWER
         errors += _AMBIGUITY_ERROR_DEG * find_ambiguous_flexions(joints, time, seen)
-    changes = _propagate_errors(joints, up, is_lifted=is_lifted)
+    changes = _propagate_errors(joints, up, false_tilt, is_lifted=is_lifted)
     # For knees and elbows, the terms above already account for the viewing direction.
     changes["flexion"][:, LIMBS[:, 1]] = 0
     hips_rise = np.abs(normalize(left_to_right(joints, HIPS)) @ up)
@@ -215,14 +218,18 @@ def _find_cartwheels(joints: Points3D, up: Float[np.ndarray, "3"]) -> FrameMask:
 
 
 def _propagate_errors(
-    joints: Points3D, up: Float[np.ndarray, "3"], *, is_lifted: bool
+    joints: Points3D,
+    up: Float[np.ndarray, "3"],
+    false_tilt: Float[np.ndarray, "3"] | None,
+    *,
+    is_lifted: bool,
 ) -> dict[str, JointValues]:
     """Compute how much each joint angle changes under typical errors of the depth and the vertical.
 
     The function perturbs the inputs, and computes the angles again. It tilts the upward direction
-    `up` about two horizontal axes. If the depth is a monocular estimate (`is_lifted`), it also
-    shifts groups of joints along the line of sight, and the elbows of upper arms that are too
-    short. The resulting changes are combined as the root of the sum of their squares.
+    `up` about two horizontal axes, and by `false_tilt`. If the depth is a monocular estimate
+    (`is_lifted`), it also shifts groups of joints along the line of sight, and the elbows of upper
+    arms that are too short. The changes are combined as the root of the sum of their squares.
 
     Returns:
         For each kind of angle in `ANGLES`, the change in degrees at each joint, shape (T, J).
@@ -230,6 +237,8 @@ def _propagate_errors(
     horizontal_axes = np.linalg.svd(up[None]).Vh[1:]
     tilts = horizontal_axes * _VERTICAL_ERROR_RAD / max(np.hypot(*up[:2]), _MIN_PITCH_COSINE)
     errors: list[tuple[np.ndarray, np.ndarray]] = [(np.zeros(1), tilt) for tilt in tilts]
+    if false_tilt is not None:
+        errors.append((np.zeros(1), false_tilt))
     if is_lifted:
         thighs = norm(joints[:, KNEES] - joints[:, HIPS])
         size = np.nanmedian(thighs) / _THIGH_M if np.isfinite(thighs).any() else 1

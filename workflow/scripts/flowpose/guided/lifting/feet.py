@@ -30,7 +30,7 @@ _ANGLE_SIGMA_RAD = np.radians([25, 20])
 # The angles are clipped to this range, which no real ankle exceeds.
 _MAX_ANGLE_RAD = 3 * _ANGLE_SIGMA_RAD
 # The typical error of a keypoint, in metres at the person's depth.
-_KEYPOINT_SIGMA_M = 0.015
+FOOT_KEYPOINT_SIGMA_M = 0.015
 # Each Gauss-Newton step is halved, so less than 1 % of the error remains after this many steps.
 _GAUSS_NEWTON_STEPS = 8
 # The step of the finite differences for the Jacobian.
@@ -104,7 +104,7 @@ def _fit_angles(
     Returns:
         The dorsiflexion and the rotation in radians, shape (T, 2).
     """
-    sigmas_per_px = (ankle[:, 2:] / camera.focal / _KEYPOINT_SIGMA_M)[:, None]
+    sigmas_per_px = (ankle[:, 2:] / camera.focal / FOOT_KEYPOINT_SIGMA_M)[:, None]
 
     def compute_residuals(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 8"]:
         foot = ankle[:, None] + _rotate_template(angles) @ shank_axes

@@ -16,7 +16,7 @@ Given:
     dt[t]    the time from frame t to t+1, in units of 0.1 s. D f[t] = (f[t+1] - f[t]) / dt[t] is
              a velocity, and DD f an acceleration. So the sigmas hold for any frame rate.
 
-Keypoints, flow, their weights and the foot contacts are measured in the images (`Observations`).
+Keypoints, flow and their weights are measured in the images (`Observations`).
 
 The energy is the sum of huber(e) over every component e of these residuals:
 
@@ -25,7 +25,6 @@ The energy is the sum of huber(e) over every component e of these residuals:
     keypoints     confidence * s * (proj(P) - keypoints) / sigma_keypoint    it fits the keypoints
     flow          flow_weight * s * (D proj(P) - flow / dt) / sigma_flow     it moves with the flow
     bones         D |X[a] - X[b]| / sigma_bone, for each bone (a, b)         bones keep their length
-    contact       foot_contact * D P[ankle] / sigma_contact                  feet do not slide
     acceleration  (DD [X, r] - expected_acceleration) / sigma_acceleration   the motion is smooth
     rotation      rotation_vector(R) / sigma_rotation, in each frame         R is small
 
@@ -33,13 +32,13 @@ The rotation's residual is repeated for each frame. The keypoints have the same 
 so with a single residual, that bias would outweigh the prior on R in a long video.
 
 huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so large errors count only linearly.
-The sigmas are standard deviations from `EnergySettings`. Three of them adapt to the motion, in
-`_compute_flow_sigma`, `_compute_contact_sigma` and `_compute_acceleration_sigma`. Weights, sigmas
-and the expected acceleration are computed once from what is given, and do not change with the pose.
+The sigmas are standard deviations from `EnergySettings`. Two of them adapt to the motion, in
+`_compute_flow_sigma` and `_compute_acceleration_sigma`. Weights, sigmas and the expected
+acceleration are computed once from what is given, and do not change with the pose.
 
 Every term but the last is a finite difference in time, of order 0, 1 or 2, of a *feature* of single
-frames: a variable, a projected joint, the length of a bone, or the position of an ankle. So the
-normal equations are banded, and follow from the small Jacobian of each frame's features.
+frames: a variable, a projected joint, or the length of a bone. So the normal equations are banded,
+and follow from the small Jacobian of each frame's features.
 """
 
 from dataclasses import dataclass
@@ -49,25 +48,20 @@ from typing import NamedTuple
 
 import numpy as np
 from jaxtyping import Float
-from scipy.ndimage import gaussian_filter1d, minimum_filter1d, uniform_filter1d
+from scipy.ndimage import gaussian_filter1d, minimum_filter1d
 from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
 from flowpose.geometry.frames import frame_interval
 from flowpose.geometry.interpolation import low_pass
-from flowpose.geometry.skeletons import ANKLES, LENGTH_BONES, METRO_14
+from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.settings import EnergySettings
 
 # The unit of time in all velocities and accelerations: one frame at 10 Hz.
 TIME_UNIT_S = 0.1
 
-# A foot contact that lasts this long is a stance.
-_STANCE_WINDOW_S = 0.5
-# As the mean contact in that window rises from the first value to the second, the sigma goes from
-# `sigma_contact_m` to `sigma_stance_m`.
-_STANCE_RAMP = (0.8, 0.95)
 # An acceleration of the root that remains after a Gaussian filter with this standard deviation is
 # taken to be real, as in a jump.
 _ROOT_FILTER_S = 0.3
@@ -111,8 +105,7 @@ _IS_TRUNK = [bone in _TRUNK_BONES for bone in LENGTH_BONES]
 _JOINTS = slice(0, 3 * _N_JOINTS)
 _VARIABLES = slice(0, N_VARIABLES)
 _LENGTHS = slice(N_VARIABLES, N_VARIABLES + len(LENGTH_BONES))
-_ANKLES = slice(_LENGTHS.stop, _LENGTHS.stop + 3 * len(ANKLES))
-_PROJECTED = slice(_ANKLES.stop, _ANKLES.stop + 2 * _N_JOINTS)
+_PROJECTED = slice(_LENGTHS.stop, _LENGTHS.stop + 2 * _N_JOINTS)
 # The derivatives of the joint positions X + r, and of the bone vectors, with respect to a frame's
 # variables. Their shapes are (14, 3, 45) and (15, 3, 45).
 _D_POSITIONS = np.kron(np.c_[np.eye(_N_JOINTS), np.ones(_N_JOINTS)], np.eye(3)).reshape(
@@ -126,7 +119,7 @@ _Stencil = Float[np.ndarray, "n width"]
 
 @dataclass(frozen=True)
 class Observations:
-    """The image measurements to which a 3D pose is fitted: keypoints, flow and foot contacts.
+    """The image measurements to which a 3D pose is fitted: keypoints and their flow.
 
     Pixels are those of the cropped and scaled frames, and T is the number of frames.
 
@@ -137,8 +130,6 @@ class Observations:
         joint_flow: The optical flow at each keypoint from frame t to t+1 in pixels, shape (T-1, 14,
             2); 0 where unknown.
         flow_weights: The reliability of that flow from 0 to 1, shape (T-1, 14); 0 where unknown.
-        foot_contact: The weight of the contact term for the right and the left ankle from frame t
-            to t+1, shape (T-1, 2). It is 1 while the ankle rests, and otherwise 0.
     """
 
     time: Times
@@ -146,7 +137,6 @@ class Observations:
     confidence: Weights
     joint_flow: Float[np.ndarray, "T-1 14 2"]
     flow_weights: Float[np.ndarray, "T-1 14"]
-    foot_contact: Float[np.ndarray, "T-1 2"]
 
     def select_frames(self, frames: slice) -> "Observations":
         """Select the measurements of a range of consecutive frames.
@@ -155,8 +145,7 @@ class Observations:
             frames: The range of frames, with an explicit start and stop and without a step.
 
         Returns:
-            The keypoints of these n frames, with the flow and the foot contacts of the n-1 pairs
-            between them.
+            The keypoints of these n frames, with the flow of the n-1 pairs between them.
         """
         pairs = slice(frames.start, frames.stop - 1)
         return Observations(
@@ -165,7 +154,6 @@ class Observations:
             confidence=self.confidence[frames],
             joint_flow=self.joint_flow[pairs],
             flow_weights=self.flow_weights[pairs],
-            foot_contact=self.foot_contact[pairs],
         )
 
 
@@ -224,15 +212,15 @@ class PoseEnergy:
     """The robust least-squares objective (energy) that is minimised to refine a 3D pose sequence.
 
     The energy is low if the pose stays near the initial estimate (up to one global rotation),
-    projects onto the 2D keypoints, moves with the optical flow, keeps its bone lengths, does not
-    slide on planted feet, and accelerates smoothly. The camera is assumed to be static. The
-    module's docstring has the formulas.
+    projects onto the 2D keypoints, moves with the optical flow, keeps its bone lengths, and
+    accelerates smoothly. The camera is assumed to be static. The module's docstring has the
+    formulas.
 
     Args:
         joints: The estimated joints relative to the root, in metres and in the camera's axes, shape
             (T, 14, 3).
         root: The estimated root translation in camera coordinates, in metres, shape (T, 3).
-        observations: The keypoints, their flow and the foot contacts to which the pose is fitted.
+        observations: The keypoints and their flow, to which the pose is fitted.
         camera: The intrinsics of each frame.
         prior_weights: How strongly each joint is held to its estimate, shape (T, 14). A weight
             below 1 marks a joint that was interpolated or repaired, or that is far from its
@@ -264,7 +252,6 @@ class PoseEnergy:
         m_per_px = np.maximum(root[:, None, 2:], MIN_DEPTH_M) / camera.focal[:, None]  # s
         confidence = np.where(is_finite(observations.keypoints), observations.confidence, 0)
         flow_sigma = _compute_flow_sigma(observations, m_per_px, inv_dt, config)
-        contact_sigma = _compute_contact_sigma(observations, config)
         bone_sigma = np.where(_IS_TRUNK, config.sigma_trunk_m, config.sigma_bone_m)
         self._second_derivative = _build_second_derivative(inv_dt)
         self._expected_acceleration = _compute_expected_acceleration(
@@ -285,7 +272,6 @@ class PoseEnergy:
             "keypoints": confidence[..., None] / config.sigma_keypoint_m * m_per_px,
             "flow": (observations.flow_weights * inv_dt / flow_sigma)[..., None] * m_per_px[:-1],
             "bones": inv_dt / bone_sigma,
-            "contact": (observations.foot_contact * inv_dt / contact_sigma)[..., None],
             "acceleration": 1 / acceleration_sigma,
             "rotation": np.full((len(time), 1), 1 / np.radians(config.sigma_rotation_deg)),
         }
@@ -303,15 +289,13 @@ class PoseEnergy:
             The two arguments, together with the residuals of each term.
         """
         joints, root = split_variables(variables)
-        joints_camera = joints + root[:, None]
-        projected = self._camera.project(joints_camera)
+        projected = self._camera.project(joints + root[:, None])
         acceleration = _apply_stencil(self._second_derivative, variables)
         errors = {
             "prior": joints - self._prior_joints @ rotation.as_matrix().T,
             "keypoints": projected - self._keypoints,
             "flow": np.diff(projected, axis=0) - self._joint_flow,
             "bones": np.diff(_compute_lengths(_BONE_MATRIX @ joints), axis=0),
-            "contact": np.diff(joints_camera[:, ANKLES], axis=0),
             "acceleration": acceleration - self._expected_acceleration,
             "rotation": rotation.as_rotvec(),
         }
@@ -365,9 +349,8 @@ class PoseEnergy:
         """Compute the gradient and the Hessian of the pose objective with respect to its features.
 
         The "features" of a frame are the quantities that the objective's terms depend on: the 45
-        coordinates of the joints and the root, the bone lengths, the ankle positions and the
-        projected joints. Each term compares a feature, its velocity or its acceleration with a
-        target value.
+        coordinates of the joints and the root, the bone lengths and the projected joints. Each term
+        compares a feature, its velocity or its acceleration with a target value.
 
         Args:
             slopes: For each term of the objective, such as "keypoints", the first derivative of its
@@ -386,7 +369,6 @@ class PoseEnergy:
             "keypoints": (_PROJECTED, identity),
             "flow": (_PROJECTED, difference),
             "bones": (_LENGTHS, difference),
-            "contact": (_ANKLES, difference),
             "acceleration": (_VARIABLES, self._second_derivative),
         }
         gradient = np.zeros((n_frames, _PROJECTED.stop))
@@ -402,19 +384,17 @@ class PoseEnergy:
         return gradient, hessian
 
     def _differentiate_features(self, variables: Variables) -> Float[np.ndarray, "T others 45"]:
-        """Compute each frame's Jacobian of its bone lengths, ankle positions and projected joints.
+        """Compute each frame's Jacobian of its bone lengths and projected joints.
 
-        The rows are the 15 bone lengths, the 6 coordinates of the two ankles, and the 28 image
-        coordinates of the 14 joints. The columns are the frame's 45 variables: the joints relative
-        to the root, and the root translation.
+        The rows are the 15 bone lengths, and the 28 image coordinates of the 14 joints. The columns
+        are the frame's 45 variables: the joints relative to the root, and the root translation.
         """
         joints, root = split_variables(variables)
         d_projected = self._camera.jacobian(joints + root[:, None]) @ _D_POSITIONS
         # The gradient of a vector's length is its direction.
         bones = _BONE_MATRIX @ joints
         d_lengths = (bones / _compute_lengths(bones)[..., None])[:, :, None] @ _D_BONES
-        d_ankles = np.tile(_D_POSITIONS[ANKLES], (len(joints), 1, 1, 1))
-        parts = (d_lengths, d_ankles, d_projected)
+        parts = (d_lengths, d_projected)
         return np.hstack([part.reshape(len(joints), -1, N_VARIABLES) for part in parts])
 
 
@@ -454,23 +434,6 @@ def _compute_flow_sigma(
     displacements = np.array([observations.joint_flow, np.diff(observations.keypoints, axis=0)])
     speed = np.nanmax(norm(displacements * m_per_px[:-1]), axis=0) * inv_dt
     return config.sigma_flow_m + config.sigma_flow_per_speed * speed
-
-
-def _compute_contact_sigma(
-    observations: Observations, config: EnergySettings
-) -> Float[np.ndarray, "pairs 2"]:
-    """Compute how fast each ankle is expected to move while its foot is on the ground.
-
-    The pose refinement penalises sliding feet, and divides the ankle's velocity by this standard
-    deviation. It is the setting `sigma_contact_m` for a brief ground contact. It falls to the
-    smaller `sigma_stance_m` if the foot stays down for about half a second.
-
-    Returns:
-        The standard deviation in metres per 0.1 s, for each pair of frames and each foot.
-    """
-    radius = round(_STANCE_WINDOW_S / 2 / frame_interval(observations.time))
-    mean_contact = uniform_filter1d(observations.foot_contact, 2 * radius + 1, axis=0)
-    return np.interp(mean_contact, _STANCE_RAMP, [config.sigma_contact_m, config.sigma_stance_m])
 
 
 def _compute_acceleration_sigma(
@@ -588,9 +551,9 @@ def _build_bands(
     """Assemble the banded Hessian of the pose objective with respect to the joints and the root.
 
     Each frame has 45 variables: the coordinates of the 14 joints and of the root. The objective
-    depends on "features" of each frame: the variables themselves, and the bone lengths, ankle
-    positions and projected joints that are derived from them. This function converts the Hessian H
-    with respect to the features into the Hessian with respect to the variables, as J' H J.
+    depends on "features" of each frame: the variables themselves, and the bone lengths and
+    projected joints that are derived from them. This function converts the Hessian H with respect
+    to the features into the Hessian with respect to the variables, as J' H J.
 
     Args:
         jacobian: The derivatives J of the derived features with respect to the 45 variables, for

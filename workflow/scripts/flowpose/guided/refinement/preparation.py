@@ -76,7 +76,6 @@ def repair_estimate(
         confidence=np.where(confidence > 0, np.clip(confidence, _MIN_CONFIDENCE, 1), 0),
         joint_flow=np.nan_to_num(flow.tracks[0, :-1] - points[:-1]),
         flow_weights=compute_flow_weights(flow, estimate.px_per_m),
-        foot_contact=np.zeros((len(time) - 1, 2)),
     )
     repairs = None
     if repair:

@@ -85,7 +85,7 @@ def minimise_energy(
             (T, 14, 3). They are both the starting point and the prior.
         root: The estimated root translation in camera coordinates, in metres, shape (T, 3).
         prior_weights: How strongly each joint is held to its estimate, shape (T, 14).
-        observations: The keypoints, their flow and the foot contacts to which the pose is fitted.
+        observations: The keypoints and their flow, to which the pose is fitted.
         camera: The intrinsics of each frame.
         config: The standard deviations that weight the terms of the energy.
         progress: Wraps the loop over the windows to show progress, like `tqdm`.

@@ -51,7 +51,7 @@ def minimise_stabilised_energy(
             camera, shape (T, 14, 3).
         root: The estimated root translation, in the same unit and axes, shape (T, 3).
         prior_weights: How strongly each joint is held to its estimate, shape (T, 14).
-        observations: The keypoints, their flow and the foot contacts to which the pose is fitted.
+        observations: The keypoints and their flow, to which the pose is fitted.
         camera: The intrinsics of each frame.
         rotation: The rotations from the axes of each frame's camera to fixed axes, shape (T, 3, 3),
             or None for a static camera.

@@ -4,8 +4,15 @@ The modules, in the order of their use:
 
 1. `camera_motion` estimates the camera's rotation, and if possible its focal length, from the
    optical flow of the background. This happens before the pose is refined.
-2. `contacts` decides when the feet rest, once before the refinement and once after it.
-3. `ground` uses the refined pose to estimate the direction of gravity, the height of the ground and
-   the person's main heading. These three define the world coordinates.
-4. `planting` holds the resting feet in place.
+2. `contacts` decides when the feet of the refined pose rest.
+3. `vertical` estimates the direction of gravity.
+4. `ground` adds the height of the floor and the person's main heading, which completes the world
+   coordinates. It also keeps the person above that floor.
+5. `planting` holds the resting feet in place.
+
+Three principles take the place of rules for single postures:
+
+* A contact is a stay, not a low speed.
+* The picture outranks the rule: a contact or a floor that contradicts the keypoints gives way.
+* Nobody is under the floor, which is the lowest level that the person reaches.
 """

@@ -14,7 +14,9 @@ Its residuals ask that
     the joints keep their places and their velocities in the image, which were fitted to the flow
     the shifts are small and smooth, so that no knee pops when a contact begins
 
-Only the bones' lengths are not linear in the shifts, so a few Gauss-Newton steps are enough.
+The picture outranks all of these: a joint may move far along the line of sight, but across that
+line only within the noise of the keypoints. Each Gauss-Newton step raises the weight of the joints
+that have moved farther, until a wrong contact or a wrong floor gives way.
 """
 
 from dataclasses import replace
@@ -25,11 +27,13 @@ from scipy import sparse
 from scipy.linalg import solveh_banded
 
 from flowpose.arrays import JointMask, Points3D, Times, Values
-from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, WITH_FEET
-from flowpose.geometry.vectors import bone_lengths, normalize
+from flowpose.geometry.vectors import bone_lengths, norm, normalize
+from flowpose.guided.lifting.feet import FOOT_KEYPOINT_SIGMA_M
 from flowpose.guided.refinement.solver import list_windows
-from flowpose.guided.world.ground import measure_heights
+from flowpose.guided.world.ground import HEIGHT_NOISE_M, measure_contact_heights
+from flowpose.guided.world.vertical import measure_heights
+from flowpose.settings import PoseSettings
 from flowpose.types.pose import Pose
 
 # The standard deviations of the residuals. Those of the legs are fractions of `sigma_prior_m`, so
@@ -38,12 +42,10 @@ _SIGMA_SLIDING_M_S = 0.005
 _SIGMA_GROUND_M = 0.01
 _SIGMA_BONE_M = 0.001
 _SIGMA_IMAGE_M, _SIGMA_IMAGE_M_S = 0.025, 0.15
-_SIGMA_BODY_M, _SIGMA_SOLE_M = 0.05, 0.03
+_SIGMA_BODY_M, _SIGMA_SOLE_M = 0.035, 0.03
 _FOOT_PER_PRIOR, _KNEE_PER_PRIOR = 0.25, 0.1
 _SIGMA_BODY_M_S2, _SIGMA_LEGS_M_S2 = 1, 5
-# A contact is on the ground if its height is less than this, which is half the step of a stair.
-_NEAR_GROUND_M = 0.08
-_N_ITERATIONS = 4
+_N_ITERATIONS = 6
 
 _LEG_BONES = [("hip", "knee"), ("knee", "ankle")]
 _FOOT_BONES = [("ankle", "heel"), ("ankle", "toe"), ("heel", "toe")]
@@ -53,14 +55,15 @@ _Bones = Int[np.ndarray, "bone 2"]  # the two joints of each bone
 _Residual = tuple[sparse.csr_array, Values]
 
 
-def plant_feet(pose: Pose, time: Times, sigma_prior_m: float) -> Pose:
+def plant_feet(pose: Pose, time: Times, settings: PoseSettings) -> Pose:
     """Correct the legs and the path of a 3D pose, so that its resting feet do not slide.
 
     Args:
         pose: A refined pose in T frames with its `contact` and `camera_to_world`, in the axes of
             the first frame's camera.
         time: The time of each frame in seconds, shape (T,).
-        sigma_prior_m: The expected error of a joint in metres, which limits the change of the legs.
+        settings: Its `sigma_prior_m` limits the change of the legs, and its `sigma_keypoint_m` the
+            change of the picture.
 
     Returns:
         A copy with new 3D joints, feet and root translation. The 2D joints are still the old ones.
@@ -71,7 +74,7 @@ def plant_feet(pose: Pose, time: Times, sigma_prior_m: float) -> Pose:
         return pose
     joints, (up, ground) = pose.joints_and_feet, np.split(pose.camera_to_world[1], [3])
     bones, lengths, hip_width = _measure_bones(joints[pose.contact.any(1)])
-    on_ground = _find_ground_contacts(pose.contact, measure_heights(joints, up) + ground)
+    on_ground = _find_on_ground(measure_heights(joints, up) + ground, pose.contact)
 
     shifts = np.zeros(joints.shape, pose.joints_3d.dtype)
     for window, weight in list_windows(len(time)):
@@ -79,7 +82,7 @@ def plant_feet(pose: Pose, time: Times, sigma_prior_m: float) -> Pose:
         # The pelvis becomes rigid, too, or the legs of an exported skeleton would start elsewhere.
         middle = start[:, HIPS].mean(1, keepdims=True)
         start[:, HIPS] = middle + hip_width / 2 * np.nan_to_num(normalize(start[:, HIPS] - middle))
-        problem = _Planting(start, time[window], sigma_prior_m)
+        problem = _Planting(start, time[window], settings)
         problem.hold(pose.contact[window])
         problem.put_on_ground(on_ground[window], measure_heights(start, up) + ground, up)
         shifts[window] += weight[:, None, None] * (problem.solve(bones, lengths) - joints[window])
@@ -94,6 +97,17 @@ def plant_feet(pose: Pose, time: Times, sigma_prior_m: float) -> Pose:
     )
 
 
+def _find_on_ground(heights: Float[np.ndarray, "T J"], contact: JointMask) -> JointMask:
+    """Mark the contacts that are on the ground, and not on a stair or above their own foot."""
+    heights = measure_contact_heights(heights, contact)
+    soles = heights[:, len(METRO_14) :].reshape(len(heights), -1, 2)
+    is_raised = np.zeros_like(contact)
+    is_raised[:, len(METRO_14) :] = (soles > soles[..., ::-1] + _SIGMA_SOLE_M).reshape(
+        len(soles), -1
+    )
+    return (heights < HEIGHT_NOISE_M) & ~is_raised
+
+
 def _measure_bones(joints: Points3D) -> tuple[_Bones, Values, float]:
     """List the bones of the legs and feet, their lengths in m, and the distance between the hips.
 
@@ -104,16 +118,6 @@ def _measure_bones(joints: Points3D) -> tuple[_Bones, Values, float]:
     lengths = [np.median(bone_lengths(joints, pair.tolist()), axis=0).mean() for pair in pairs]
     hip_width = float(np.median(bone_lengths(joints, [HIPS])))
     return np.concatenate(pairs), np.repeat(lengths, 2), hip_width
-
-
-def _find_ground_contacts(contact: JointMask, heights: Float[np.ndarray, "T J"]) -> JointMask:
-    """Mark the contacts that are on the ground, and not on a stair or a footrest."""
-    on_ground = np.zeros_like(contact)
-    for joint, rests in enumerate(contact.T):
-        for run in find_runs(rests):
-            frames = slice(run.start, run.stop + 1)
-            on_ground[frames, joint] = abs(np.median(heights[frames, joint])) < _NEAR_GROUND_M
-    return on_ground
 
 
 def _list_shifts(n_joints: int, sigma_prior_m: float) -> tuple[Float[np.ndarray, "J n"], Values]:
@@ -135,9 +139,9 @@ def _list_shifts(n_joints: int, sigma_prior_m: float) -> tuple[Float[np.ndarray,
 class _Planting:
     """The least-squares problem of the module's docstring, for one window of frames."""
 
-    def __init__(self, joints: Points3D, time: Times, sigma_prior_m: float) -> None:
+    def __init__(self, joints: Points3D, time: Times, settings: PoseSettings) -> None:
         self._joints = joints
-        self._moves, sigmas = _list_shifts(joints.shape[1], sigma_prior_m)
+        self._moves, sigmas = _list_shifts(joints.shape[1], settings.sigma_prior_m)
         self._same = same = sparse.eye_array(len(time), format="csr")
         interval = np.diff(time)
         self._velocity = sparse.diags_array(1 / interval) @ (same[1:] - same[:-1])
@@ -149,8 +153,14 @@ class _Planting:
         self._to_joints = _combine(same, self._moves)
         rays = np.nan_to_num(normalize(joints))
         across = np.eye(3) - rays[..., None] * rays[..., None, :]
+        # A foot was fitted to the shape of its keypoints, and not to their place. So the picture
+        # binds a heel or a toe relative to its ankle.
+        relative, noise = self._moves.copy(), np.full(joints.shape[:2], settings.sigma_keypoint_m)
+        if joints.shape[1] == len(WITH_FEET):
+            relative[len(METRO_14) :] -= self._moves[ANKLE_OF]
+            noise[:, len(METRO_14) :] = FOOT_KEYPOINT_SIGMA_M
+        self._across, self._noise = _apply_to_each(across) @ _combine(same, relative), noise.ravel()
         matrices = [
-            _apply_to_each(across) @ self._to_joints / _SIGMA_IMAGE_M,
             _apply_to_each(across[1:]) @ _combine(self._velocity, self._moves) / _SIGMA_IMAGE_M_S,
             _combine(same, np.diag(1 / sigmas)),
             _combine(acceleration, np.diag(1 / acceleration_sigmas)),
@@ -176,11 +186,16 @@ class _Planting:
         first, second = bones.T
         to_bones = _combine(self._same, self._moves[first] - self._moves[second])
         joints, vectors = self._joints, self._joints[:, first] - self._joints[:, second]
+        weights = np.full(len(self._noise), 1 / _SIGMA_IMAGE_M)
         for _ in range(_N_ITERATIONS):
             directions = np.nan_to_num(normalize(joints[:, first] - joints[:, second]))
             matrix = _apply_to_each(directions[..., None, :]) @ to_bones / _SIGMA_BONE_M
             target = (lengths - np.vecdot(directions, vectors)).ravel() / _SIGMA_BONE_M
-            shifts = _solve_banded(hessian + matrix.T @ matrix, gradient + matrix.T @ target)
+            image = sparse.diags_array(weights.repeat(3)) @ self._across
+            normal_matrix = hessian + matrix.T @ matrix + image.T @ image
+            shifts = _solve_banded(normal_matrix, gradient + matrix.T @ target)
+            excess = norm((self._across @ shifts).reshape(-1, 3)) / self._noise
+            weights *= excess.clip(1) ** 2
             joints = self._joints + (self._to_joints @ shifts).reshape(joints.shape)
         return joints
 
