@@ -19,7 +19,8 @@ Accuracy:
 * `wild` scores flowpose on real videos with labels.
 * `scenes` renders videos with exact optical flow.
 * `h36m_sample` and `h36m_actions` use the parts of Human3.6M that other repositories contain.
-* `check_body`, `check_limbs` and `check_repair` test steps of the guided method on motion capture
+* `check_exact` measures what the guided method harms in motion capture without errors.
+* `check_vertical`, `check_limbs` and `check_repair` test steps of that method on motion capture
   with simulated errors. `check_toes` measures foot sliding in a real video.
 * `gpu_check` checks the results and the memory use on a GPU.
 

@@ -13,6 +13,7 @@ import numpy as np
 
 from flowpose.geometry.skeletons import WITH_FEET
 
+SPLITS = "training", "validation", "test"
 # The order of the joints in the files of motion capture.
 _FILE_JOINTS = (*WITH_FEET.joints[:14], "r_heel", "l_heel", "r_toe", "l_toe")
 

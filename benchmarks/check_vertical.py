@@ -1,21 +1,21 @@
-"""Test the estimate of the vertical and the detection of pose flips on simulated camera views.
+"""Test the estimate of the vertical on simulated camera views, and leave out each of its terms.
 
-    python -m benchmarks.check_body FOLDER
+    python -m benchmarks.check_vertical FOLDER
 
 FOLDER contains motion capture, laid out like resources/mocap/feet. No recording shows a person on
 an exercise machine, so these motions come from a *doll*: a stick figure that moves between two
 hand-written postures. Each motion is seen by random cameras, and gets the simulated pose errors of
 detector_errors.py.
 
-The program prints two tables. The first has the error of the estimated direction of gravity in
-degrees, for each kind of motion and camera. The second counts the correct frames that are mistaken
-for flips (sudden reversals of the depth or of left and right), and the added flips that are missed.
+The program prints the error of the estimated direction of gravity in degrees, for each kind of
+motion and camera. A second table has the mean errors without each of `vertical.TERMS`.
 """
 
 import argparse
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pandas as pd
@@ -24,10 +24,8 @@ from scipy.spatial.transform import Rotation
 from benchmarks.detector_errors import BIAS_M, DRIFT_M, JITTER_M, see_legs, wander
 from benchmarks.mocap import Recording, read_recordings
 from flowpose.arrays import Points3D
-from flowpose.geometry.skeletons import ANKLE_OF, HEAD, HIPS, LIMBS, MIRRORED, NECK, WITH_FEET
-from flowpose.geometry.vectors import norm, root_relative
-from flowpose.guided.refinement.flips import find_flipped_frames, undo_depth_flips
-from flowpose.guided.world.ground import estimate_camera_to_world
+from flowpose.geometry.skeletons import ANKLE_OF, HEAD, HIPS, LIMBS, NECK, WITH_FEET
+from flowpose.guided.world.vertical import TERMS, Body, estimate_up
 
 FPS = 30
 # The drift of the joints is white noise, smoothed over time by a Gaussian with this sigma.
@@ -195,60 +193,27 @@ def check_vertical(recordings: list[Recording], n: int) -> pd.DataFrame:
     for group, joints in list_motions(recordings, n):
         for camera in CAMERAS:
             seen, up = film(rng, joints, camera)
-            cosine = estimate_camera_to_world(seen)[1, :3] @ up
+            cosine = estimate_up(Body(seen)) @ up
             rows.append((group, camera, np.degrees(np.arccos(min(cosine, 1)))))
     table = pd.DataFrame(rows, columns=["group", "camera", "error"])
     return table.pivot_table("error", "group", "camera", sort=False)
 
 
-def check_flips(recordings: list[Recording]) -> pd.Series:
-    """Count the false alarms and the misses of the detection of sudden flips in a 3D pose.
-
-    Each recording is first tested without a flip, so that every detection is a false alarm.
-    Recordings of at least 3 s are then tested with a mirrored depth, and with left and right
-    exchanged, for about a second in their middle.
-
-    Args:
-        recordings: The motion capture, which gets simulated pose errors.
-
-    Returns:
-        Counts by name. The false alarms are the frames that were discarded ("hidden") or wrongly
-        mirrored ("mirrored"), and the recordings with any such frame ("with a loss"). An added flip
-        is "missed" if one of its fully flipped frames is neither repaired nor discarded.
-    """
-    rng = np.random.default_rng(0)
-    counts: Counter[str] = Counter()
-    for recording in recordings:
-        joints = film(rng, recording.joints, "level")[0][:, :14]
-        joints = root_relative(joints)
-        time, estimated = np.arange(len(joints)) / FPS, np.ones(len(joints), bool)
-        is_lost = find_flipped_frames(joints, time, estimated)
-        is_changed = (undo_depth_flips(joints, time, estimated) != joints).any((1, 2))
-        counts.update({"recordings": 1, "with a loss": int(is_lost.any() or is_changed.any())})
-        counts.update({"frames": len(time), "hidden": is_lost.sum(), "mirrored": is_changed.sum()})
-        if time[-1] < 3:
-            continue
-        # The flip builds up over 0.2 s, lasts for 0.6 s, and fades over 0.2 s.
-        share = np.interp(time - time.mean(), [-0.5, -0.3, 0.3, 0.5], [0, 1, 1, 0])
-        for kind, flipped in {"depth": joints * [1, 1, -1], "sides": joints[:, MIRRORED]}.items():
-            seen = joints + share[:, None, None] * (flipped - joints)
-            seen = undo_depth_flips(seen, time, estimated)
-            is_wrong = (share == 1) & (norm(seen - joints).max(1) > 0.01)
-            is_missed = is_wrong & ~find_flipped_frames(seen, time, estimated)
-            counts.update({f"flips of the {kind}": 1, f"missed ({kind})": int(is_missed.any())})
-    return pd.Series(counts)
-
-
 def main() -> None:
-    """Read the motion capture, and print the errors of the vertical and the counts of flips."""
+    """Read the motion capture, and print the errors of the vertical."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
     parser.add_argument("--people", default="test", choices=["training", "validation", "test"])
     parser.add_argument("--clips", type=int, default=20, help="the number in each group")
     args = parser.parse_args()
     recordings = list(read_recordings(args.folder, args.people))
-    print(check_vertical(recordings, args.clips).round(1).to_string())
-    print(check_flips(recordings).to_string())
+    errors = check_vertical(recordings, args.clips)
+    print(errors.round(1).to_string())
+    means = {"all terms": errors.mean()}
+    for term in list(TERMS):
+        with patch.dict(TERMS, {term: 0}):
+            means[f"without {term.__name__}"] = check_vertical(recordings, args.clips).mean()
+    print(pd.DataFrame(means).T.round(1).to_string())
 
 
 if __name__ == "__main__":
