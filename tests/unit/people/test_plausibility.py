@@ -10,7 +10,7 @@ from given_people import assemble_checked, from_arrays, read
 
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
-from flowpose.geometry.skeletons import MIRRORED
+from flowpose.geometry.skeletons import LIMBS, MIRRORED
 from flowpose.io.video.frame_selection import select_indices
 from flowpose.people.plausibility import (
     check_shape,
@@ -116,6 +116,16 @@ def test_overextended_knees_are_no_mirror_image(flexed, degrees, mirrored):
     half_leg = np.linalg.norm(middle - flexed[:, [2, 3]], axis=-1, keepdims=True)
     flexed[:, [1, 4]] = middle + backward * half_leg * np.tan(np.radians(degrees / 2))
     assert is_mirrored(flexed) == mirrored
+
+
+def test_the_elbows_decide_if_the_knees_are_nearly_straight():
+    """The person faces +x with y down, so that the right side is at -z."""
+    joints, sides = np.zeros((2, 14, 3)), np.array([[0, 0, -0.15], [0, 0, 0.15]])
+    legs, arms = [[0, 0], [0.03, 0.42], [0, 0.84]], [[0, -0.5], [-0.08, -0.25], [0, 0]]
+    joints[:, LIMBS] = np.pad([legs, arms], ((0, 0), (0, 0), (0, 1)))[:, :, None] + sides
+    assert not is_mirrored(joints) and is_mirrored(joints * [1, 1, -1])
+    joints[:, LIMBS[0, 1], 0] *= -1
+    assert not is_mirrored(joints)
 
 
 def test_left_and_right_swapped_in_some_frames_are_not_reported_as_mirrored(flexed, joints_2d):

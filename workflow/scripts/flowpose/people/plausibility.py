@@ -16,10 +16,9 @@ from flowpose.arrays import FrameMask, Indices, Joints2D, Joints3D, Times, Value
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader, frame_rate
 from flowpose.geometry.interpolation import Series, find_runs
-from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
+from flowpose.geometry.skeletons import HIPS, LIMBS
 from flowpose.geometry.vectors import (
     is_finite,
-    left_to_right,
     mask_points,
     norm,
     normalize,
@@ -51,8 +50,8 @@ FLAT_POSE_REMEDY = (
 # Knees flex forward: on average, 0.6 to 1 of their offset from the line between hip and ankle
 # points forward. If more than this fraction points backward, the pose is mirrored.
 _MAX_BACKWARD_FRACTION = 0.4
-# But a real knee may be overextended. So the knees must also bend backward by more than this angle,
-# in this fraction of the frames.
+# A joint that bends the wrong way by more than this angle, in this fraction of the frames, is not
+# merely overextended.
 _MAX_OVEREXTENSION_RAD, _MIN_BENT_FRACTION = np.radians(22), 0.1
 
 # If 3D joints are really fractions of the image, their scale in px per unit equals the image's size
@@ -107,6 +106,13 @@ class Jumps(NamedTuple):
     is_bad: FrameMask
     segments: _Segments
     source: str
+
+
+class _Bends(NamedTuple):
+    """Whether two joints mostly bend the wrong way, and often farther than any real joint does."""
+
+    is_wrong: bool
+    is_far: bool
 
 
 def check_size(joints: Joints3D, where: str) -> None:
@@ -351,25 +357,32 @@ def measure_limb_length(joints: Joints3D) -> float:
 def is_mirrored(joints: Joints3D) -> bool:
     """Tell whether a 3D pose is a mirror image, which shows in knees that bend backward.
 
-    "Forward" is derived from the spine and the left and right hips, so it flips if the axes are
-    left-handed or if left and right are swapped.
+    "Forward" is derived from each limb and the body's left and right side, so it flips if the axes
+    are left-handed or if left and right are swapped.
 
     Args:
         joints: The 14 body joints in m, shape (T, 14, 3).
 
     Returns:
-        True if the knees mostly point backward, and farther than real knees can be overextended.
+        True if the knees mostly point backward. Real knees may be overextended, so either they must
+        bend backward far, or the elbows must bend the wrong way, too.
     """
-    spine = root_relative(joints)[:, NECK]
-    forward = normalize(np.cross(spine, left_to_right(joints, HIPS)))[:, None]
-    leg_axes = normalize(joints[:, ANKLES] - joints[:, HIPS])
-    thighs = normalize(joints[:, KNEES] - joints[:, HIPS])
-    # The knees' offsets from the lines between hip and ankle are the sines of half their flexion.
-    offsets = np.nan_to_num(thighs - np.vecdot(thighs, leg_axes)[..., None] * leg_axes)
-    backward = -np.vecdot(offsets, np.nan_to_num(forward))
-    is_backward = backward.mean() >= _MAX_BACKWARD_FRACTION * norm(offsets).mean()
-    is_bent = backward > np.sin(_MAX_OVEREXTENSION_RAD / 2)
-    return bool(is_backward and is_bent.mean() >= _MIN_BENT_FRACTION)
+    knees, elbows = (_test_bends(joints[:, LIMBS[limb]], way) for limb, way in ((0, 1), (1, -1)))
+    return knees.is_wrong and (knees.is_far or (elbows.is_wrong and elbows.is_far))
+
+
+def _test_bends(limbs: Float[np.ndarray, "T 3 2 3"], way: int) -> _Bends:
+    """Test whether both knees or both elbows point the right `way`: 1 is forward, -1 backward."""
+    start, middle, end = limbs.swapaxes(0, 1)
+    axes, bones = normalize(end - start), normalize(middle - start)
+    forward = normalize(np.cross(start[:, :1] - start[:, 1:], axes))
+    # The offsets from the limbs' axes are the sines of half the flexion.
+    offsets = np.nan_to_num(bones - np.vecdot(bones, axes)[..., None] * axes)
+    wrong = -way * np.vecdot(offsets, np.nan_to_num(forward))
+    return _Bends(
+        is_wrong=bool(wrong.mean() > _MAX_BACKWARD_FRACTION * norm(offsets).mean()),
+        is_far=bool((wrong > np.sin(_MAX_OVEREXTENSION_RAD / 2)).mean() >= _MIN_BENT_FRACTION),
+    )
 
 
 def _warn_of_image_fractions(
