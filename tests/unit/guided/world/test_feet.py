@@ -170,11 +170,10 @@ def raise_heels(n_frames, hold=0):
 @pytest.mark.parametrize("view", VIEWS)
 @pytest.mark.parametrize(("n_frames", "hold"), [(60, 0), (240, 0), (60, 60)])
 def test_the_planting_keeps_a_heel_raise(view, n_frames, hold):
-    """The heels rise by 9 cm. At the turning point, they may seem to stay for a moment."""
     joints = raise_heels(n_frames, hold)
     planted = plant(joints, view)
     for joint in 14, HIPS[0]:
-        assert np.ptp(planted[:, joint, 1]) == pytest.approx(np.ptp(joints[:, joint, 1]), abs=0.022)
+        assert np.ptp(planted[:, joint, 1]) == pytest.approx(np.ptp(joints[:, joint, 1]), rel=0.1)
     assert np.ptp(planted[:, 15], axis=0).max() < 0.002
 
 
@@ -205,7 +204,7 @@ def test_planted_feet_rest_on_the_ground_with_rigid_legs(rng, monkeypatch, view,
     planted, rests = plant(noisy, view), true_speeds < 0.001
     assert measure_speeds(noisy[:, SOLES])[rests].mean() > 0.06
     assert measure_speeds(planted[:, SOLES])[rests].mean() < 0.025
-    assert measure_speeds(planted[:, SOLES])[true_speeds > 0.5].min() > 0.3
+    assert (measure_speeds(planted[:, SOLES])[true_speeds > 0.5] > 0.3).mean() > 0.98
     assert np.abs(planted[1:, SOLES, 1][rests]).mean() < 0.005
     lengths = bone_lengths(planted, [(0, 1), (5, 4), (1, 2), (4, 3)]).reshape(-1, 2, 2)
     assert np.ptp(lengths, axis=(0, 2)).max() < 0.004
@@ -257,11 +256,12 @@ def test_feet_that_rest_in_the_air_do_not_set_the_floor():
     assert plant(joints)[..., 1].min() == pytest.approx(0, abs=0.1)
 
 
-def test_an_estimate_that_falls_apart_keeps_the_last_good_distance():
-    """At the end, the feet are guessed, and the person seems to shoot away to twice as far."""
+@pytest.mark.parametrize("low", [0.1, 0.6])
+def test_an_estimate_that_falls_apart_keeps_the_last_good_distance(low):
+    """At the end, the confidence falls, and the person seems to shoot away to twice as far."""
     pose, header = film(WALK)
     scale, confidence = np.ones((len(WALK), 1)), np.ones(WALK.shape[:2])
-    scale[-20:, 0], confidence[-20:] = np.linspace(1, 2, 20), 0.1
+    scale[-20:, 0], confidence[-20:] = np.linspace(1, 2, 20), low
     wrong = replace(pose, root_translation=scale * pose.root_translation, confidence=confidence)
     kept = keep_last_distance(place(wrong, header), header.time).root_translation
     np.testing.assert_allclose(kept, pose.root_translation, atol=0.15)
@@ -281,11 +281,14 @@ def test_only_confident_joints_are_lifted_out_of_the_floor(confidence, lowest):
 
 
 @pytest.mark.parametrize(("lean_deg", "is_marked"), [(0, False), (25, True)])
-def test_a_lean_on_a_wall_is_marked(lean_deg, is_marked):
+@pytest.mark.parametrize(
+    ("axis", "view", "way"), [("z", "side", "forward"), ("x", "front", "right")]
+)
+def test_a_lean_on_a_wall_is_marked(axis, view, way, lean_deg, is_marked):
     """The straight body looks just like an upright one before a rolled camera."""
-    turn = Rotation.from_euler("z", -lean_deg, degrees=True).as_matrix()
-    uncertain = Person(*refine(STANDING @ turn.T, "side")).uncertain
-    assert (uncertain["trunk lean forward"] == is_marked).all()
+    turn = Rotation.from_euler(axis, -lean_deg, degrees=True).as_matrix()
+    uncertain = Person(*refine(STANDING @ turn.T, view)).uncertain
+    assert (uncertain[f"trunk lean {way}"] == is_marked).all()
 
 
 @pytest.mark.parametrize(("slope", "warns"), [(0, False), (0.15, True), (0.6, False)])

@@ -119,15 +119,17 @@ def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> d
     """
     measured = {number: _measure_camera_height(person) for number, person in people.items()}
     heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
-    if not heights:
+    # Feet that hang may be above the ground, but not under it.
+    standing = {n: people[n] for n in heights if not _hangs(people[n])}
+    if not standing:
         return people
     # Every pose starts with an adult's size, which puts a child too far away and too low. With the
     # lower median, the taller of two people keeps that size.
-    typical = median_low(heights[n] for n in _prefer_confident({n: people[n] for n in heights}))
-    common = max((heights[n] for n in heights if n in with_height), default=typical)
+    typical = median_low(heights[n] for n in _prefer_confident(standing))
+    common = max((heights[n] for n in standing if n in with_height), default=typical)
     placed = {}
     for number, person in people.items():
-        scale = common / heights.get(number, common)
+        scale = common / (heights[number] if number in standing else max(measured[number], common))
         if number in with_height or not 1 / _MAX_SCALE < scale < _MAX_SCALE:
             scale = 1
         to_world = person.camera_to_world.copy()
@@ -136,14 +138,18 @@ def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> d
     return placed
 
 
+def _hangs(person: Person) -> bool:
+    """Tell whether a person hangs from their hands all along, and so never shows the ground."""
+    return bool(find_hanging(person.joints_camera, person.time, person.contact).all())
+
+
 def _measure_camera_height(person: Person) -> float:
     """Measure how high the camera is above the lowest level that a person reaches, in m.
 
-    The result is 0 if the feet are never visible, or if the person always hangs from their hands.
+    The result is 0 if the feet are never visible.
     """
     joints, time, contact = person.joints_camera, person.time, person.contact
     levels = measure_levels(joints, person.up, smooth_confidence(person.pose, time), contact)
-    levels[find_hanging(joints, time, contact)] = np.nan
     return 0.0 if np.isnan(levels).all() else -find_floor(levels, contact)
 
 

@@ -24,7 +24,7 @@ from flowpose.types.pose import Pose
 
 # Each limit has a value across the line of sight, and one along it. A resting point stays in a box
 # of this size, and is slower than this in every frame.
-_MAX_EXTENT_M, _MAX_SPEED_M_S = np.array([0.04, 0.3]), np.array([0.3, 1.0])
+_MAX_EXTENT_M, _MAX_SPEED_M_S = np.array([0.04, 0.2]), np.array([0.3, 1.0])
 # A point that glides through its box does not stay: the first and the second half of a stay are at
 # most this fraction of the box apart.
 _MAX_DRIFT = 0.3

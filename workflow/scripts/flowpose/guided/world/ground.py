@@ -36,6 +36,8 @@ from flowpose.types.pose import Pose
 HEIGHT_NOISE_M = 0.1
 # In this fraction of the frames, the pose may be wrong by more than its noise.
 _OUTLIER_FRACTION = 0.02
+# An estimate may be falling apart if its confidence is below this fraction of the usual one.
+_MIN_RELATIVE_CONFIDENCE = 0.7
 # While the feet are guessed, the distance may change this much faster than ever before or after.
 _MAX_SPEED_GAIN_M_S = 1.5
 # A slope gets a warning if it rises by more than this, but by less per metre of path than stairs.
@@ -141,11 +143,14 @@ def measure_levels(
 
     Returns:
         The heights above the origin of the coordinates in metres, shape (T,). A height is NaN if
-        the lowest part of the body is only guessed.
+        the lowest part of the body is only guessed, or the detector is far less sure than usual.
     """
     heights = measure_heights(joints, up)
     lowest = _find_lowest_confident(heights, confidence)
     levels = np.where(lowest < heights.min(1) + HEIGHT_NOISE_M, lowest, np.nan)
+    if confidence is not None:
+        sureness = np.nan_to_num(confidence, nan=1).mean(1)
+        levels[sureness < _MIN_RELATIVE_CONFIDENCE * np.median(sureness)] = np.nan
     if contact is None:
         return levels
     errors = np.where(contact, heights - measure_contact_heights(heights, contact), 0)
@@ -286,7 +291,7 @@ def _count_frames(duration_s: float, time: Times) -> int:
 
 def _find_lowest_confident(heights: _Heights, confidence: _Confidence | None) -> Values:
     """Find the height of each frame's lowest confident joint, which is infinite without any."""
-    is_guessed = False if confidence is None else confidence < MIN_CONFIDENCE
+    is_guessed = False if confidence is None else confidence <= MIN_CONFIDENCE
     return np.asarray(np.where(is_guessed, np.inf, heights).min(1))
 
 

@@ -74,7 +74,7 @@ def plant_feet(pose: Pose, time: Times, settings: PoseSettings) -> Pose:
         return pose
     joints, (up, ground) = pose.joints_and_feet, np.split(pose.camera_to_world[1], [3])
     bones, lengths, hip_width = _measure_bones(joints[pose.contact.any(1)])
-    on_ground = _find_on_ground(measure_heights(joints, up) + ground, pose.contact)
+    held, on_ground = _find_supports(measure_heights(joints, up) + ground, pose.contact)
 
     shifts = np.zeros(joints.shape, pose.joints_3d.dtype)
     for window, weight in list_windows(len(time)):
@@ -83,7 +83,7 @@ def plant_feet(pose: Pose, time: Times, settings: PoseSettings) -> Pose:
         middle = start[:, HIPS].mean(1, keepdims=True)
         start[:, HIPS] = middle + hip_width / 2 * np.nan_to_num(normalize(start[:, HIPS] - middle))
         problem = _Planting(start, time[window], settings)
-        problem.hold(pose.contact[window])
+        problem.hold(held[window])
         problem.put_on_ground(on_ground[window], measure_heights(start, up) + ground, up)
         shifts[window] += weight[:, None, None] * (problem.solve(bones, lengths) - joints[window])
 
@@ -97,15 +97,16 @@ def plant_feet(pose: Pose, time: Times, settings: PoseSettings) -> Pose:
     )
 
 
-def _find_on_ground(heights: Float[np.ndarray, "T J"], contact: JointMask) -> JointMask:
-    """Mark the contacts that are on the ground, and not on a stair or above their own foot."""
+def _find_supports(
+    heights: Float[np.ndarray, "T J"], contact: JointMask
+) -> tuple[JointMask, JointMask]:
+    """Mark the contacts that are held, and those of them that are on the ground, not on a stair."""
     heights = measure_contact_heights(heights, contact)
-    soles = heights[:, len(METRO_14) :].reshape(len(heights), -1, 2)
-    is_raised = np.zeros_like(contact)
-    is_raised[:, len(METRO_14) :] = (soles > soles[..., ::-1] + _SIGMA_SOLE_M).reshape(
-        len(soles), -1
-    )
-    return (heights < HEIGHT_NOISE_M) & ~is_raised
+    # A heel that stays above its resting toe, as at the top of a heel raise, touches nothing.
+    soles, held = heights[:, len(METRO_14) :].reshape(len(heights), -1, 2), contact.copy()
+    is_raised = soles > soles[..., ::-1] + _SIGMA_SOLE_M
+    held[:, len(METRO_14) :] &= ~is_raised.reshape(len(soles), -1)
+    return held, held & (heights < HEIGHT_NOISE_M)
 
 
 def _measure_bones(joints: Points3D) -> tuple[_Bones, Values, float]:

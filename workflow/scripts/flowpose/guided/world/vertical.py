@@ -40,7 +40,7 @@ _CLEARANCE_M, _MASS = np.array(
 ).T
 _WRISTS = WITH_FEET.sides("wrist")
 
-# A keypoint with a lower confidence than this is only a guess.
+# A keypoint with at most this confidence is only a guess.
 MIN_CONFIDENCE = 0.5
 # The lowest weight of the legs, which applies if they are not detected but only guessed.
 _MIN_LEG_WEIGHT = 0.1
@@ -196,7 +196,7 @@ def estimate_false_tilt(body: Body, up: Direction) -> Direction:
     """Estimate how far the vertical is wrong because the person leans on an unseen object.
 
     A man who leans on a wall before a level camera looks like an upright man before a tilted one.
-    The terms other than the balance tell how probable the level camera is.
+    The terms that do not depend on the posture tell how probable the level camera is.
 
     Args:
         body: The person's postures.
@@ -206,7 +206,7 @@ def estimate_false_tilt(body: Body, up: Direction) -> Direction:
         The vector from `up` to the up direction of a level camera, times that probability.
     """
     ups = np.array([LEVEL_UP, up])
-    others = [term for term in TERMS if term not in (standing_balance, other_balance)]
+    others = level_ground, camera_above_ground, upright_camera
     level, tilted = np.sum([TERMS[term] * term(ups, body) for term in others], axis=0)
     return np.asarray(expit(level - tilted + np.log(_LEANING_ODDS)) * (LEVEL_UP - up))
 
