@@ -32,9 +32,17 @@ from flowpose.threads import choose_thread_variables
 
 # The values of these options go into the section `frames` of the settings.
 _FRAME_KEYS = ("start", "end", "step")
+# A config file with one of these keys is meant for Snakemake.
+_STUDY_KEYS = {"dataset", "methods", "videos", "sequences", "human36m", "threedpw", "extract"}
+# Users guess such options to select the paper's method.
+_METHOD_OPTIONS = ("--method", "--algorithm", "--paper")
+_OTHER_METHOD = (
+    "This command runs only the guided method. The paper's method needs a study with snakemake: "
+    'see "Your own clip" in docs/tutorials/extend.md'
+)
 
 
-@click.command(context_settings={"help_option_names": ["-h", "--help"]})
+@click.command(context_settings={"help_option_names": ["-h", "--help"]}, epilog=f"{_OTHER_METHOD}.")
 @click.argument("videos", nargs=-1, required=True, metavar="VIDEO...")
 @option("-o", "--out", default="results", metavar="OUT", help="Output folder (default: results).")
 @option(
@@ -84,7 +92,8 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     A run on several videos also writes the table OUT/videos.csv, with a row for each video. If such
     a run has an --export, it writes the web pages only with --page.
 
-    The exit status is 0 on success, 1 if a video has failed, and 2 for a wrong option or config.
+    The exit status is 0 on success, 1 if a video has failed, and 2 for a wrong option, path or
+    config.
     """
     given = {name: value for name, value in options.items() if value not in (None, ())}
     if frames := {name: given.pop(name) for name in _FRAME_KEYS if name in given}:
@@ -92,6 +101,9 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
     if "cuts" in given:
         given["cuts"] = _parse_cuts(given["cuts"])
     settings = merge(_read_config(config) if config else {}, given)
+    for video in videos:
+        check(Path(video).exists(), video, "no such video", _advise_on_path(video, options))
+    check(not Path(out).is_file(), out, "a file, but --out needs a folder", "choose another name")
     named = flowpose.steps.list_videos(*videos, fps=settings.get("fps"))
     try:
         if len(videos) == 1 and videos[0] in named.values():
@@ -151,10 +163,28 @@ def main() -> None:
         click.echo(f"Interrupted. Run the same command again{but} to continue.", err=True)
         sys.exit(130)
     except click.ClickException as error:
-        _print_error(f"{error.format_message()} (see flowpose --help)")
+        _print_error(_describe_wrong_option(error))
     except (FlowposeError, OSError) as error:
         _print_error(str(error))
     sys.exit(2)
+
+
+def _describe_wrong_option(error: click.ClickException) -> str:
+    """Word an error in the command line, with a remedy."""
+    if isinstance(error, click.NoSuchOption) and error.option_name.startswith(_METHOD_OPTIONS):
+        return f"{error.option_name}: no such option. {_OTHER_METHOD}"
+    if isinstance(error, click.BadParameter) and error.param and error.param.name == "exports":
+        return f"{error.format_message()} (name one at a time: --export bvh --export trc)"
+    return f"{error.format_message()} (see flowpose --help)"
+
+
+def _advise_on_path(video: str, options: dict[str, Any]) -> str:
+    """Word the remedy for a missing video, which may be meant as the second value of an option."""
+    if options["exports"] and video in get_args(Export):
+        return f"repeat the option: --export {options['exports'][0]} --export {video}"
+    if options["heights"] and re.fullmatch(r"[\d.]+", video):
+        return f"repeat the option: --height {options['heights'][0]} --height {video}"
+    return "check the path"
 
 
 def _parse_cuts(text: str) -> list[int] | str:
@@ -179,6 +209,9 @@ def _read_config(file: Any) -> dict[str, Any]:
     except yaml.YAMLError as error:
         raise InputError(f"{file.name}: not valid YAML: {' '.join(str(error).split())}") from None
     check(isinstance(values, dict), file.name, "expected keys with values, such as flow: raft")
+    problem = "this is the config of a study, which needs snakemake"
+    remedy = f"run snakemake --cores 4 --configfile {file.name}"
+    check(_STUDY_KEYS.isdisjoint(values), file.name, problem, remedy)
     ExtractionSettings.parse(values, prefix=f"{file.name}: ")
     return dict(values)
 

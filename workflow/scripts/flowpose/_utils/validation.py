@@ -1,6 +1,7 @@
 """The pydantic base class of all settings, and readable error messages for invalid settings."""
 
 import json
+import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from difflib import get_close_matches
@@ -72,7 +73,10 @@ class Model(BaseModel):
                 + f": {problem['msg']}"
                 for problem in error.errors()
             }
-            raise InputError("\n".join(prefix + line for line in sorted(lines))) from None
+            text = "\n".join(prefix + line for line in sorted(lines))
+            # A list of allowed keys is long, so only its last occurrence stays.
+            text = re.sub(r"(?m)(; allowed: .*)$(?=(?s:.*)\1$)", "", text)
+            raise InputError(text) from None
 
     @field_validator("*", mode="wrap")
     @classmethod

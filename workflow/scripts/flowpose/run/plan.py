@@ -79,6 +79,11 @@ class Plan:
         shared = [source[key] for source, key in self._list_estimates()]
         list_user_files("estimator", "", [path for path in shared if "{sequence}" not in path])
 
+    def list_missing_files(self, name: str) -> list[str]:
+        """List the pose and keypoint files of the video with this name that do not exist."""
+        paths = (source[key].replace("{sequence}", name) for source, key in self._list_estimates())
+        return [path for path in dict.fromkeys(paths) if not Path(path).exists()]
+
     def add_clip_files(self, name: str) -> None:
         """Register the input files needed to process one video, so that changes can be detected.
 

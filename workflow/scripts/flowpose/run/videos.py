@@ -17,6 +17,7 @@ import pandas as pd
 from tqdm import tqdm
 
 from flowpose._utils.loading import keep_networks
+from flowpose._utils.messages import name_some
 from flowpose._utils.resources import count_cores, measure_free_memory
 from flowpose._utils.workers import Death, map_in_workers
 from flowpose.api.clip import locate_mediapipe, make_progress_bar
@@ -51,6 +52,8 @@ _FAILED = f"{HIDDEN}/failed"
 # marker file from an earlier run do not count.
 _MAX_FIRST_FAILURES = 5
 _STOPPED = f"a model has failed for the first {_MAX_FIRST_FAILURES} clips"
+
+_log = logging.getLogger(__name__)
 
 
 class Outcome(NamedTuple):
@@ -117,9 +120,12 @@ def extract_videos(
     with reraise_as(SettingsError):
         keys = ExtractionSettings.parse(settings or {})
         # This checks the settings, and downloads RAFT before the workers start.
-        Plan(keys.for_clips()).locate_flow_weights()
+        (plan := Plan(keys.for_clips())).locate_flow_weights()
         data = ClipCollection(videos, Path(out), keys)
     data.check_folder()
+    # One clip must not stop a data set, but its user should not learn of it only after days.
+    if missing := [path for name in videos for path in plan.list_missing_files(name)]:
+        _log.warning("these files are missing, so their videos will fail: %s", name_some(missing))
     for task in data.tasks.values():
         if overwrite and (task.folder / HIDDEN).is_dir():
             (task.folder / OVERWRITE).touch()

@@ -87,7 +87,7 @@ class FrameExtraction:
         if n_frames < len(indices):
             whole = probe_video(self.video, self.threads, self.fps, check_end=True)
         indices = indices[:n_frames]
-        check_frame_count(self.video, whole.video.n_frames, indices)
+        check_frame_count(self.video, whole.video, indices)
         video = replace(bars.describe(whole.video), cuts=self.header.video.cuts)
         decoded = self.header.select(range(n_frames))
         self.header = replace(decoded, time=whole.time[indices], video=video)

@@ -12,7 +12,13 @@ import numpy as np
 
 from flowpose.arrays import Box, Size, VideoTimes
 from flowpose.errors import advise_key, check, format_count
-from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, frame_rate
+from flowpose.geometry.frames import (
+    CropTransform,
+    FramesHeader,
+    TrackingCrop,
+    VideoInfo,
+    frame_rate,
+)
 from flowpose.io.video.image_array import VideoInput
 from flowpose.settings import FrameSettings
 
@@ -102,7 +108,7 @@ def select_used(video: VideoInput, whole: FramesHeader, settings: FrameSettings)
         InputError: Fewer than three frames are selected.
     """
     indices = select_indices(settings, whole.time)
-    check_frame_count(video, whole.video.n_frames, indices)
+    check_frame_count(video, whole.video, indices)
     return whole.select(indices)
 
 
@@ -133,7 +139,7 @@ def select_frames(
     """
     info = whole.video
     indices = select_indices(settings, whole.time, frame_range)
-    check_frame_count(video, info.n_frames, indices)
+    check_frame_count(video, info, indices)
 
     region = crop(indices, whole) if callable(crop) else crop
     transform: CropTransform | TrackingCrop
@@ -176,19 +182,19 @@ def warn_of_slow_motion(video: VideoInput, whole: FramesHeader) -> None:
         _log.warning(message, video, kind, recorded, whole.video.fps, advice)
 
 
-def check_frame_count(video: VideoInput, n_frames: int, indices: range) -> None:
+def check_frame_count(video: VideoInput, info: VideoInfo, indices: range) -> None:
     """Check that at least three frames of a video are selected, as needed for an acceleration.
 
     Args:
         video: The video, used only to name it in messages.
-        n_frames: The total number of frames in the video, for the error message.
+        info: The properties of the whole video, for the error message.
         indices: The numbers of the selected frames.
 
     Raises:
         InputError: Fewer than three frames are selected.
     """
-    selected = f"{len(indices)} (one in {indices.step}, from frame {indices.start})"
-    problem = f"the video has {format_count(n_frames, 'frame')}, and the settings select {selected}"
+    length = f"{info.n_frames / info.fps:.2f} s and has {format_count(info.n_frames, 'frame')}"
+    problem = f"the video lasts {length}, of which the settings select {len(indices)}"
     remedy = f"at least {MIN_FRAMES} are needed: check the settings `start`, `end` and `step`"
     check(len(indices) >= MIN_FRAMES, video, problem, remedy)
 

@@ -135,7 +135,7 @@ def plan_tracking(
     """
     whole = probe_video(video, fps=settings.fps, check_end=True)
     info = whole.video
-    check_frame_count(video, info.n_frames, select_indices(settings.frames, whole.time))
+    check_frame_count(video, info, select_indices(settings.frames, whole.time))
     # The crop around the person is computed later, from the tracks.
     crop = None if settings.crop == "person" else settings.crop
     region = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
