@@ -7,8 +7,8 @@ stances and held poses, so these come from a *doll*: a stick figure with hand-wr
 motion is projected into a random camera and gets simulated detector errors. The guided method then
 lifts it to 3D and refines it.
 
-The program prints a table with the errors of the angles that flowpose marks as certain and as
-uncertain. `--write`, which `make results-limbs` passes, also puts the table into
+The program prints a table with the errors of the angles that flowpose marks as uncertain, and of
+the others. `--write`, which `make results-limbs` passes, also puts the table into
 docs/reference/exports.md.
 """
 
@@ -250,7 +250,7 @@ def measure(initial: InitialEstimate, truth: Joints3D, *, has_height: bool) -> p
 
 
 def summarize(angles: pd.DataFrame) -> pd.Series:
-    """Summarise the errors of joint angles, separately for those marked as certain and uncertain.
+    """Summarise the errors of joint angles, separately for the unmarked and the uncertain ones.
 
     Args:
         angles: A row for each angle, with the columns `true` and `found` in degrees, and
@@ -265,8 +265,8 @@ def summarize(angles: pd.DataFrame) -> pd.Series:
     return pd.Series(
         {
             "uncertain (%)": 100 * uncertain.mean(),
-            "certain: error": error[~uncertain].mean(),
-            "certain: wrong (%)": 100 * (error[~uncertain] > WRONG_DEG).mean(),
+            "unmarked: error": error[~uncertain].mean(),
+            "unmarked: wrong (%)": 100 * (error[~uncertain] > WRONG_DEG).mean(),
             "uncertain: error": error[uncertain].mean(),
             "uncertain: wrong (%)": 100 * (error[uncertain] > WRONG_DEG).mean(),
         }

@@ -99,7 +99,7 @@ def tabulate_parkour(rows: pd.DataFrame) -> str:
 
 
 def tabulate_marks(rows: pd.DataFrame) -> str:
-    """Make the Markdown table that compares the knee angles marked as certain and as uncertain.
+    """Make the Markdown table that compares the unmarked knee angles with the uncertain ones.
 
     The table shows the guided method on each half of LAAS Parkour, and on both together. Each angle
     counts once.
@@ -109,16 +109,16 @@ def tabulate_marks(rows: pd.DataFrame) -> str:
     """
     rows, lines = rows[rows.method == GUIDED], []
     for half, own in *rows.groupby("half"), ("all", rows):
-        certain, uncertain = own.knee[~own.uncertain].dropna(), own.knee[own.uncertain]
-        shares = 100 * own.knee.count() / len(own), 100 * len(certain) / len(own)
-        errors = [_join(pd.Series(_rate_angles(part)), digits=1) for part in (certain, uncertain)]
+        unmarked, uncertain = own.knee[~own.uncertain].dropna(), own.knee[own.uncertain]
+        shares = 100 * own.knee.count() / len(own), 100 * len(unmarked) / len(own)
+        errors = [_join(pd.Series(_rate_angles(part)), digits=1) for part in (unmarked, uncertain)]
         lines.append([half, *(f"{share:.0f}" for share in shares), *errors])
-    heading = ["knee angles", "given (%)", "certain (%)"]
-    return make_table([*heading, "certain: error / wrong (%)", "uncertain: the same"], lines)
+    heading = ["knee angles", "given (%)", "unmarked (%)"]
+    return make_table([*heading, "unmarked: error / wrong (%)", "uncertain: the same"], lines)
 
 
 def summarise_marks(rows: pd.DataFrame) -> str:
-    """State the measured errors of certain and uncertain knee angles, for a video's web page.
+    """State the measured errors of unmarked and uncertain knee angles, for a video's web page.
 
     Args:
         rows: The errors on LAAS Parkour, with one row for each clip, method, frame and knee.
@@ -130,9 +130,9 @@ def summarise_marks(rows: pd.DataFrame) -> str:
     error, wrong = _rate_angles(rows.knee[~rows.uncertain].dropna())
     return (
         f"Against markers in {rows['clip'].nunique()} clips of fast motion, the knee angles from "
-        f"MediaPipe's pose were off by {error:.0f} degrees on average if certain, and by "
-        f"{rows.knee[rows.uncertain].mean():.0f} if uncertain. Of the certain ones, {wrong:.0f} % "
-        f"were off by more than {_WRONG_DEG} degrees. Elbows are less exact."
+        f"MediaPipe's pose were off by {error:.0f} degrees on average if unmarked, and by "
+        f"{rows.knee[rows.uncertain].mean():.0f} if marked as uncertain. Of the unmarked ones, "
+        f"{wrong:.0f} % were off by more than {_WRONG_DEG} degrees. Elbows are less exact."
     )
 
 

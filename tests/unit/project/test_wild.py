@@ -280,7 +280,7 @@ def test_parkours_camera_and_delay_are_found_from_the_keypoints():
     assert len(rows) == 2 * len(keypoints) and rows[["pa_mpjpe", "knee"]].max(axis=None) < 0.01
 
 
-def test_the_marks_table_separates_certain_angles_from_uncertain_and_blank_ones():
+def test_the_marks_table_separates_unmarked_angles_from_uncertain_and_blank_ones():
     rows = pd.DataFrame({"knee": [2, 4, 30, 40, np.nan], "uncertain": np.arange(5) == 3})
     table = tables.tabulate_marks(rows.assign(method=flows.GUIDED, half="test"))
     assert table.splitlines()[-1] == "| all | 80 | 60 | 12.0 / 33.3 | 40.0 / 100.0 |"
