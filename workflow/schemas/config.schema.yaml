@@ -2542,6 +2542,7 @@ properties:
       - page.html
       - overlay.mp4
       - angles.csv
+      - peaks.csv
       - pose.npz
       - pose.csv
       - pose.trc

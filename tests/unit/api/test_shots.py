@@ -213,7 +213,7 @@ def test_an_interrupted_run_continues_and_gives_the_same_with_any_jobs(video, mo
     extract_video(video, "again", keys)
     assert [call[2].start for call in shots] == [0, 13, 31, 31] and len(pairs) == 36 + 44 - 32
     files = [path.relative_to("clean") for path in Path("clean").rglob("*.[cf][sl][vo]")]
-    assert len(files) == 52 and not list(Path("again/.flowpose").rglob("*.h5"))
+    assert len(files) == 55 and not list(Path("again/.flowpose").rglob("*.h5"))
     assert all(("clean" / file).read_bytes() == ("again" / file).read_bytes() for file in files)
 
 

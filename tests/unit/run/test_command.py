@@ -6,6 +6,8 @@ import os
 import re
 import shlex
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 import cv2
@@ -103,6 +105,23 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     assert list_dates() == dates and "c3d, flo," in caplog.text
 
 
+def test_the_page_links_the_exports_that_are_in_its_folder_after_any_run():
+    def list_links(options):
+        run(f"--end 0.4 --cuts 4 {options}")
+        links = read_data(OUT / "page.html")["links"]
+        files = {re.sub(r"(flo|kitti)/.*", r"\1/", name) for name in list_dates()}
+        assert set(links) == {name for name in files if not re.search(r"\.h5|\.html", name)}
+        return set(links)
+
+    assert {"shot_2.glb", "people/2/pose.bvh"} < list_links("--page --export bvh --export glb")
+    assert {"people/2/pose.bvh", "overlay.mp4"} < list_links("--page --export overlay")
+    # The runs without a page keep the earlier one.
+    assert {"kitti/", "people/2/pose.trc"} < list_links("--export kitti --export trc")
+    (OUT / "people/2/pose.trc").unlink()
+    assert "kitti/" not in list_links("--export flo --max-side 64")
+    assert (OUT / "page.html.mp4").exists()
+
+
 def test_each_shot_has_a_glb_with_its_people_at_their_times():
     run("--export glb --cuts 4")
     assert sorted(path.name for path in OUT.rglob("*.glb")) == ["shot_1.glb", "shot_2.glb"]
@@ -127,7 +146,7 @@ def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(search
     assert before.items() < list_dates().items()
     run("--height 1.5 --people 1")
     ours = {"shots.csv", "tracks.h5", "people.png", "people/1/pose.npz", "people/1/pose.csv"}
-    ours.add("people/1/angles.csv")
+    ours |= {"people/1/angles.csv", "people/1/peaks.csv"}
     assert list_dates().keys() == mine | ours and not (OUT / "kitti").exists()
     assert len(searches) == 1 and "bvh, flo, flow.h5, kitti, trc" in caplog.text
     assert "--people 2" in caplog.text and re.search(r"WARNING.*people/2/pose.bvh", caplog.text)
@@ -332,8 +351,37 @@ def test_a_wrong_setting_is_one_line_before_any_work(options, config, message):
 
 
 @pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ("two.mkv --export bvh trc", "trc: .*--export bvh --export trc"),
+        ("two.mkv --export bvh,trc", ".*'bvh,trc'.*--export bvh --export trc"),
+        ("two.mkv --height 1.6 1.8", r"1\.8: .*--height 1\.6 --height 1\.8"),
+        ("two.mkv tow.mkv", r"tow\.mkv: .*path"),
+        ("two.mkv -o mine.py", r"mine\.py: .*--out"),
+        ("two.mkv --config study.yaml", "study.yaml: .*snakemake .*--configfile study.yaml"),
+        ("two.mkv --config odd.yaml", "odd.yaml: a: .*odd.yaml: b: .*max_side"),
+        ("two.mkv --method=paper", r"--method: .*snakemake.*extend\.md"),
+    ],
+)
+def test_a_wrong_command_line_gets_its_remedy_before_any_work(arguments, message):
+    Path("study.yaml").write_text("{dataset: mine, videos: clips, truth: {format: npz}}")
+    Path("odd.yaml").write_text("{a: 1, b: 2}")
+    line = [sys.executable, "-m", "flowpose", *arguments.split()]
+    done = subprocess.run(line, capture_output=True, text=True)
+    assert done.returncode == 2 and re.fullmatch(f"Error: {message}.*\n", done.stderr)
+    assert done.stderr.count("max_side") <= 1 and not Path("results").exists()
+
+
+def test_the_help_says_where_the_papers_method_is():
+    assert "docs/tutorials/extend.md" in CliRunner().invoke(command, ["--help"]).output
+
+
+@pytest.mark.parametrize(
     ("options", "config", "message"),
-    [("", {"crop": [300, 0, 99, 99]}, "crop.*320 x 240"), ("--start 9", {}, r"\b24\b.*\b0\b")],
+    [
+        ("", {"crop": [300, 0, 99, 99]}, "crop.*320 x 240"),
+        ("--start 9", {}, r"0\.80 s.*\b24\b.*\b0\b"),
+    ],
 )
 def test_a_video_that_does_not_fit_the_settings_has_failed(options, config, message):
     assert re.fullmatch(f"Error: .*two.mkv: .*{message}.*\n", run(options, status=1, **config))

@@ -330,6 +330,13 @@ def test_a_model_that_fails_for_the_first_clips_stops_the_run_but_damaged_clips_
     assert not project.run(keys)["error"]["a5"]
 
 
+def test_a_missing_file_of_one_clip_is_named_before_the_first_clip(project, caplog):
+    project.after_clip = Mock(side_effect=Killed)
+    with pytest.raises(Killed):
+        project.run({"page": False, "estimator": {"format": "npz", "file": "{sequence}.npz"}})
+    assert project.tasks == ["golf/a"] and re.search(r": high_jump/b\.npz\n", caplog.text)
+
+
 def test_a_video_that_cannot_be_read_for_a_moment_leaves_nobody_out(project):
     def fail(*_, **__):
         with open_video("gone.mkv"):
@@ -373,10 +380,10 @@ def test_the_page_of_a_clip_follows_its_exports_and_the_name_of_its_video(projec
         project.run(keys, clips="clips/golf")
         return "".join(path.read_text() for path in Path("out").glob("*/page.html"))
 
-    run(exports=["bvh"])
     assert "pose.bvh" not in run()
-    assert "pose.bvh" in run(exports=["bvh"], page=True)
-    assert "pose.bvh" not in run()
+    assert "pose.bvh" in run(exports=["bvh"])
+    assert "pose.bvh" in run()
+    assert "pose.bvh" not in run(people=1)
     Path("clips/golf/a.mkv").rename("clips/golf/swing.mkv")
     Path("out/a").rename("out/swing")
     assert "swing" in run()

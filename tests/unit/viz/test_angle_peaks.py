@@ -1,14 +1,15 @@
 """The peaks of an angle: one for each repetition, and none from noise, gaps or hidden limbs."""
 
 import numpy as np
+import pandas as pd
 import pytest
 from page_content import read_data
-from puppet import black_video, filmed, squats
+from puppet import black_video, filmed, puppet, squats
 
+from flowpose.geometry.peaks import Peak, find_peaks
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.io.video.source import VideoSource
 from flowpose.viz.page import draw_page
-from flowpose.viz.peaks import Peak, find_peaks
 
 
 def find_rows(angle, uncertain=()):
@@ -63,6 +64,28 @@ def test_the_page_has_no_peak_of_a_hidden_limb(tmp_path):
     np.testing.assert_allclose(left, [[90, 90, 90]], atol=0.5)
     assert all(peak[0] < 60 for peak in charts["Ankle dorsiflexion"][0]["peaks"])
     assert [line["peaks"] for line in charts["Elbow flexion"]] == [[], []]
+
+
+def test_the_csv_file_has_the_table_of_the_page(tmp_path):
+    """The knees bend to 60 and 80 degrees. The left ankle is hidden the first time."""
+    time = np.arange(120) / 30
+    knee = np.repeat([60, 80], 60) * np.sin(np.pi * time / 2) ** 2
+    joints = puppet(0, np.outer(knee, [1, 1])) + [0, 0, 4]
+    confidence = np.ones(joints.shape[:2])
+    confidence[:60, WITH_FEET.index["l_ankle"]] = 0.1
+    person, page = filmed(joints, time, confidence), tmp_path / "page.html"
+    person.save(tmp_path / "peaks.csv")
+    table = pd.read_csv(tmp_path / "peaks.csv", index_col="angle")
+    assert table.index.tolist() == person.angles.columns.tolist()
+    rows = table.loc[["right knee flexion", "left knee flexion", "left elbow flexion"]]
+    expected = [[2, 2, 0, 70, 14.1, 70], [1, 1, 0, 80, np.nan, 80], [0, 0, 0, *[np.nan] * 3]]
+    np.testing.assert_allclose(rows, expected, atol=0.1)
+
+    video = VideoSource(black_video(tmp_path, person))
+    draw_page(page, tmp_path / "page.mp4", {1: person}, person.header, video, title="")
+    lines = read_data(page)["people"][0]["angles"]["Knee flexion"]
+    shown = pd.DataFrame(line["table"] for line in lines)[table.columns]
+    np.testing.assert_allclose(shown, rows[:2], atol=0.005)
 
 
 def test_a_few_wrong_frames_do_not_hide_the_true_peaks():

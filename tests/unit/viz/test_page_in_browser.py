@@ -153,7 +153,10 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     page.on("pageerror", lambda error: errors.append(error))
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
+    # The page opens while the knees bend or straighten.
+    page.wait_for_function("/ [2-7]\\d°/.test(document.querySelector('#curves span').textContent)")
     assert page.inner_text("h1") == "<b>"
+    assert not re.search(r"\bcertain", page.text_content("html"))
     assert re.search(r"\b0\.0\b.*\b4\.0 s", page.inner_text("#summary"))
     assert is_hidden(page, "#evaluation")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
@@ -189,7 +192,7 @@ def test_an_uncertain_angle_has_a_pale_line_and_a_question_mark(browser, tmp_pat
     page = browser.new_page(offline=True)
     page.goto(path.as_uri())
     page.wait_for_function("document.querySelector('#curves span').textContent.endsWith('°?')")
-    uncertain, certain = page.evaluate("""() => [0.25, 0.75].map((share) => {
+    uncertain, unmarked = page.evaluate("""() => [0.25, 0.75].map((share) => {
         const { canvas } = angleCharts[0];
         const x = 38 + share * (canvas.width - 52);
         const { data } = canvas.getContext("2d").getImageData(x, 0, 1, canvas.height);
@@ -197,7 +200,7 @@ def test_an_uncertain_angle_has_a_pale_line_and_a_question_mark(browser, tmp_pat
         const isColoured = (i) => i % 4 === 3 && Math.abs(data[i - 1] - data[i - 3]) > 80;
         return Math.max(...data.filter((_, i) => isColoured(i)));
     })""")
-    assert 50 < uncertain < 220 < certain
+    assert 50 < uncertain < 220 < unmarked
 
 
 @pytest.mark.release
@@ -219,10 +222,12 @@ def test_the_chosen_curve_is_on_the_first_screen_with_its_range(browser, tmp_pat
         box = page.locator(name).first.bounding_box()
         assert box["y"] + box["height"] <= size[1] and box["x"] + box["width"] <= size[0]
     assert box["width"] >= 330 and box["height"] >= size[1] / 4
+    page.wait_for_function("video.readyState >= 2")
+    slide_to(page, 0)
     label = page.locator("#curve span").first
-    *angles, most_certain = map(int, re.findall(r"(-?\d+)°", label.inner_text()))
+    *angles, most_unmarked = map(int, re.findall(r"(-?\d+)°", label.inner_text()))
     assert label.inner_text().startswith("right ") and angles == [0, 0, 90, 0]
-    assert 10 <= most_certain < 90
+    assert 10 <= most_unmarked < 90
     page.select_option("#angle", "Elbow flexion")
     assert "Elbow flexion" in page.get_attribute("#curve canvas", "aria-label")
 

@@ -61,7 +61,7 @@ OWN_VIDEO_CONFIG = OWN_VIDEO | {
     "dataset": "video",
     "follow": "mediapipe",
     "methods": [OWN_VIDEO_METHOD],
-    "exports": ["angles.csv", "pose.npz", "pose.csv", "page.html"],
+    "exports": ["angles.csv", "peaks.csv", "pose.npz", "pose.csv", "page.html"],
 }
 
 

@@ -16,6 +16,7 @@ from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.trajectories import find_seen_joints
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.interpolation import resample_cubic
+from flowpose.geometry.peaks import find_seen_angles, summarise_peaks
 from flowpose.geometry.skeletons import BODY_25, COCO_17, HIPS, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.storage.atomic import atomic_write, write_text
@@ -144,6 +145,24 @@ def write_angles(path: File, person: Person) -> None:
     marks = person.uncertain.astype(int).add_suffix(" uncertain")
     table = person.angles.round(2).join(marks).rename(index=lambda time: round(time, 6))
     write_text(path, table.to_csv(lineterminator="\n"))
+
+
+def write_peaks(path: File, person: Person) -> None:
+    """Write the web page's table of peaks as a CSV file, with one row for each joint angle.
+
+    Args:
+        path: The CSV file to create or replace.
+        person: The person's estimated pose over time.
+    """
+    # At the top, this import would slow down every job that exports another format.
+    import pandas as pd
+
+    angles, marks, rows = person.angles, person.uncertain, []
+    for name, seen in find_seen_angles(person.seen).items():
+        curve = np.where(seen, angles[name], np.nan)
+        rows.append({"angle": name} | summarise_peaks(curve, marks[name].to_numpy()))
+    text = pd.DataFrame(rows).to_csv(index=False, float_format="%.2f", lineterminator="\n")
+    write_text(path, text)
 
 
 def write_openpose(path: File, person: Person) -> None:

@@ -2,7 +2,7 @@
 
 * `skeletons`: the named joint sets, and conversions between them.
 * `vectors`: lengths, directions, axes and alignments of joints.
-* `joint_angles`: the anatomical angles of a 3D pose.
+* `joint_angles`, `peaks`: the anatomical angles of a 3D pose, and their peaks over time.
 * `interpolation`: filling gaps in time series, resampling and smoothing them.
 * `frames`: how the processed frames are cropped, scaled and selected from the video.
 * `camera`, `weak_perspective`: the pinhole camera, and the simpler camera of METRO.

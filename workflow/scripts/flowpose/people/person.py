@@ -245,7 +245,7 @@ class Person:
         Args:
             path: The file to write. A name that ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh`,
                 `.glb` or `.coco.json` gets the pose in that format. A name that ends with
-                `angles.csv` gets the table of joint angles instead. A name that ends with
+                `angles.csv` or `peaks.csv` gets that table instead. A name that ends with
                 `openpose` becomes a new folder of OpenPose's JSON files.
 
         Raises:

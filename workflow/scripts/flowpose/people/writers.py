@@ -8,6 +8,7 @@ Snakemake imports this module while it plans, so the module must not import anyt
 # must be recomputed, follow these names as they follow imports.
 POSE_WRITERS = {
     "angles.csv": "flowpose.exports.pose_formats:write_angles",
+    "peaks.csv": "flowpose.exports.pose_formats:write_peaks",
     "pose.npz": "flowpose.exports.pose_formats:write_npz",
     "pose.csv": "flowpose.exports.pose_formats:write_pose_csv",
     "pose.trc": "flowpose.exports.markers:write_trc",

@@ -209,6 +209,12 @@ class ClipFolder(ResultFolder):
         """List the results that only an earlier run has asked for, such as "bvh"."""
         return sorted(self._list_stored() - set(self.asked))
 
+    def list_valid_files(self) -> list[str]:
+        """List the existing files of all results that are not outdated, relative to the folder."""
+        names = self._list_stored() - set(self._list_outdated())
+        files = (file for name in names for file in self.entries[name].files)
+        return [file for file in files if (self.path / file).exists()]
+
     def list_old_flows(self) -> list[str]:
         """List the exported flows, such as "flo", that another version of flowpose has computed."""
         flows = (name for name in FLOW_EXPORTS if name in self.entries)

@@ -2,6 +2,7 @@
 
 import math
 import re
+import shutil
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
@@ -20,11 +21,13 @@ from flowpose.arrays import Flow
 from flowpose.errors import ModelError, reraise_as
 from flowpose.exports.flow_formats import export_flow, read_clipped_percent
 from flowpose.geometry.frames import FramesHeader
+from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.result_folder import status
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.run.extraction import NO_PROVENANCE, Extraction
 from flowpose.run.stamps import list_results
+from flowpose.viz.page import replace_links
 
 # The web page needs only a small preview of the flow. These are the longer side of its frames, and
 # the area of its crops of people. The side divides those of 720p, 1080p and 4K, so scaling is fast.
@@ -100,6 +103,21 @@ class FlowWriter:
             folder = update("denseflow", partial(self._write_jpegs, people, source), source)
             message = "denseflow: %.2f %% of the pixels are clipped to %g px."
             status.info(message, read_clipped_percent(folder), self._keys.bound)
+        if not self._keys.page and self._extraction.results.is_current("page.html"):
+            self._relink_page()
+
+    def _relink_page(self) -> None:
+        """Update the links of an earlier run's web page, as the exports may have changed."""
+        results = self._extraction.results
+        page, entry = results.path / "page.html", results.entries["page.html"]
+        text = page.read_text("utf-8")
+
+        def write(path: Path) -> None:
+            write_text(path, relinked)
+            shutil.copy(f"{page}.mp4", path.parent)
+
+        if (relinked := replace_links(text, self._list_links())) != text:
+            results.write("page.html", entry.stamp, write)
 
     def _write_jpegs(self, people: VideoPoses, source: str, path: Path) -> None:
         """Export denseflow from the stored flow `source`, or else without a flow.h5."""
@@ -170,10 +188,10 @@ class FlowWriter:
     def _list_links(self) -> list[str]:
         """List the files to which the web page links, as paths relative to the output folder.
 
-        An export with a file for each frame is represented by its folder. HDF5 files are left out.
+        The exports that an earlier run has left are included. An export with a file for each frame
+        is represented by its folder. HDF5 files are left out.
         """
-        entries = self._extraction.results.entries
-        files = [file for name in self._asked if name in entries for file in entries[name].files]
+        files = self._extraction.results.list_valid_files()
         paths = {re.sub(r"\b(flo|kitti|denseflow|openpose)/.*", r"\1/", file) for file in files}
         paths |= {f"{name}/" for name in ("flo", "kitti", "denseflow") if name in self._asked}
         return sorted(path for path in paths if not path.endswith((".h5", ".html", ".html.mp4")))

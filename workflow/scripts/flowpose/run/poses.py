@@ -97,7 +97,8 @@ class SavedPoseEstimation(PoseEstimation):
 def write_poses(extraction: Extraction, people: VideoPoses) -> None:
     """Write each person's pose files, and the requested exports that need no dense flow."""
     asked, video = extraction.results.asked, extraction.task.video
-    extraction.update("poses", partial(_save_each, people, ["angles.csv", "pose.npz", "pose.csv"]))
+    defaults = ["angles.csv", "peaks.csv", "pose.npz", "pose.csv"]
+    extraction.update("poses", partial(_save_each, people, defaults))
     for file in POSE_WRITERS:
         if (name := file.removeprefix("pose.")) in asked and name != "glb":
             extraction.update(name, partial(_save_each, people, [file]))

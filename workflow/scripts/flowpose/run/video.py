@@ -64,7 +64,7 @@ def extract_video(
         >>> with tempfile.TemporaryDirectory() as folder:
         ...     people = flowpose.steps.extract_video(video, folder, settings)
         ...     sorted(os.listdir(f"{folder}/people/1"))
-        ['angles.csv', 'pose.bvh', 'pose.csv', 'pose.npz']
+        ['angles.csv', 'peaks.csv', 'pose.bvh', 'pose.csv', 'pose.npz']
     """
     with reraise_as(SettingsError):
         keys = ExtractionSettings.parse(settings or {})

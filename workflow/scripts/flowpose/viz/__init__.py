@@ -2,8 +2,8 @@
 
 For one video:
 
-* `page` writes the interactive web page. `summary` writes its sentences, `peaks` finds the peaks of
-  its angle curves, and `evaluation` adds the ground truth and the errors.
+* `page` writes the interactive web page. `summary` writes its sentences, and `evaluation` adds the
+  ground truth and the errors.
 * `overlay` draws the skeletons onto the video, with the text boxes of `labels`.
 * `flow_panels` colour-codes the optical flow for the page and the overlay.
 * `overview` draws people.png, from which the user picks a person.

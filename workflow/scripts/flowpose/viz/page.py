@@ -16,11 +16,13 @@ from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 import numpy as np
+from scipy.ndimage import median_filter
 
 from flowpose import __version__
 from flowpose.arrays import Angle, File
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.joint_angles import name_angles
+from flowpose.geometry.peaks import find_peaks, find_seen_angles, summarise_peaks
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
@@ -42,7 +44,6 @@ from flowpose.viz.palette import (
     get_person_colour,
     render_colour_wheel,
 )
-from flowpose.viz.peaks import count_repetitions, find_peaks, find_seen_angles
 from flowpose.viz.summary import list_caveats, summarise_people
 
 if TYPE_CHECKING:
@@ -52,6 +53,8 @@ if TYPE_CHECKING:
 # A larger video is not embedded in the page, and has to stay beside it. 20 MB last about 2 minutes.
 _MAX_EMBEDDED_BYTES = 20_000_000
 _WHEEL_PX = 72
+# The motion at which the page opens is the median over this many frames.
+_OPENING_FRAMES = 5
 
 
 def draw_page(
@@ -104,11 +107,12 @@ def draw_page(
     )
     frames = choose_overlay_frames(header)
     data = {
+        "links": links,
         "time": header.time.round(4).tolist(),
         "slowdown": compute_slowdown(header.video.fps),
         "panels": panels,
         "shots": [_collect_shot(rows, header, flows) for rows in header.split_at_cuts()],
-        "links": links,
+        "opening": _choose_opening(people, header, flows.step if flows else 1),
         "videoTime": np.interp(frames, header.index, header.time).round(4).tolist(),
         "titles": ["video", *(flows.titles if flows else [])],
         "flowStep": flows.step if flows else 1,
@@ -136,6 +140,38 @@ def draw_page(
     )
     with atomic_write(page) as temporary, temporary.open("w", encoding="utf-8", newline="") as file:
         file.writelines(chain([before], _encode(data | {"people": collected}), [after]))
+
+
+def replace_links(page: str, links: Sequence[str]) -> str:
+    """Replace the links to result files in a finished page.
+
+    Args:
+        page: The HTML text that `draw_page` has written.
+        links: The files to link to, as paths relative to the page's folder.
+
+    Returns:
+        The HTML text with the new links.
+    """
+    before, marker, after = page.partition('id="data">{"links":')
+    _, end = json.JSONDecoder().raw_decode(after)
+    return "".join([before, marker, *_encode(links), after[end:]])
+
+
+def _choose_opening(people: Mapping[int, Person], header: FramesHeader, step: int) -> int:
+    """Choose the frame at which the page opens, as an index into `header`.
+
+    It is the frame in which the main person moves fastest across the image, because a still person
+    has a white flow. Only every `step`-th frame is a candidate, as the others' flow is approximate.
+    """
+    if not people:
+        return 0
+    person = people[min(people)]
+    rows = np.searchsorted(header.index, person.frames)
+    shifts = np.linalg.norm(np.diff(person.joints_camera[..., :2], axis=0), axis=-1)
+    motion = np.where(person.seen[:-1] & person.seen[1:], shifts, 0).mean(1)
+    # A jump of the pose in a single frame is an error, and not a motion.
+    motion = median_filter(motion, _OPENING_FRAMES, mode="constant")
+    return int(rows[np.argmax(motion * (rows[:-1] % step == 0))])
 
 
 def _encode(value: object) -> Iterator[str]:
@@ -285,6 +321,6 @@ def _group_angles(
             if series == "after":
                 curve = np.where(seen[name], angle, np.nan), uncertain[name]
                 line["peaks"] = _to_list(np.array(find_peaks(*curve)), 1)
-                line["repetitions"] = count_repetitions(*curve)
+                line["table"] = summarise_peaks(*curve)
             charts.setdefault(name.removeprefix(side).strip().capitalize(), []).append(line)
     return charts

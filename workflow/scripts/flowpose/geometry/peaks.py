@@ -1,9 +1,10 @@
 """Detection of the peaks in a joint angle's curve, such as the deepest point of each squat.
 
-The web page marks the peaks on the curve, and lists their mean in a table. They are plain maxima of
-the angle, and not gait events such as heel strikes.
+The web page marks the peaks on the curve, and summarises them in a table, as peaks.csv does. They
+are plain maxima of the angle, and not gait events such as heel strikes.
 """
 
+from statistics import fmean, stdev
 from typing import NamedTuple
 
 import numpy as np
@@ -110,6 +111,29 @@ def count_repetitions(angle: Angle, uncertain: FrameMask) -> int:
         2
     """
     return max(len(find_peaks(sign * angle, uncertain)) for sign in (1, -1))
+
+
+def summarise_peaks(angle: Angle, uncertain: FrameMask) -> dict[str, float | None]:
+    """Compute one angle's row of the table of peaks.
+
+    Args:
+        angle: The angle in degrees, shape (T,). NaN marks a gap.
+        uncertain: The mask of the frames in which the angle has a large expected error, shape (T,).
+
+    Returns:
+        The numbers of repetitions, peaks and uncertain peaks, and in degrees the peaks' mean, their
+        sample standard deviation and their mean range. A value is None if there are too few peaks.
+    """
+    peaks = find_peaks(angle, uncertain)
+    tops = [peak.angle for peak in peaks]
+    return {
+        "repetitions": count_repetitions(angle, uncertain),
+        "peaks": len(peaks),
+        "uncertain_peaks": sum(peak.uncertain for peak in peaks),
+        "mean_deg": fmean(tops) if peaks else None,
+        "sd_deg": stdev(tops) if len(peaks) > 1 else None,
+        "mean_range_deg": fmean(peak.range for peak in peaks) if peaks else None,
+    }
 
 
 def _find_extrema(values: list[float], prominence: list[float]) -> list[int]:
