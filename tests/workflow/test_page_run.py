@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from page_content import read_data
 from toy import N_FRAMES, SIDE, use_spots
 from toy_jobs import without_settings
 from video_files import decode, write_video
@@ -23,6 +24,10 @@ def test_the_page_has_the_flow_and_with_a_truth_the_errors(project):
     assert draw() == (True, True)
     project.set("sequences.right.truth", None)
     assert draw() == (True, False)
+    assert read_data(folder / "page.html")["links"] == []
+    project.set("exports", ["table.csv", "page.html", "pose.bvh", "flow/flo"])
+    draw()
+    assert read_data(folder / "page.html")["links"] == ["flow/flo", "pose.bvh"]
 
 
 def test_a_study_of_one_video_has_its_page_and_a_new_height_repeats_little(project):
@@ -34,6 +39,8 @@ def test_a_study_of_one_video_has_its_page_and_a_new_height_repeats_little(proje
     run = project.snakemake("--quiet=all", "--config", "videos=a.mp4", target="all")
     assert run.ok and len(run.text.splitlines()) < 30, run.text
     assert {"page.html", "people.png", "pose.csv"} < {path.name for path in folder.iterdir()}
+    links = read_data(folder / "page.html")["links"]
+    assert "peaks.csv" in links and all((folder / link).exists() for link in links)
 
     target = "results/video/a/pose.csv"
     planned = project.planned("--config", "videos=a.mp4", "height=1.8", target=target)

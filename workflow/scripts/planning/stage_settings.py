@@ -125,6 +125,10 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
     """
     config, study = dataset.config, dataset.study
     match key.split("/"):
+        case ["code", "figures", "draw_page"]:
+            # Only the page and the overlay read this file, so new links repeat no other export.
+            links = sorted(set(config.exports) - {"table.csv", "page.html"})
+            return Content({"links": links}, code=digest_rule("figures/draw_page"))
         case ["code", *name]:
             return Content(code=digest_rule("/".join(name)))
         case ["results", method_id]:

@@ -34,6 +34,8 @@ with job(snakemake), ExitStack() as stack:
     contents["evaluation"] = read_evaluation(inputs.after, inputs.truth, inputs.scores)
     if snakemake.output[0].endswith(".html"):
         parts = ", ".join(f"{part} {name}" for part, name in snakemake.params.parts.items())
+        # The config's exports are not made in the folders of further methods.
+        contents["links"] = [] if snakemake.wildcards.row else read_settings(inputs.code)["links"]
         draw_page(*snakemake.output, people, header, video, method=f"Method: {parts}.", **contents)
     else:
         write_overlay(snakemake.output[0], video, people, header, **contents)
