@@ -284,6 +284,8 @@ lock: .venv/dev
 	cd envs && for name in requirements requirements-pose requirements-dev requirements-detectors; do \
 	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
+	$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-emit-index-url \
+	  --no-annotate --no-header envs/requirements-movement.in --output-file envs/requirements-movement.txt
 	for name in envs/requirements-ptlflow benchmarks/scenes/requirements benchmarks/wild/requirements; do \
 	  $(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-deps --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done

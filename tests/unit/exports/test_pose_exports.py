@@ -1,5 +1,7 @@
 """Poses in the formats of other tools, read back by independent readers."""
 
+import json
+import os
 import re
 import subprocess
 import sys
@@ -19,7 +21,8 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.npz import read_npz
 from flowpose.people.person import read_person
 
-PAGE = Path(__file__).parents[3] / "docs/reference/exports.md"
+ROOT = Path(__file__).parents[3]
+PAGE = ROOT / "docs/reference/exports.md"
 # Exports have single precision.
 EXACT_M, EXACT_PX, EXACT_DEG = 1e-6, 1e-4, 1e-3
 # Half of the last decimal in a CSV file, and that.
@@ -29,6 +32,16 @@ CSV_M, CSV_PX, CSV_DEG = 5e-5 + EXACT_M, 5e-3 + EXACT_PX, 5e-3 + EXACT_DEG
 @pytest.fixture
 def exported(tmp_path, walk, provenance):
     return read_person(*write_pose_files(tmp_path, walk, provenance))
+
+
+def run_example(word, folder, python=sys.executable, more=""):
+    """Run the page's Python example that has this word, and then `more`. Return the output."""
+    examples = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    (code,) = (example for example in examples if word in example)
+    # movement writes a log into the home folder.
+    environment = os.environ | {"HOME": str(folder)}
+    command = [python, "-c", code + more]
+    return subprocess.check_output(command, cwd=folder, env=environment, text=True)
 
 
 def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk):
@@ -87,11 +100,29 @@ def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, wal
         joints[:, METRO_14.index[f"l_{name}"]] = walk[:, METRO_14.index["l_hip"]] + position
     path = tmp_path / "results/my/people/1/angles.csv"
     read_person(*write_pose_files(tmp_path, joints, provenance, missing=())).save(path)
-    (code,) = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
-    run = subprocess.run(
-        [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
-    )
-    assert run.stdout == "90.0\n"
+    assert run_example("angles.csv", tmp_path) == "90.0\n"
+
+
+@pytest.mark.slow
+def test_the_example_of_the_documents_opens_the_pose_in_movement(tmp_path, exported):
+    exported.save(tmp_path / "results/my/people/1/pose.npz")
+    uv, python = [sys.executable, "-m", "uv", "--quiet"], tmp_path / "venv/bin/python"
+    subprocess.run([*uv, "venv", "--python", sys.executable, tmp_path / "venv"], check=True)
+    locked = ROOT / "envs/requirements-movement.txt"
+    subprocess.run([*uv, "pip", "sync", "--python", python, locked], check=True)
+    # Saving fails for poses without a `source_software`: findings/movement-netcdf-of-arrays.sh.
+    report = "import json; poses.to_netcdf('a.nc'); print(json.dumps(poses.to_dict()))"
+    poses = json.loads(run_example("movement", tmp_path, python, report).splitlines()[-1])
+
+    position, confidence = (poses["data_vars"][name] for name in ("position", "confidence"))
+    time, space, joints, people = (poses["coords"][name]["data"] for name in position["dims"])
+    assert (space, tuple(joints), len(people)) == (["x", "y", "z"], METRO_14.joints, 1)
+    assert time == (INDEX / 50).tolist() and poses["attrs"]["fps"] == pytest.approx(10)
+    assert exported.seen.any() and not exported.seen.all()
+    for axis, values in enumerate(np.array(position["data"])[..., 0].swapaxes(0, 1)):
+        expected = np.where(exported.seen, exported.joints_world[..., axis], np.nan)
+        np.testing.assert_allclose(values, expected, atol=EXACT_M)
+    np.testing.assert_allclose(np.array(confidence["data"])[..., 0], exported.confidence)
 
 
 def test_the_csv_and_the_npz_have_the_same_names(tmp_path, exported):
