@@ -61,9 +61,13 @@ rule all:
     input:
         list_targets(dataset) if CONFIG.extract is None else rules.extract.output,
         missing_files,
+    message:
+        announce("Everything is up to date")
 
 
 rule table:
     """Make the results table, without having to name the config's folder of results."""
     input:
         f"{CONFIG.results}/table.csv",
+    message:
+        announce("The table is up to date")

@@ -20,6 +20,8 @@ rule check:
     params:
         needs_scratch=lambda w: checks.needs_scratch(dataset),
         sequences=lambda w: checks.describe_videos(dataset),
+    message:
+        announce("Checking the disk space and the inputs")
     script:
         "../scripts/stages/check.py"
 
@@ -47,5 +49,7 @@ rule check_data:
             name: reason for name, reason in dataset.missing.items() if name not in CONFIG.exclude
         },
         difference=lambda w: checks.compare_with_metro(dataset, w.estimator),
+    message:
+        announce("Checking the estimates of {estimator}")
     script:
         "../scripts/stages/check_data.py"

@@ -68,6 +68,12 @@ class CyclePaths:
         return self.after(int(w.cycle) - 1).format(**w)
 
 
+def announce(text):
+    """Return a rule's `message` from a text with wildcards, such as "{sequence}: scoring"."""
+    # Without a message, Snakemake lists a job's files and resources, which a dry run should show.
+    return None if IS_DRY_RUN else text.replace("{", "{wildcards.")
+
+
 def settings(key):
     """Return the path of a settings file, which reruns a rule if its settings change."""
     # `key` names the group of settings, such as "refinements/{refinement}".

@@ -26,5 +26,7 @@ rule draw_pose_flow:
     priority: by_sequence
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: drawing the pose's motion over the flow of {flow}")
     script:
         "../scripts/stages/draw_pose_flow.py"

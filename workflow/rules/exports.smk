@@ -18,6 +18,8 @@ rule export_pose:
     priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: exporting {row}{export}")
     script:
         "../scripts/stages/export_pose.py"
 
@@ -28,6 +30,8 @@ use rule export_pose as export_openpose with:
         directory(f"{EXPORTS}openpose"),
     log:
         f"{LOGS}/{{row}}export_openpose.log",
+    message:
+        announce("{sequence}: exporting {row}openpose")
 
 
 rule export_flow:
@@ -45,5 +49,7 @@ rule export_flow:
         format="flo|kitti",
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: exporting {row}flow/{format}")
     script:
         "../scripts/stages/export_flow.py"

@@ -30,6 +30,8 @@ rule extract_shard:
         # The retries must stay in the profile: see findings/snakemake-retries.sh.
         can_get_more_memory=lambda w, attempt: int(workflow.remote_exec and attempt == 1),
         runtime=per_attempt(240),
+    message:
+        announce("Processing the videos of shard {shard}")
     script:
         "../scripts/stages/extract_shard.py"
 
@@ -45,5 +47,7 @@ rule extract:
     localrule: True
     conda:
         ENVIRONMENT
+    message:
+        announce("Writing videos.csv")
     script:
         "../scripts/stages/extract.py"

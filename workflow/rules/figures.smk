@@ -29,6 +29,8 @@ rule draw_page:
     params:
         title=lambda w: f"{w.sequence}: {exported(w).name}",
         parts=lambda w: {"algorithm": exported(w).algorithm, **exported(w).parts},
+    message:
+        announce("{sequence}: drawing {row}page.html")
     script:
         "../scripts/stages/draw_page.py"
 
@@ -38,6 +40,8 @@ use rule draw_page as draw_overlay with:
         f"{EXPORTS}overlay.mp4",
     log:
         f"{LOGS}/{{row}}draw_overlay.log",
+    message:
+        announce("{sequence}: drawing {row}overlay.mp4")
 
 
 rule draw_methods:
@@ -65,6 +69,8 @@ rule draw_methods:
     params:
         contents=lambda w: dataset.describe_tables(),
         examples=lambda w: [method.name for method in choose_examples(study)],
+    message:
+        announce("Drawing the figure of the methods")
     script:
         "../scripts/stages/draw_methods.py"
 
@@ -91,5 +97,7 @@ rule draw_cycles:
     params:
         contents=lambda w: dataset.describe_tables(),
         examples=lambda w: [method.name for method in choose_finetuned(study)],
+    message:
+        announce("Drawing the figure of the cycles")
     script:
         "../scripts/stages/draw_cycles.py"

@@ -25,5 +25,7 @@ rule filter_pose:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: smoothing the pose ({refinement})")
     script:
         "../scripts/stages/filter_pose.py"

@@ -21,5 +21,7 @@ rule extract_frames:
         ENVIRONMENT
     resources:
         mem_mb=per_attempt(READER_MB),
+    message:
+        announce("{sequence}: extracting the frames")
     script:
         "../scripts/stages/extract_frames.py"

@@ -46,6 +46,8 @@ rule refine_pose:
         ENVIRONMENT
     resources:
         mem_mb=refinement_mb("guided refinement", FRAMES),
+    message:
+        announce("{sequence}: refining the pose ({refinement})")
     script:
         "../scripts/stages/refine_pose.py"
 
@@ -79,5 +81,7 @@ rule adapt_flow:
         runtime=RESOURCES.flow_minutes,
     params:
         starts_from_dis=lambda w: CONFIG.flows[w.flow].model == "dis",
+    message:
+        announce("{sequence}: estimating the flow around the person with {crop_flow}")
     script:
         "../scripts/stages/adapt_flow.py"

@@ -24,6 +24,8 @@ rule prepare_videopose3d_npz:
         ENVIRONMENT
     resources:
         mem_mb=per_attempt(2000),
+    message:
+        announce("Converting the labels of Human3.6M")
     script:
         "../scripts/stages/prepare_videopose3d_npz.py"
 
@@ -42,6 +44,8 @@ rule fetch_metro:
         ENVIRONMENT
     params:
         source=PACKAGES.get("metro"),
+    message:
+        announce("Downloading METRO's poses")
     script:
         "../scripts/stages/fetch_download.py"
 
@@ -60,5 +64,7 @@ rule fetch_dcpose:
         ENVIRONMENT
     params:
         source=PACKAGES.get("dcpose"),
+    message:
+        announce("Downloading DCPose's keypoints")
     script:
         "../scripts/stages/fetch_download.py"

@@ -27,6 +27,8 @@ rule run_pose_model:
         gpu=lambda w: RESOURCES.gpus_if(pose_model(w).gpu),
         mem_mb=per_attempt(USER_MODEL_MB),
         runtime=per_attempt(120),
+    message:
+        announce("{sequence}: running the pose model {model}")
     script:
         "../scripts/stages/run_pose_model.py"
 
@@ -54,6 +56,8 @@ rule assemble_estimates:
         ENVIRONMENT
     resources:
         mem_mb=per_attempt(READER_MB),
+    message:
+        announce("{sequence}: assembling the initial pose from {estimator}")
     script:
         "../scripts/stages/assemble_estimates.py"
 
@@ -83,6 +87,8 @@ rule estimate_flow:
         gpu=RESOURCES.flow_gpus,
         mem_mb=RESOURCES.flow_mb,
         runtime=RESOURCES.flow_minutes,
+    message:
+        announce("{sequence}: estimating the initial flow with {flow}")
     script:
         "../scripts/stages/estimate_flow.py"
 
@@ -106,5 +112,7 @@ rule import_flow:
     priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: importing the flow {flow}")
     script:
         "../scripts/stages/import_flow.py"

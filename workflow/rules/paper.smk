@@ -54,6 +54,8 @@ rule finetune:
         gpu=RESOURCES.flow_gpus,
         mem_mb=RESOURCES.finetuning_mb,
         runtime=RESOURCES.finetuning_minutes,
+    message:
+        announce("{sequence}: finetuning {flow} ({finetuning}), cycle 1")
     script:
         "../scripts/stages/finetune.py"
 
@@ -86,6 +88,8 @@ rule estimate_finetuned_flow:
         gpu=RESOURCES.flow_gpus,
         mem_mb=RESOURCES.flow_mb,
         runtime=RESOURCES.flow_minutes,
+    message:
+        announce("{sequence}: estimating the flow with the finetuned {flow}, cycle 1")
     script:
         "../scripts/stages/estimate_finetuned_flow.py"
 
@@ -108,6 +112,8 @@ rule refine_pose_paper:
         TORCH_ENVIRONMENT
     resources:
         mem_mb=refinement_mb("paper refinement", FRAMES),
+    message:
+        announce("{sequence}: refining the pose ({refinement}), cycle {cycle}")
     script:
         "../scripts/stages/refine_pose_paper.py"
 
@@ -135,6 +141,8 @@ use rule finetune as finetune_again with:
         f"{LOGS}/finetune.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.tsv"
     wildcard_constraints:
         cycle=LATER_CYCLES,
+    message:
+        announce("{sequence}: finetuning {flow} ({finetuning}), cycle {cycle}")
 
 
 use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
@@ -157,3 +165,5 @@ use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
         f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.{{refinement}}.{{cycle}}.tsv"
     wildcard_constraints:
         cycle=LATER_CYCLES,
+    message:
+        announce("{sequence}: estimating the flow with the finetuned {flow}, cycle {cycle}")

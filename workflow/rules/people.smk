@@ -26,5 +26,7 @@ rule find_people:
         gpu=lambda w: RESOURCES.gpus_if(has_own_detector(w)),
         mem_mb=lambda w, attempt: attempt * (USER_MODEL_MB if has_own_detector(w) else TRACKER_MB),
         runtime=per_attempt(30),
+    message:
+        announce("{sequence}: tracking the people")
     script:
         "../scripts/stages/find_people.py"

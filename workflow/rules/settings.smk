@@ -18,7 +18,11 @@ rule write_settings:
     localrule: True
     conda:
         ENVIRONMENT
+    # So these instant jobs start all at once, for which Snakemake prints fewer lines.
+    threads: 0
     params:
         text=new_settings,
+    message:
+        announce("Recording the settings {key}")
     shell:
         "printf '%s\\n' {params.text:q} >{output:q} 2>{log:q}"

@@ -29,6 +29,8 @@ os.environ.setdefault("FLOWPOSE_COMMAND", "workflow")
 # Many containers set this. Then every job would compile the library anew, in up to 0.3 s.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
+# `workflow.dryrun` is only set after the rules have been read.
+IS_DRY_RUN = workflow.output_settings.dryrun
 # If jobs run in conda environments, Snakemake's own may lack their packages.
 USES_CONDA = bool(workflow.deployment_settings.deployment_method)
 if workflow.storage_settings.default_storage_provider:

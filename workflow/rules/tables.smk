@@ -21,6 +21,8 @@ rule score:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: scoring {method}")
     script:
         "../scripts/stages/score.py"
 
@@ -41,6 +43,8 @@ rule score_true_flow:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: scoring the true flow")
     script:
         "../scripts/stages/score_true_flow.py"
 
@@ -56,6 +60,8 @@ rule gather_scores:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: all methods are scored")
     shell:
         "exit 0"
 
@@ -93,6 +99,8 @@ rule make_tables:
         ENVIRONMENT
     params:
         contents=lambda w: dataset.describe_tables(),
+    message:
+        announce("Writing the tables")
     script:
         "../scripts/stages/make_tables.py"
 
@@ -111,5 +119,7 @@ rule copy_table:
     localrule: True
     conda:
         ENVIRONMENT
+    message:
+        announce("Copying the tables to the top of the results")
     script:
         "../scripts/stages/copy_table.py"

@@ -18,6 +18,8 @@ rule assemble_truth:
         ENVIRONMENT
     resources:
         mem_mb=per_attempt(READER_MB),
+    message:
+        announce("{sequence}: reading the ground truth")
     script:
         "../scripts/stages/assemble_truth.py"
 
@@ -37,5 +39,7 @@ rule assemble_true_flow:
     priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT
+    message:
+        announce("{sequence}: reading the true flow")
     script:
         "../scripts/stages/assemble_true_flow.py"

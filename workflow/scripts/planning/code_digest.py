@@ -61,6 +61,7 @@ _API = ("flowpose.steps", "flowpose.api.evaluation", "flowpose.api.video_poses")
 _find_module = cache(find_module)
 RULES = SCRIPTS.parent / "rules"
 _RULE_DOCSTRING = re.compile(r'^(rule \w+:\n) +""".*?"""\n', re.MULTILINE | re.DOTALL)
+_RULE_MESSAGE = re.compile(r"\n {4}message:(?:\n {8}.*)+")
 
 
 def digest_rule(name: str) -> dict[str, str]:
@@ -71,7 +72,7 @@ def digest_rule(name: str) -> dict[str, str]:
 
     Returns:
         The hash of each Python file by its path, and the hash of the .smk file by its name.
-        Comments and the docstrings of rules and scripts do not affect the hashes.
+        Comments, docstrings and the rules' messages do not affect the hashes.
 
     Raises:
         InputError: The script does not exist, or the .smk file does not.
@@ -85,14 +86,15 @@ def digest_rule(name: str) -> dict[str, str]:
 
 
 def remove_comments(source: str) -> str:
-    """Remove the comments, blank lines and rule docstrings from the text of a .smk file."""
+    """Remove the comments, blank lines, rule docstrings and messages from a .smk file's text."""
     lines = source.split("\n")
     # Python's tokenizer knows whether a # is within a string.
     for token in tokenize.generate_tokens(io.StringIO(source).readline):
         if token.type == tokenize.COMMENT:
             row, column = token.start
             lines[row - 1] = lines[row - 1][:column].rstrip()
-    return _RULE_DOCSTRING.sub(r"\1", "\n".join(filter(str.strip, lines)))
+    code = "\n".join(filter(str.strip, lines))
+    return _RULE_MESSAGE.sub("", _RULE_DOCSTRING.sub(r"\1", code))
 
 
 class _Module(NamedTuple):
