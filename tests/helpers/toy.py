@@ -87,8 +87,12 @@ class Run:
     text: str
 
     def jobs(self) -> dict[str, int]:
-        """Number of jobs of each rule that a run has started, or that a dry run has listed."""
-        rules = re.findall(r"^ *(?:local)?rule (\w+):$", self.text, re.MULTILINE)
+        """Number of jobs of each rule that have ended in a run, or that a dry run has listed."""
+        ended = re.findall(r"^Finished jobid: (\d+) \(Rule: (\w+)\)", self.text, re.MULTILINE)
+        failed = re.findall(r"Error in rule (\w+):\n(?: .*\n)*? +jobid: (\d+)", self.text)
+        listed = re.findall(r"^ *(?:local)?rule (\w+):$", self.text, re.MULTILINE)
+        by_id = dict(ended) | {number: rule for rule, number in failed}
+        rules = by_id.values() or listed
         # It computes nothing, and follows every new score.
         return dict(Counter(rule for rule in rules if rule != "gather_scores"))
 

@@ -159,7 +159,8 @@ def test_its_job_stops_too_but_other_targets_run(long_training):
 def test_a_finetuning_needs_no_temporary_folder_and_gets_more_time_in_its_second_attempt(project):
     """The job's temporary folder is gone, and the first attempt fails."""
     project.set("finetunings.fast", {"mode": "exact", "epochs": 1})
-    fault = "Path('scratch').rmdir(); Path('tried').exists() or (Path('tried').touch(), 1 / 0)\n"
+    fault = "print(f'runtime={snakemake.resources.runtime}', flush=True); Path('scratch').rmdir(); "
+    fault += "Path('tried').exists() or (Path('tried').touch(), 1 / 0)\n"
     project.edit("workflow/scripts/stages/finetune.py", "keep_freed_memory()\n", fault)
     options = ["--retries", "1", "--set-resources", "finetune:tmpdir=scratch"]
     run = project.snakemake(*options, target="results/toy/right/paper/toy.small.fast/weights_1.pt")

@@ -146,7 +146,7 @@ def test_random_histories(installation, tmp_path, direction):
 def test_a_job_that_fails_without_a_log_does_not_leave_the_table_current(history):
     history.switch("epochs")
     assert not history.fail(Fault("refused")).ok
-    assert ".settings/finetunings/fast.json" in history.check_table().text
+    assert "finetune" in history.check_table().jobs()
 
 
 def test_a_trial_of_other_settings_and_a_failure_cost_no_training(history):

@@ -58,6 +58,15 @@ NETWORK_JOBS = [
 NAMES = [metric.name for metric in METRICS if metric not in DENSE_METRICS]
 
 
+def test_a_run_prints_few_lines_for_each_job(finished):
+    """Without the messages and the profile's `quiet`, a job has about 16 lines."""
+    log = min(finished.folder.glob(".snakemake/log/*")).read_text()
+    jobs = re.findall(r"^Job \d+: (.*)", log, re.MULTILINE)
+    assert "right: finetuning small (fast), cycle 2" in jobs
+    assert len(jobs) == log.count("Finished jobid") and "Reason: " not in log
+    assert len(log.splitlines()) < 8 * len(jobs)
+
+
 def test_table(finished):
     table = finished.read_table()
     parts = ["algorithm", "estimator", "flow", "crop_flow", "finetuning", "refinement", "cycles"]

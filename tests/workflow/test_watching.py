@@ -94,8 +94,8 @@ def test_a_sequence_is_scored_before_the_next_begins_and_its_flows_have_the_step
     project.set("flow_step_px", "1/16")
     run = project.snakemake("--cores", "1", *ONE_THREAD)
     assert run.ok and "steps of 1/16 px" in " ".join(run.text.split()), run.text
-    sequences = re.findall(r"^    wildcards: sequence=([^,\n]*)", run.text, re.MULTILINE)
-    assert sequences == sorted(sequences, key=list(CONFIG["sequences"]).index)
+    sequences = re.findall(r"^Job \d+: (.*): ", run.text, re.MULTILINE)
+    assert sequences and sequences == sorted(sequences, key=list(CONFIG["sequences"]).index)
     flows = list(project.folder.glob("results/toy/right/**/flow_*.h5"))
     assert len(flows) == 4
     for path in flows:

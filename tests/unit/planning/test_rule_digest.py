@@ -21,6 +21,8 @@ FILTER = {"filter/filter_pose"}
         ("filter.smk", "/pose.h5", "/pose.h5#2", FILTER),
         ("filter.smk", 'filter_pose:\n    """', 'filter_pose:\n    """More.\n\n    ', set()),
         ("filter.smk", "    output:\n", "# Why.\n\n    output:  # It's this.\n", set()),
+        ("paper.smk", "cycle {cycle}", "round {cycle}", set()),
+        ("filter.smk", "stages/filter_pose.py", "stages/other.py", FILTER),
     ],
 )
 def test_an_edit_counts_for_its_own_file_even_beside_a_backup(

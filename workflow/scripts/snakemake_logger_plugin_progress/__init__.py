@@ -1,7 +1,7 @@
 """A Snakemake logger plugin that replaces the job-by-job output with a single progress bar.
 
 The reasons for any failures are printed below the bar. `make` links this package into .venv, so
-that `snakemake --logger progress` finds it. Snakemake's complete output is still written to
+that `snakemake --logger progress` finds it. Snakemake's own output is still written to
 `.snakemake/log/`.
 """
 
