@@ -184,6 +184,19 @@ def test_edits_that_change_no_result(project):
     assert project.planned() == {}
 
 
+def test_a_dry_run_names_what_has_changed_and_leaves_no_trace(project):
+    before = read_dates(project)
+    project.set("refinements.paper.weights.flow", 0.1)
+    edited = ["inputs/truth.npz", f"{LIBRARY}/paper/targets.py"]
+    for file in edited:
+        append_to(project.folder / file)
+    text, _, changes = project.snakemake("-n").text.partition("Changed since")
+    setting, *files = map(str.strip, changes.splitlines()[1:])
+    assert setting == "refinements.paper.weights.flow: 0.01 -> 0.1"
+    assert [line.split(":")[0] for line in files] == ["flowpose/paper/targets.py", edited[0]]
+    assert "reason: " in text and read_dates(project) == before
+
+
 def read_dates(project):
     paths = (project.folder / "results").rglob("*")
     return {path: path.stat().st_mtime_ns for path in paths if path.is_file()}

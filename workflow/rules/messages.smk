@@ -11,6 +11,7 @@ from running.end_of_run import (
     report_failures,
     tidy_openpose_folders,
 )
+from planning.changes import format_changes
 from planning.resources import has_gpu
 from running.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
@@ -19,6 +20,13 @@ STARTED = time.time()
 if not IS_MODULE:
 
     report: "../report/workflow.rst"
+
+
+@atexit.register
+def print_changes():
+    """End a dry run with what has changed. Snakemake calls none of the handlers below in it."""
+    if changes:
+        print(format_changes(changes), file=sys.stderr)
 
 
 def record_run():

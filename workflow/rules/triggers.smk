@@ -5,6 +5,7 @@ from functools import cache
 
 from flowpose.errors import check
 from flowpose.io.storage.manifest import has_other_source
+from planning.changes import list_changes
 from planning.stage_settings import format_settings, is_current
 
 TRIGGER = Path(".snakemake/flowpose/triggers", CONFIG.dataset)
@@ -14,6 +15,8 @@ if not TRIGGER.exists():
 # The keys of the settings files on which the targets of this run depend. The value is the date of
 # an outdated file, which this run will rewrite, and otherwise None.
 needed_settings = {}
+# For the end of a dry run: lines that say why these files are outdated.
+changes = set()
 
 
 @cache
@@ -64,6 +67,8 @@ def run_if_settings_differ(w):
         differs = not is_current(dataset, w.key, settings_text(w.key))
         if differs:
             needed_settings[w.key] = path.stat().st_mtime
+        if differs and IS_DRY_RUN:
+            changes.update(list_changes(dataset, w.key, settings_text(w.key)))
         trigger = run_if(differs)
         is_stuck = differs and path.stat().st_mtime >= TRIGGER.stat().st_mtime
         problem = "the file is out of date, but its modification time is in the future"

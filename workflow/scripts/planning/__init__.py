@@ -8,6 +8,7 @@ A run uses the modules in this order:
    `human36m`, `threedpw`, `labels`, `placeholders`, `pose_models` and `networks`.
 4. `stage_settings` writes the settings and hashes of each processing step into a small file, so
    that a job reruns when they change. The hashes come from `code_digest` and `given_files`.
+   `changes` tells a dry run what has changed.
 5. `rows` chooses what is scored, drawn and exported, and `checks` what the rule `check` reads.
 6. `resources` requests what the jobs need, by the estimates of `cost`.
 

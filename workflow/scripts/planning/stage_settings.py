@@ -154,7 +154,11 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             return Content(paths=config.human36m.locate_raw())
         case ["tables"]:
             # Only a hash: the names of a thousand sequences would not fit on a command line.
-            return Content({"digest": digest_value(dataset.describe_tables())})
+            digest = digest_value(dataset.describe_tables())
+            # With these values, a dry run can say what has changed.
+            methods = {row.name: {"algorithm": row.algorithm, **row.parts} for row in study.methods}
+            keys = config.model_dump(mode="json", include={"exclude", "metrics", "note"})
+            return Content({"digest": digest, "methods": methods, **keys})
         case [*_, "method"]:
             method = study.by_folder[key.removesuffix("method")]
             return Content(
