@@ -134,9 +134,11 @@ def draw_jobs(algorithm: str) -> str:
     if algorithm == "paper":
         # The exact mode does not read the initial flow, which would otherwise lead nowhere.
         lines.append("estimate_flow -> score")
+        # These invisible arrows put the first three stages in their order, from the top.
+        lines.append("extract_frames -> prepare_videopose3d_npz -> fetch_metro [style=invis]")
     for n, (title, pattern) in enumerate(_STAGES.items() if algorithm == "paper" else ()):
         members = "; ".join(rule for rule in rules if re.fullmatch(pattern, rule))
-        # The arrows come from above, except in the first row.
+        # The arrows come from above, except in the first three stages.
         keys = f'label="{title}"; labelloc={"t" if n < 3 else "b"}; rank=same'
         lines.append(f"subgraph cluster_{n} {{ {keys}; {members} }}")
     body = "".join(f"    {line}\n" for line in lines)
