@@ -1,95 +1,118 @@
-"""Draw the README's animation of a video with its 3D pose and optical flow: `make animation`.
+"""Draw the README's animation, docs/images/animation.gif: `make animation`.
 
-The program runs the guided method on the demo's first camera view, and writes
-docs/images/animation.gif. The animation shows the whole video, so that no favourable moment is
-picked.
+The animation shows three outputs of the command `flowpose` for a runner: the overlay, the character
+of the GLB file, and the flow. The outputs are only cropped.
 """
 
+import sys
+import tempfile
+from pathlib import Path
+
+import av
+import cv2
 import numpy as np
-import yaml
-from matplotlib.backends.backend_agg import FigureCanvasAgg
-from matplotlib.figure import Figure
-from mpl_toolkits.mplot3d import Axes3D
-from PIL import Image
+from jaxtyping import Float, Int
+from matplotlib.font_manager import findfont
+from PIL import Image, ImageDraw, ImageFont
 
 import flowpose
-from flowpose.geometry.frames import CropTransform
-from flowpose.io.video.source import VideoFrames
-from flowpose.viz.overlay import list_bones
-from flowpose.viz.palette import draw_lines, estimate_max_magnitude, flow_to_rgb
-from flowpose.viz.panels import draw_image
+from benchmarks.bench_page import SHA256, URL
+from flowpose.arrays import Frame, Vectors
+from flowpose.geometry.vectors import normalize
+from flowpose.io.storage.download import fetch
+from flowpose.viz.palette import estimate_max_magnitude, flow_to_rgb
 from tools import ROOT
 
-# Every third frame gives 20 Hz. They are played at half the speed.
-FRAMES, RATE_HZ, FRAME_DURATION_MS = range(0, 100, 3), 20, 100
-SIDE_PX = 640
-# The view of the 3D pose turns by this angle to each side of the camera, which shows its depth.
-TURN_DEG = 30
+sys.path.append(str(ROOT / "tests/helpers"))
+from glb_reader import Glb
+
+# The clip is processed until this time. Two strides of it are played at half the speed.
+END_S, FRAMES, FRAME_DURATION_MS = 4, range(60, 103), 70
+# The runner's part of the video, as fractions of its height and width, and the size of a panel.
+ROWS, COLUMNS, PANEL_SIZE = (0.43, 1), (0.02, 0.88), (290, 342)
+TITLES, TITLE_PX = ("joint angles", "character (GLB)", "optical flow"), 30
+# The character is seen from this direction in the world, in which the runner faces +x.
+TOWARD_VIEWER, TOWARD_LIGHT = normalize(np.array([[0.55, 0.22, -1], [0.7, 1, -0.7]]))
+PX_PER_M, FLOOR_ROW, SUPERSAMPLING = 175, 305, 4
 
 
-def draw_3d_pose(axes: Axes3D, person: flowpose.Person, t: int) -> None:
-    """Draw one frame's 3D skeleton above a grid on the ground.
-
-    In the course of the video, the viewpoint swings to both sides of the real camera, which makes
-    the depth visible.
-
-    Args:
-        axes: The 3D axes to draw into, whose third axis points up.
-        person: The estimated poses of the whole video.
-        t: The index of the frame.
-    """
-    joints = person.joints_world[..., [2, 0, 1]]
-    centre = joints.mean((0, 1)) * [1, 1, 0]
-    joints, (x, y, _) = joints - centre, person.camera_to_world[[2, 0, 1], 3] - centre
-    for position in np.linspace(-1, 1, 5):
-        axes.plot([position] * 2, [-1, 1], 0, color="0.8", linewidth=1)
-        axes.plot([-1, 1], [position] * 2, 0, color="0.8", linewidth=1)
-    for a, b, colour in list_bones(person):
-        axes.plot(*joints[t, [a, b]].T, color=colour, linewidth=3, solid_capstyle="round")
-    axes.set(xlim=(-1, 1), ylim=(-1, 1), zlim=(-0.1, 1.9))
-    axes.set_box_aspect((1, 1, 1), zoom=1.5)
-    turn = TURN_DEG * np.sin(2 * np.pi * t / len(joints))
-    axes.view_init(elev=12, azim=np.degrees(np.arctan2(y, x)) + turn)
-    axes.set_axis_off()
+def crop(image: Frame) -> Frame:
+    """Cut the runner out of an image of the whole video, at the size of a panel."""
+    height, width = image.shape[:2]
+    rows, columns = (
+        slice(round(start * side), round(stop * side))
+        for (start, stop), side in ((ROWS, height), (COLUMNS, width))
+    )
+    return cv2.resize(image[rows, columns], PANEL_SIZE, interpolation=cv2.INTER_AREA)
 
 
-def draw_frame(image: np.ndarray, person: flowpose.Person, t: int, flow: np.ndarray) -> Image.Image:
-    """Draw one frame of the animation: the video with its skeleton, the 3D pose, and the flow.
+def project(points: Float[np.ndarray, "*n 3"]) -> Int[np.ndarray, "*n 2"]:
+    """Project points in metres, with y up, into the supersampled panel of the character."""
+    right = normalize(np.cross([0, 1, 0], TOWARD_VIEWER))
+    axes = np.array([right, np.cross(right, TOWARD_VIEWER)])
+    pixels = PX_PER_M * points @ axes.T + [PANEL_SIZE[0] / 2, FLOOR_ROW]
+    return np.rint(SUPERSAMPLING * pixels).astype(np.int32)
+
+
+def draw_character(vertices: Vectors, faces: Int[np.ndarray, "F 3"]) -> Frame:
+    """Draw a mesh with its shadow on a floor, from the farthest triangle to the nearest.
 
     Args:
-        image: The RGB frame, shape (H, W, 3). The skeleton is drawn into it in place.
-        person: The estimated poses of the whole video.
-        t: The index of the frame.
-        flow: The frame's optical flow, shape (H, W, 2), divided by the magnitude that gets the most
-            saturated colour.
+        vertices: The positions in metres with y up, around the origin, shape (V, 3).
+        faces: The vertices of each triangle, counterclockwise from the outside, shape (F, 3).
 
     Returns:
-        An RGB image with the three panels side by side.
+        The RGB panel.
     """
-    for a, b, colour in list_bones(person):
-        draw_lines(image, person.joints_2d[t][None, [a, b]], colour, 5)
-    figure = Figure((9, 3.25), dpi=92)
-    figure.subplots_adjust(0.002, 0.01, 0.998, 0.91, wspace=0.03)
-    draw_image(figure.add_subplot(1, 3, 1), "", image)
-    draw_3d_pose(figure.add_subplot(1, 3, 2, projection="3d"), person, t)
-    draw_image(figure.add_subplot(1, 3, 3), "", flow_to_rgb(flow))
-    for n, title in enumerate(["video", "3D pose", "optical flow"]):
-        figure.text((n + 0.5) / 3, 0.935, title, ha="center", fontsize=13)
-    canvas = FigureCanvasAgg(figure)
-    canvas.draw()
-    return Image.fromarray(np.asarray(canvas.buffer_rgba())).convert("RGB")
+    image = np.full((*np.multiply(SUPERSAMPLING, PANEL_SIZE[::-1]), 3), 245, np.uint8)
+    for offset in np.linspace(-2, 2, 11):
+        lines = np.array([[[offset, 0, -2], [offset, 0, 2]], [[-2, 0, offset], [2, 0, offset]]])
+        cv2.polylines(image, list(project(lines)), False, (215, 215, 215), SUPERSAMPLING)
+    triangles = vertices[faces]
+    for shadow in project(triangles * [1, 0, 1]):
+        cv2.fillConvexPoly(image, shadow, (195, 195, 195))
+    normals = normalize(np.cross(*np.diff(triangles, axis=1).swapaxes(0, 1)))
+    greys = 130 + 85 * normals @ TOWARD_LIGHT
+    for face in np.argsort(triangles.mean(1) @ TOWARD_VIEWER):
+        cv2.fillConvexPoly(image, project(triangles[face]), [greys[face]] * 3)
+    return cv2.resize(image, PANEL_SIZE, interpolation=cv2.INTER_AREA)
+
+
+def join(panels: list[Frame]) -> Image.Image:
+    """Put the three panels side by side, under their titles."""
+    image = Image.fromarray(
+        np.pad(np.hstack(panels), ((TITLE_PX, 0), (0, 0), (0, 0)), constant_values=255)
+    )
+    font = ImageFont.truetype(findfont("DejaVu Sans"), 16)
+    for n, title in enumerate(TITLES):
+        place = (n + 0.5) * PANEL_SIZE[0], TITLE_PX / 2
+        ImageDraw.Draw(image).text(place, title, "black", font, anchor="mm")
+    return image
 
 
 def main() -> None:
-    """Estimate the poses and the flow of the demo's video, and write docs/images/animation.gif."""
-    view = yaml.safe_load((ROOT / "config/config.yaml").read_text())["sequences"]["cam01"]
-    whole = list(VideoFrames(flowpose.steps.fetch_demo_video(), FRAMES, None))
-    crop = CropTransform.from_video_size(whole[0].shape[1::-1], view["crop"], SIDE_PX)
-    video = np.array([crop.apply(image) for image in whole])
-    people = flowpose.video_poses(video, fps=RATE_HZ)
-    flows = np.asarray(flowpose.video_flow(video, people=people))
-    flows /= estimate_max_magnitude(flows)
-    images = [draw_frame(video[t], people[1], t, flow) for t, flow in enumerate(flows)]
+    """Process the runner's video as the command does, and write the animation."""
+    (video,) = fetch(ROOT / "resources/downloads/treadmill", url=URL, sha256=SHA256)
+    settings = {"frames": {"end": END_S}, "exports": ["overlay", "glb"], "page": False}
+    with tempfile.TemporaryDirectory() as folder:
+        people = flowpose.steps.extract_video(video, folder, settings)
+        glb = Glb(Path(folder, "shot_1.glb"))
+        with av.open(Path(folder, "overlay.mp4")) as file:
+            overlay = [crop(frame.to_ndarray(format="rgb24")) for frame in file.decode(video=0)]
+    flows = np.asarray(flowpose.video_flow(video, frames={"end": END_S}, people=people))[FRAMES]
+    # A quarter of the usual scale gives the slow trunk a strong colour, too.
+    flows = flows / (estimate_max_magnitude(flows) / 4)
+    flows /= np.linalg.norm(flows, axis=-1, keepdims=True).clip(1)
+
+    faces = glb.read(glb.json["meshes"][0]["primitives"][0]["indices"]).reshape(-1, 3)
+    bodies = np.array([glb.vertices(people[1].time[t]) for t in FRAMES])
+    bodies -= bodies.mean((0, 1)) * [1, 0, 1]
+    images = [
+        join([overlay[t], draw_character(body, faces), crop(flow_to_rgb(flow))])
+        for t, body, flow in zip(FRAMES, bodies, flows, strict=True)
+    ]
+    # This palette keeps the file under 3 MB.
+    images = [image.quantize(method=Image.Quantize.FASTOCTREE) for image in images]
     path = ROOT / "docs/images/animation.gif"
     images[0].save(path, append_images=images[1:], duration=FRAME_DURATION_MS, loop=0)
 
