@@ -191,12 +191,11 @@ else
 endif
 
 results-jhmdb: jhmdb
-	$(WRITE_TABLES) jhmdb
+	$(WRITE_TABLES) jhmdb$(if $(filter test,$(HALF)),-test)
 
 results-demo: table
 	$(WRITE_TABLES) demo
 	$(BIN)/python -m tools.cycle_figure
-	cp results/demo/cycles.png docs/images/cycles.png
 	cp results/demo/figure.png docs/images/demo.png
 
 animation: .venv/pose
