@@ -5,10 +5,8 @@ and ends at the next `<!-- end -->`. The benchmarks and the other tools share th
 """
 
 import subprocess
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from functools import partial
-
-import pandas as pd
 
 from tools import ROOT
 
@@ -29,21 +27,6 @@ def make_table(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     """
     lines = [f"| {' | '.join(cells)} |" for cells in (heading, *rows)]
     return "\n".join([lines[0], "|---" * len(heading) + "|", *lines[1:]])
-
-
-def mark_lowest(values: pd.DataFrame, write: Callable[[float], str]) -> pd.DataFrame:
-    """Format the numbers of a table as text, with the lowest of each column in Markdown's bold.
-
-    Args:
-        values: The numbers, such as errors with a row for each method.
-        write: The function that formats one number. All cells whose text equals that of the
-            column's minimum become bold.
-
-    Returns:
-        The texts, with the rows and columns of `values`.
-    """
-    cells = values.map(write)
-    return cells.mask(cells == values.min().map(write), "**" + cells + "**")
 
 
 def replace_part(page: str, name: str, text: str) -> str:

@@ -191,7 +191,6 @@ def run_tap_vid() -> None:
     """Score all flow methods on TAP-Vid, replace the stored baselines, and update the docs."""
     tap_vid.store_baselines(map_clips(tap_vid.score_baselines, list_tap_vid()))
     rows = pd.read_csv(tap_vid.BASELINES)
-    _write_table(_COMMAND, "summary", tap_vid.summarise_flow(rows))
     _write_table(_COMMAND, "flow", tap_vid.tabulate_flow(rows))
     _write_table(_COMMAND, "sizes", tap_vid.tabulate_sizes(rows))
 

@@ -20,7 +20,7 @@ from benchmarks.wild.clips import LabelledClip
 from benchmarks.wild.outline import MAX_ERROR_PX, Background, Outline
 from benchmarks.wild.points import PAIRS, score_points
 from flowpose.evaluation.tables.study import mean_with_interval
-from tools.pages import make_table, mark_lowest
+from tools.pages import make_table
 
 # `make results-wild` writes both files. The backgrounds are samples of RAFT's flow, against which
 # the halo of any other flow is measured.
@@ -118,18 +118,6 @@ def store_baselines(clips: list[ClipScores]) -> None:
     rows.to_csv(BASELINES, index=False, float_format="%.4f")
     backgrounds = {name: array for clip in clips for name, array in clip.backgrounds.items()}
     np.savez_compressed(BACKGROUNDS, **backgrounds)
-
-
-def summarise_flow(rows: pd.DataFrame) -> str:
-    """Make the README's short Markdown table of flow errors, with the best values in bold.
-
-    Args:
-        rows: The scores on TAP-Vid, with one row for each clip and method.
-    """
-    headings = {"error": "error on people (px)", "halo": "halo (px)"}
-    headings["seconds"] = "CPU time per frame (s)"
-    means = _average(rows).loc[_COMPARED, list(headings)]
-    return make_table(["", *headings.values()], mark_lowest(means, "{:.2f}".format).itertuples())
 
 
 def tabulate_flow(rows: pd.DataFrame) -> str:

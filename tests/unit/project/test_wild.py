@@ -87,7 +87,6 @@ def test_each_clip_counts_once_in_the_errors_of_the_flow():
         clips.assign(method=method, error=errors + losses.get(method, 0))
         for method in pd.read_csv(tap_vid.BASELINES).method.unique()
     )
-    assert "| DIS | 9.00 | **1.00** | **2.00** |" in tap_vid.summarise_flow(rows)
     table = tap_vid.tabulate_flow(rows)
     assert "| the guided method | 6.00 | 1.00 | 1.00 | 7.00 | 1.00 | 2.00 |" in table
     assert "| DIS | +3.00 [+1.04, +4.96] | +0.00 [+0.00, +0.00] |" in table
@@ -95,7 +94,6 @@ def test_each_clip_counts_once_in_the_errors_of_the_flow():
 
 def test_the_documents_show_the_stored_baselines():
     rows = pd.read_csv(tap_vid.BASELINES)
-    assert tap_vid.summarise_flow(rows) in (ROOT / "README.md").read_text()
     assert tap_vid.tabulate_flow(rows) in (ROOT / "docs/explanations/benchmarks.md").read_text()
     with np.load(tap_vid.BACKGROUNDS) as backgrounds:
         assert set(backgrounds) == {f"{clip}.{t}" for clip in TAP_VID for t in PAIRS}
