@@ -120,7 +120,7 @@ def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_p
     [
         ({"person": 3}, r"person: 3: .*two.mkv\D+2\b"),
         ({"crop": [300, 0, 100, 100]}, r"two.mkv: .*crop.*\(400, 100\)"),
-        ({"frames": {"start": 5}}, r"two.mkv: \D*60\D+0\b"),
+        ({"frames": {"start": 5}}, r"two.mkv: \D*2.00 s\D+60\D+0\b"),
     ],
 )
 def test_settings_that_do_not_fit_the_video_are_refused(tracks, change, message):

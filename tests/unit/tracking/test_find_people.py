@@ -226,7 +226,7 @@ def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
 
 
 def test_a_start_beyond_the_end_is_refused(video):
-    with pytest.raises(InputError, match=r"walk.mkv: \D*30\D+0\b.*start"):
+    with pytest.raises(InputError, match=r"walk.mkv: \D*3.00 s\D+30\D+0\b.*start"):
         track_people(video(WALK, fps=10), NETWORKS, frames=FrameSettings(first=0, start=5))
 
 

@@ -173,7 +173,7 @@ def test_frames_are_used_by_their_time(extract, images):
     frames, header = extract(first=0, step=None, rate=25, start=0.1, end=0.2)
     assert header.index.tolist() == [5, 7, 9]
     np.testing.assert_array_equal(frames, images[[5, 7, 9]])
-    with pytest.raises(InputError, match=r"video.avi: .*\b14\b.*\b0\b.*\b14\b"):
+    with pytest.raises(InputError, match=r"video.avi: .*0.28 s.*\b14\b.*\b0\b"):
         extract(first=0, step=1, start=1)
 
 

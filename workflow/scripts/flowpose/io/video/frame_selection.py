@@ -193,8 +193,10 @@ def check_frame_count(video: VideoInput, info: VideoInfo, indices: range) -> Non
     Raises:
         InputError: Fewer than three frames are selected.
     """
-    length = f"{info.n_frames / info.fps:.2f} s and has {format_count(info.n_frames, 'frame')}"
-    problem = f"the video lasts {length}, of which the settings select {len(indices)}"
+    # A single frame may have no rate.
+    duration = f"lasts {info.n_frames / info.fps:.2f} s and " if info.fps else ""
+    length = f"{duration}has {format_count(info.n_frames, 'frame')}"
+    problem = f"the video {length}, of which the settings select {len(indices)}"
     remedy = f"at least {MIN_FRAMES} are needed: check the settings `start`, `end` and `step`"
     check(len(indices) >= MIN_FRAMES, video, problem, remedy)
 
