@@ -191,7 +191,7 @@ else
 endif
 
 results-jhmdb: jhmdb
-	$(WRITE_TABLES) jhmdb$(if $(filter test,$(HALF)),-test)
+	$(WRITE_TABLES) jhmdb
 
 results-demo: table
 	$(WRITE_TABLES) demo
