@@ -114,12 +114,12 @@ def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> d
     `with_height` has the IDs of the people whose true body height is known. They keep their size,
     and the lowest of them sets the ground.
 
-    People also keep their size if their level is unknown, or if they would need a scale factor
-    outside the range 0.5 to 2. If they would then be under the ground, they are raised onto it.
+    People also keep their size if their level is unknown, if they hang above the ground, or if they
+    would need a scale factor outside the range 0.5 to 2. If they would then be under the ground,
+    they are raised onto it.
     """
     measured = {number: _measure_camera_height(person) for number, person in people.items()}
     heights = {n: height for n, height in measured.items() if height > _MIN_CAMERA_HEIGHT_M}
-    # Feet that hang may be above the ground, but not under it.
     standing = {n: people[n] for n in heights if not _hangs(people[n])}
     if not standing:
         return people
@@ -129,7 +129,9 @@ def _put_on_ground(people: dict[int, Person], with_height: Collection[int]) -> d
     common = max((heights[n] for n in standing if n in with_height), default=typical)
     placed = {}
     for number, person in people.items():
-        scale = common / (heights[number] if number in standing else max(measured[number], common))
+        # Feet that hang may be above the ground, but not under it.
+        height = measured[number] if number in standing else max(measured[number], common)
+        scale = common / height
         if number in with_height or not 1 / _MAX_SCALE < scale < _MAX_SCALE:
             scale = 1
         to_world = person.camera_to_world.copy()
