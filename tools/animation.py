@@ -1,7 +1,8 @@
 """Draw the README's animation, docs/images/animation.gif: `make animation`.
 
 The animation shows three outputs of the command `flowpose` for a runner: the overlay, the character
-of the GLB file, and the flow. The outputs are only cropped.
+of the GLB file, and the flow. The outputs are cropped, and the flow gets stronger colours than on
+the web page.
 """
 
 import sys
