@@ -45,9 +45,9 @@ h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
 
 # Without the clones, the first command prints how to get them.
 CLONES ?= data/clones
-jhmdb: .venv/workflow ## Run both methods on 28 real clips of JHMDB, without a GPU.
+jhmdb: .venv/workflow ## Run both methods on real clips of JHMDB, without a GPU. HALF=test takes the other half.
 	@$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)" JHMDB JHMDB-study
-	@$(CALM) results/table.csv table --forcerun table --configfile config/jhmdb.yaml $(SET_KEYS)
+	@$(CALM) results/table.csv table --forcerun table --configfile config/jhmdb.yaml $(if $(filter test,$(HALF)),config/jhmdb_test.yaml) $(SET_KEYS)
 
 pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 

@@ -191,7 +191,7 @@ else
 endif
 
 results-jhmdb: jhmdb
-	$(WRITE_TABLES) jhmdb
+	$(WRITE_TABLES) jhmdb$(if $(filter test,$(HALF)),-test)
 
 results-demo: table
 	$(WRITE_TABLES) demo

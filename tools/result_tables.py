@@ -10,7 +10,7 @@ import json
 import re
 import sys
 from collections.abc import Iterator, Sequence
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 import numpy as np
@@ -140,9 +140,9 @@ def describe_demo() -> Iterator[Part]:
     yield "terms", make_table(["term", "weight", "first step", "last step"], rows)
 
 
-def describe_jhmdb() -> Iterator[Part]:
+def describe_jhmdb(dataset: str) -> Iterator[Part]:
     """The flow at the labelled joints of JHMDB's clips."""
-    table = pd.read_csv(ROOT / "results/jhmdb/sequences.csv").dropna(subset="epe_px")
+    table = pd.read_csv(ROOT / "results" / dataset / "sequences.csv").dropna(subset="epe_px")
     errors = table.pivot(index=["subject", "sequence"], columns="method", values="epe_px")
     before, rows = errors["initial estimate"], []
     for method in table.method.unique()[1:]:
@@ -377,7 +377,8 @@ def tabulate_angle_errors(clips: list[list[dict[str, np.ndarray]]]) -> str:
 
 EXPERIMENTS = {
     "demo": describe_demo,
-    "jhmdb": describe_jhmdb,
+    "jhmdb": partial(describe_jhmdb, "jhmdb"),
+    "jhmdb-test": partial(describe_jhmdb, "jhmdb-test"),
     "clips": describe_clips,
     "h36m": describe_h36m,
     "h36m-modes": describe_h36m_modes,
@@ -393,7 +394,8 @@ def main(experiment: str) -> None:
     """Write the tables of an experiment that has run."""
     for part, table in EXPERIMENTS[experiment]():
         option = " EXACT=1" if (experiment, part) == ("h36m-modes", "exact") else ""
-        write_results(f"make results-{experiment}{option}", part, table)
+        target = experiment.replace("-test", " HALF=test")
+        write_results(f"make results-{target}{option}", part, table)
 
 
 if __name__ == "__main__":
