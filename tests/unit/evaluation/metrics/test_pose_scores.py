@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from far_poses import UNSCALED, far_pose
 
-from flowpose.errors import InputError
+from flowpose.errors import DOES_NOT_FIT, InputError
 from flowpose.evaluation.metrics.pose import POSE_METRICS, score_pose
 from flowpose.evaluation.metrics.sequence import read_scores, write_scores
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
@@ -82,14 +82,13 @@ def test_a_later_pose_may_not_lose_joints(truth, evaluate):
 
 
 @pytest.mark.parametrize("scale", [0.5, 1, 1.5])
-def test_a_truth_for_images_of_another_size_is_refused(truth, evaluate, scale):
+def test_a_truth_of_another_size_is_scored_with_a_warning(truth, evaluate, caplog, scale):
+    """MediaPipe gives a toddler the legs of an adult. Such a video must stay in the table."""
     keypoints = far_pose(truth.joints_3d, PX_PER_M, MIDDLE).joints_2d
     truth.joints_2d[:] = scale * keypoints
-    if scale == 1:
-        evaluate(truth.joints_3d, detections=keypoints)
-        return
-    with pytest.raises(InputError, match=rf"truth: .*\b{scale:.2g}\b"):
-        evaluate(truth.joints_3d, detections=keypoints)
+    scored, _ = evaluate(truth.joints_3d, detections=keypoints)
+    assert scored.all()
+    assert (DOES_NOT_FIT in caplog.text) == (f" {scale} times" in caplog.text) == (scale != 1)
 
 
 @pytest.mark.parametrize("poses", [(5,), (T, 5)])

@@ -8,13 +8,14 @@ decorate it with `POSE_METRICS.define`. The function's docstring is copied to
 docs/reference/results.md as the metric's definition.
 """
 
+import logging
 from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import FrameMask, Points2D, Points3D, Times
-from flowpose.errors import check
+from flowpose.errors import DOES_NOT_FIT, check
 from flowpose.evaluation.metrics.metric import MetricList, MetricValues, Scores
 from flowpose.geometry import vectors
 from flowpose.geometry.camera import correlate_with_image
@@ -52,13 +53,15 @@ _PCK_MM = 150
 _AUC_STEP_MM = 5
 # A 2D joint is correct within this fraction of the person's height (Yang and Ramanan, PAMI 2013).
 _PCK_2D_FRACTION = 0.1
-# If the true and the detected person differ in size by more than this factor, the ground truth is
-# for images of another resolution.
+# If the true and the detected person differ in size by more than this factor, the ground truth may
+# be for images of another resolution.
 _MAX_SIZE_RATIO = 1.33
 # If the projected 3D ground truth correlates less with the keypoints, its axes are wrong.
 _MIN_CORRELATION = 0.3
 
 Errors = Float[np.ndarray, "T J"]
+
+_log = logging.getLogger(__name__)
 
 
 def mpjpe(predicted: Points3D, true: Points3D) -> Errors:
@@ -374,7 +377,7 @@ def score_pose(
 
     Raises:
         InputError: `pose` lacks joints that `initial` has. Or the ground truth has another number
-            of frames, is for another image resolution, or is not in camera coordinates.
+            of frames, or is not in camera coordinates.
     """
     _check_joints(pose, initial, truth)
     true_2d = truth.metro_joints_2d()
@@ -383,7 +386,7 @@ def score_pose(
     estimated_3d = is_finite(initial.joints_3d) & counts
     estimated_2d = is_finite(initial.joints_2d) & counts
     detected = keypoints.apply_repairs(pose.repairs).detected_joints()
-    _check_person_size(true_2d, detected)
+    _warn_of_person_size(true_2d, detected)
     is_relative = is_root_relative(truth.joints_3d)
     if not (is_relative or is_finite(true_2d).any()):
         _check_axes(truth.joints_3d, detected)
@@ -443,19 +446,20 @@ def _percent_correct(errors: Errors, *thresholds: float) -> Errors:
     return np.asarray(100 * np.heaviside(np.array(thresholds) - errors[..., None], 1).mean(-1))
 
 
-def _check_person_size(true: Points2D, keypoints: Points2D) -> None:
-    """Raise an InputError if the 2D ground truth and the detected keypoints differ in scale.
+def _warn_of_person_size(true: Points2D, keypoints: Points2D) -> None:
+    """Log a warning if the 2D ground truth and the detected keypoints differ in scale.
 
-    The person's height in the two may differ by a factor of up to 1.33. A larger factor usually
-    means that the ground truth was made for another resolution of the video.
+    This is no error, because the keypoints may be at fault. A table without the videos in which
+    the estimator fails would flatter the methods that rely on the pose.
     """
     in_both = is_finite(true + keypoints)
     true_height = person_height(mask_points(true, in_both))
     ratio = true_height / person_height(mask_points(keypoints, in_both))
-    problem = f"the labelled person is {ratio:.2g} times as large as the detected one in the image"
-    remedy = "scale the 2D ground truth or its calibration to the resolution of the video"
-    is_plausible = np.isnan(ratio) or 1 / _MAX_SIZE_RATIO < ratio < _MAX_SIZE_RATIO
-    check(is_plausible, "truth", problem, remedy)
+    if ratio > _MAX_SIZE_RATIO or ratio < 1 / _MAX_SIZE_RATIO:
+        problem = f"the labelled person is {ratio:.2g} times as large as the detected one"
+        remedy = "check that the labels and their calibration are for this resolution"
+        message = "%s, so the keypoints are wrong, or the ground truth %s (%s)"
+        _log.warning(message, problem, DOES_NOT_FIT, remedy)
 
 
 def _check_axes(true: Points3D, keypoints: Points2D) -> None:
