@@ -2,6 +2,7 @@ import errno
 import fcntl
 import json
 import os
+import signal
 from pathlib import Path
 
 import h5py
@@ -14,7 +15,7 @@ from hypothesis.extra import numpy as arrays
 from flowpose import __version__
 from flowpose.errors import FlowposeError, InputError
 from flowpose.io.storage import hdf5
-from flowpose.io.storage.atomic import atomic_write, wrap_read_errors
+from flowpose.io.storage.atomic import DeferredErrorFile, atomic_write, wrap_read_errors
 from flowpose.io.storage.hashes import sha256
 
 
@@ -213,3 +214,30 @@ def test_a_full_disk_is_told_from_a_quota_that_is_used_up(tmp_path, code, messag
         atomic_write(tmp_path / "pose.csv"),
     ):
         raise OSError(code, os.strerror(code))
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_signal_is_handled_only_after_hdf5_has_written(
+    tmp_path, provenance, monkeypatch, request, number
+):
+    events, original = [], DeferredErrorFile.write
+
+    def write_after_signal(stream, data):
+        events.append("begin")
+        signal.raise_signal(number)
+        events.append("end")
+        return original(stream, data)
+
+    def handler(*_):
+        events.append("handled")
+
+    previous = signal.signal(number, handler)
+    request.addfinalizer(lambda: signal.signal(number, previous))
+    monkeypatch.setattr(DeferredErrorFile, "write", write_after_signal)
+    with hdf5.create(tmp_path / "a.h5", provenance) as h5:
+        hdf5.add(h5, "x", np.zeros(3), axes="frame")
+        hdf5.append(h5, "frames", np.zeros((2, 2)), axes="frame row column")
+        hdf5.append_bytes(h5, "images", b"image")
+        assert events[-1] == "handled", "a long computation can still be stopped"
+    assert "begin handled" not in " ".join(events)
+    assert events[-1] == "handled" and signal.getsignal(number) is handler

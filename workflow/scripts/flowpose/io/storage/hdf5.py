@@ -6,9 +6,11 @@ checksums. The file format is HDF5 1.8, which all common readers support.
 """
 
 import json
+import signal
+import threading
 import zlib
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import MISSING, asdict, fields
 from pathlib import Path
 from typing import Any, get_args
@@ -27,6 +29,32 @@ from flowpose.io.storage.provenance import Provenance
 # Small rows share a chunk of about this size, because tiny chunks are slow and compress badly.
 _CHUNK_BYTES = 2**16
 _FILTERS = {"compression": "gzip", "shuffle": True, "fletcher32": True}
+
+
+@contextmanager
+def _postpone_interrupts() -> Iterator[None]:
+    """Let Ctrl-C and SIGTERM take effect only after a `with` block or a decorated function.
+
+    h5py does not reliably pass an interruption on to its caller, so the run might not stop.
+    """
+    received: list[int] = []
+    try:
+        with ExitStack() as restore:
+            for number in signal.SIGINT, signal.SIGTERM:
+                handler = signal.getsignal(number)
+                # Handlers run only in the main thread.
+                if callable(handler) and threading.current_thread() is threading.main_thread():
+                    restore.callback(signal.signal, number, handler)
+                    signal.signal(number, lambda number, _: received.append(number))
+            yield
+    finally:
+        if received:
+            signal.raise_signal(received[0])
+
+
+@_postpone_interrupts()
+def _close(h5: h5py.File) -> None:
+    h5.close()
 
 
 @contextmanager
@@ -49,8 +77,11 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
     with (
         atomic_write(path) as temporary,
         DeferredErrorFile(temporary, "w+") as stream,
-        h5py.File(stream, "w", libver=("v108", "v108")) as h5,
+        ExitStack() as stack,
     ):
+        with _postpone_interrupts():
+            h5 = h5py.File(stream, "w", libver=("v108", "v108"))
+            stack.callback(_close, h5)
         write_text_attribute(h5, "flowpose_version", __version__)
         for name, value in asdict(provenance).items():
             is_text = isinstance(value, str)
@@ -95,6 +126,7 @@ def open_file(path: File) -> Iterator[h5py.File]:
         yield h5
 
 
+@_postpone_interrupts()
 def add(
     h5: h5py.Group, name: str, values: Any, axes: str, unit: str = "", joints: Sequence[str] = ()
 ) -> None:
@@ -130,6 +162,7 @@ def add(
         write_text_attribute(dataset, "joints", " ".join(joints))
 
 
+@_postpone_interrupts()
 def append(
     h5: h5py.Group,
     name: str,
@@ -172,6 +205,7 @@ def append(
     dataset.id.write_direct_chunk((len(dataset) - 1, *[0] * image.ndim), chunk)
 
 
+@_postpone_interrupts()
 def append_bytes(h5: h5py.Group, name: str, content: bytes) -> None:
     """Append a byte string of any length, such as a JPEG image, to an HDF5 dataset of bytes.
 
