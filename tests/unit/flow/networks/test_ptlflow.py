@@ -119,7 +119,8 @@ def test_its_raft_gives_the_pose_and_the_flow_of_our_own(downloads, request, run
         run(downloads(VIDEO), flow | {"model": model}, **settings)
         for model in ("raft_large", "ptlflow:raft")
     )
-    np.testing.assert_allclose(other.joints_3d, own.joints_3d, atol=1e-5)
+    # The flows differ slightly, so a joint may be rounded to the next multiple of 2**-16 m.
+    np.testing.assert_allclose(other.joints_3d, own.joints_3d, rtol=0, atol=2**-16)
     assert np.abs(flows - expected).mean() < 3e-3 * np.abs(expected).mean()
 
 
