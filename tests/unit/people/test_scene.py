@@ -7,11 +7,13 @@ import pytest
 from puppet import changed, filmed, squats
 from scipy.spatial.transform import Rotation
 
+from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.people.scene import place_people
 from flowpose.types.initial_estimate import TrackInfo
 from flowpose.types.pose import CameraEstimate
 
 JOINTS, TIME = squats(2)
+ELBOWS, WRISTS, SHOULDERS = (WITH_FEET.sides(name) for name in ("elbow", "wrist", "shoulder"))
 
 
 def film(frames, shift, turns):
@@ -78,6 +80,18 @@ def test_a_child_without_contacts_gets_its_size():
     poses = {1: filmed(JOINTS, TIME), 2: film_without_contacts((JOINTS - camera) * 1.5 + camera)}
     adult, child = (person.joints_world for person in place_people(poses).values())
     np.testing.assert_allclose(child, adult, atol=0.03)
+
+
+def test_a_person_who_hangs_beside_a_standing_one_stays_in_the_air():
+    """A scale that put the hanging feet on the ground would change the size of one of the two."""
+    hanging = np.repeat(JOINTS[:1] + [1, -0.4, 0], len(TIME), axis=0)
+    hanging[:, ELBOWS] = hanging[:, SHOULDERS] - [0, 0.3, 0]
+    hanging[:, WRISTS] = hanging[:, SHOULDERS] - [0, 0.55, 0]
+    poses = {1: filmed(JOINTS, TIME), 2: film_without_contacts(hanging)}
+    placed = place_people(poses)
+    for number, ankle_height in (1, 0.07), (2, 0.47):
+        np.testing.assert_allclose(placed[number].joints_camera, poses[number].joints_camera)
+        assert placed[number].joints_world[0, 0, 1] == pytest.approx(ankle_height, abs=0.05)
 
 
 @pytest.mark.parametrize(("scale", "with_height"), [(3, ()), (1.5, (1, 2))])
