@@ -22,7 +22,7 @@ crop: person
 follow: mediapipe
 cuts: []
 
-# All settings are the defaults: none was chosen on these clips.
+# All settings are the defaults. None of the paper's method was chosen on these clips.
 methods:
   - {name: "the paper's method, fast mode", algorithm: paper, flow: raft-int8, cycles: [1, 2]}
   - {name: "control: fast mode without training", algorithm: paper, flow: raft-int8, finetuning: no-steps}
