@@ -68,6 +68,13 @@ def estimate(frames, weights, int8, settings=SMALL, threads=1):
         return estimator.precision, np.stack([flow for flow, _ in results])
 
 
+def test_all_estimators_share_one_core_of_openvino(weights, int8):
+    frames = np.zeros((2, 128, 128, 3), np.uint8)
+    estimate(frames, weights, int8)
+    with patch("openvino.Core", side_effect=AssertionError("a second core")):
+        assert estimate(frames, weights, int8)[0] == "int8"
+
+
 # The networks were traced with images of 192 x 192 px. The second size needs padding to 128 px.
 # The third has so many cells that their number is not fixed in OpenVINO.
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ import sys
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from functools import cached_property, partial
+from functools import cache, partial
 from typing import Any
 
 import numpy as np
@@ -41,6 +41,16 @@ def import_openvino() -> Any:
         del sys.modules[_TELEMETRY]
         if loaded is not None:
             sys.modules[_TELEMETRY] = loaded
+
+
+@cache
+def _get_core() -> Any:
+    """Get OpenVINO's runtime object, of which a process should have only one.
+
+    With one for each estimator, OpenVINO 2026.5 has crashed the process. The object is created on
+    first use, so that a job whose outputs are all in the disk cache does not import OpenVINO.
+    """
+    return import_openvino().Core()
 
 
 class OpenVinoEstimator(RaftEstimator):
@@ -91,15 +101,6 @@ class OpenVinoEstimator(RaftEstimator):
         encoded = self._folder.get(hash_arrays(kind, [frame]), encode) if self._folder else encode()
         return [encoded.astype(np.float32)]
 
-    @cached_property
-    def _core(self) -> Any:
-        """OpenVINO's runtime object, created on first use.
-
-        The delay avoids importing OpenVINO when no network has to run, because all needed outputs
-        are in the disk cache.
-        """
-        return import_openvino().Core()
-
     def _call(self, name: str, *inputs: np.ndarray) -> Sequence[np.ndarray]:
         """Run the sub-network of RAFT called `name` in OpenVINO, and return its outputs.
 
@@ -121,7 +122,7 @@ class OpenVinoEstimator(RaftEstimator):
 
     def _specialise(self, model: OpenVinoModel, shapes: Sequence[tuple[int, ...]]) -> Any:
         """Compile an OpenVINO model for fixed input shapes, which makes it run faster."""
-        network = self._core.read_model(model.graph, model.weights)
+        network = _get_core().read_model(model.graph, model.weights)
         sizes = [[count if count <= _MAX_FIXED_MAPS else -1, *others] for count, *others in shapes]
         network.reshape(dict(enumerate(sizes)))
         options = {
@@ -132,7 +133,7 @@ class OpenVinoEstimator(RaftEstimator):
             # Otherwise all jobs on a machine would choose the same cores.
             "ENABLE_CPU_PINNING": False,
         }
-        return self._core.compile_model(network, "CPU", options)
+        return _get_core().compile_model(network, "CPU", options)
 
     @contextmanager
     def _share_threads(self, area_px: int) -> Iterator[int]:
