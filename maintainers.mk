@@ -28,7 +28,7 @@ test-slow: .venv/dev
 # The tracker's hard cases whose footage is in no package. They download it from GitHub,
 # unless the folder FOOTAGE has files with the same SHA-256.
 test-footage: .venv/dev
-	FLOWPOSE_FOOTAGE="$(FOOTAGE)" $(BIN)/python -m pytest -m footage tests/unit/tracking
+	FLOWPOSE_FOOTAGE="$(FOOTAGE)" $(BIN)/python -m pytest -m footage tests/unit/estimates/tracking
 
 # All that CI leaves out. It takes hours, and SLURM needs root.
 test-release: ONE_RUN :=
@@ -43,7 +43,7 @@ HISTORIES ?= 200
 test-histories: .venv/dev
 	HISTORIES=$(HISTORIES) $(BIN)/python -m pytest --numprocesses 2 -m histories -rP \
 	  tests/workflow/test_histories.py
-	HISTORIES=$(HISTORIES) $(BIN)/python -m pytest --numprocesses 2 -k random_history tests/unit/run
+	HISTORIES=$(HISTORIES) $(BIN)/python -m pytest --numprocesses 2 -k random_history tests/unit/command
 
 # Train each architecture of ptlflow for two steps, with random weights.
 test-architectures: .venv/dev .venv/ptlflow

@@ -22,8 +22,8 @@ import numpy as np
 
 import flowpose
 from benchmarks.measure import REPEATS, make_row, time_alternately, write_rows
-from flowpose.io.video.decoding import probe_video
-from flowpose.io.video.source import VideoFrames
+from flowpose.frames.video.decoding import probe_video
+from flowpose.frames.video.source import VideoFrames
 
 N_FRAMES = 24
 # Larger frames are scaled down to this for the timing, as RAFT would need too much memory.

@@ -27,8 +27,8 @@ from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
 from flowpose.geometry.vectors import norm, normalize, root_relative
 from flowpose.guided.refine_pose import refine_pose
+from flowpose.io.joints.plausibility import is_mirrored
 from flowpose.people.person import Person
-from flowpose.people.plausibility import is_mirrored
 from flowpose.settings import PoseSettings
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.initial_estimate import InitialEstimate

@@ -30,7 +30,7 @@ from scipy.optimize import minimize_scalar
 
 from flowpose.arrays import Joints2D, Joints3D
 from flowpose.geometry.skeletons import HEAD, METRO_14, NECK
-from flowpose.io.datasets.h36m_cameras import H36mCamera
+from flowpose.labels.datasets.h36m_cameras import H36mCamera
 
 # The indices of the METRO_14 joints among C2F's 17 joints, which list the left leg first.
 ORDER = [6, 5, 4, 1, 2, 3, 16, 15, 14, 11, 12, 13, 8, 10]

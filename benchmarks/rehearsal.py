@@ -13,7 +13,7 @@ import sys
 from itertools import product
 from pathlib import Path
 
-from flowpose.io.datasets.h36m_names import ACTIVITIES
+from flowpose.labels.datasets.h36m_names import ACTIVITIES
 from flowpose.settings.downloads import DEMO_VIDEO
 from tools import ROOT
 from tools.h36m_demo import RECORDINGS, write_miniature

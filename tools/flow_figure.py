@@ -10,10 +10,10 @@ import numpy as np
 import flowpose
 from benchmarks.bench_page import SHA256, URL
 from flowpose.arrays import Flow, Frame
+from flowpose.frames.video.source import VideoFrames
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.vectors import norm
 from flowpose.io.storage.download import fetch
-from flowpose.io.video.source import VideoFrames
 from flowpose.viz.palette import estimate_max_magnitude, flow_to_rgb, render_colour_wheel
 from flowpose.viz.panels import create_figure, draw_image
 from tools import ROOT

@@ -30,15 +30,15 @@ from cdflib.cdfwrite import CDF
 from jaxtyping import Float
 
 from flowpose.arrays import Joints2D, Joints3D
+from flowpose.estimates.sources.metro_dcpose import DCPOSE_17
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.weak_perspective import CROP_SIZE, fit_weak_perspective
-from flowpose.io.datasets.h36m_cameras import H36mCamera
-from flowpose.io.datasets.h36m_labels import H36M_32
-from flowpose.io.datasets.h36m_names import INTRINSICS
-from flowpose.io.datasets.joint_labels import read_multiview
-from flowpose.io.video.encoding import create_video
-from flowpose.people.sources.metro_dcpose import DCPOSE_17
+from flowpose.labels.datasets.h36m_cameras import H36mCamera
+from flowpose.labels.datasets.h36m_labels import H36M_32
+from flowpose.labels.datasets.h36m_names import INTRINSICS
+from flowpose.labels.datasets.joint_labels import read_multiview
 from flowpose.settings.downloads import DEMO_VIDEO
+from flowpose.viz.encoding import create_video
 from planning.human36m import PAPER_ESTIMATES
 from tools import ROOT
 

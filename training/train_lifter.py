@@ -3,7 +3,7 @@
     python -m training.train_lifter
 
 The program prints its loss and its error on a held-out subject. By default, it trains on the CMU
-clips in resources/mocap, and replaces the weights of flowpose.guided.lifting.network.
+clips in resources/mocap, and replaces the weights of flowpose.estimates.lifting.lifter.
 docs/explanations/lifter.md describes the network and its accuracy.
 
 Each training example is synthetic. A *window* of a clip, which is 9 moments within 1.6 s, gets a
@@ -33,9 +33,7 @@ from scipy.spatial.transform import Rotation
 from torch import Tensor, nn
 
 from flowpose.errors import check
-from flowpose.geometry.interpolation import resample_linear
-from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
-from flowpose.guided.lifting.network import (
+from flowpose.estimates.lifting.lifter import (
     AVERAGE_SIZE_M,
     MIRROR,
     TIME_OFFSETS_S,
@@ -44,7 +42,9 @@ from flowpose.guided.lifting.network import (
     compute_features,
     project_to_virtual_camera,
 )
-from flowpose.io.datasets.h36m_labels import (
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
+from flowpose.labels.datasets.h36m_labels import (
     H36M_32,
     infer_coordinate_frame,
     read_subject,
@@ -719,7 +719,7 @@ class Network(nn.Module):
     """The lifting network in PyTorch: a multilayer perceptron with residual blocks.
 
     The network estimates a 3D pose from a temporal window of 2D keypoints. The library runs the
-    same computation in NumPy, in `flowpose.guided.lifting.network`.
+    same computation in NumPy, in `flowpose.estimates.lifting.lifter`.
 
     Attributes:
         layers: The linear layers: the input layer, two for each residual block, and the output

@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from benchmarks.wild.clips import DATA
-from flowpose.flow.cuts import find_cuts
-from flowpose.io.video.decoding import probe_video
+from flowpose.frames.cuts import find_cuts
+from flowpose.frames.video.decoding import probe_video
 from flowpose.settings import VideoSettings
 from tools.pages import make_table
 

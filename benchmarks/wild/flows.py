@@ -19,10 +19,10 @@ from tqdm import tqdm
 import flowpose
 from benchmarks.wild.clips import RESULTS
 from flowpose.api.networks import locate_file
-from flowpose.flow.dis import search_flow
 from flowpose.flow.networks.padding import locate_image, pad
 from flowpose.geometry.crop_flow import convert_flow
 from flowpose.geometry.frames import CropTransform
+from flowpose.geometry.inverse_search import search_flow
 from flowpose.settings.parts import FLOWS
 from planning.code_digest import digest_modules
 from planning.networks import digest_library_code

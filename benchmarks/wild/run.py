@@ -45,13 +45,13 @@ from benchmarks.wild.tables import (
     tabulate_marks,
     tabulate_parkour,
 )
-from flowpose.api.arrays import parse_frames
+from flowpose.api.array_checks import parse_frames
 from flowpose.api.clip import find_tracks
 from flowpose.api.networks import locate_file
 from flowpose.api.settings import parse_video
+from flowpose.estimates.tracking.hugging_face import HuggingFaceDetector
 from flowpose.geometry.vectors import mask_points
 from flowpose.settings import DETECTOR, LANDMARKS
-from flowpose.tracking.hugging_face import HuggingFaceDetector
 from tools import ROOT
 from tools.pages import replace_part, write_results
 

@@ -8,7 +8,7 @@ person in front.
 import cv2
 import numpy as np
 
-from flowpose.tracking.mediapipe_pose import Landmarks, MediaPipe
+from flowpose.estimates.tracking.mediapipe_pose import Landmarks, MediaPipe
 
 # Joints of a standing person relative to the middle of the hips, m. The ROI's radius is 1 m.
 _HEIGHTS = [*[-0.7] * 11, -0.5, -0.5, -0.25, -0.25, *[0.0] * 10, 0.4, 0.4, *[0.8] * 6]

@@ -1,8 +1,8 @@
 """The initial estimate from the tracker's people, without decoding the frames."""
 
-from flowpose.io.video.decoding import probe_video
-from flowpose.people.extract_frames import choose_frames
-from flowpose.people.join import assemble_estimates
+from flowpose.estimates.assemble_estimates import assemble_estimates
+from flowpose.frames.extract_frames import choose_frames
+from flowpose.frames.video.decoding import probe_video
 
 
 def assemble_tracks(tracks, settings, video=None, **keys):

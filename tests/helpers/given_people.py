@@ -3,13 +3,13 @@
 import numpy as np
 from video_files import all_frames
 
+from flowpose.estimates.checks import check_estimates
+from flowpose.estimates.initial_pose import assemble_pose
+from flowpose.estimates.lifting.feet import add_feet
+from flowpose.estimates.sources.conversion import make_people
+from flowpose.estimates.sources.files import read_files
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.guided.lifting.feet import add_feet
-from flowpose.people.checks import check_estimates
-from flowpose.people.initial_estimate import assemble_pose
-from flowpose.people.sources.conversion import make_people
-from flowpose.people.sources.files import read_files
 from flowpose.settings import VideoSettings
 
 

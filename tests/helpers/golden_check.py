@@ -44,13 +44,13 @@ from torch.nn.functional import smooth_l1_loss
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
+from flowpose.estimates.sources.metro_dcpose import DCPOSE_17
 from flowpose.flow.networks.raft.weights import _convert_key, load_raft
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths
 from flowpose.paper.sampling import FlowSampler
 from flowpose.paper.targets import _sample_bones
-from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 from running.job import keep_freed_memory
 

@@ -11,7 +11,7 @@ from flowpose.evaluation.metrics.flow import PAPER_N_JOINTS, paper_end_point_err
 from flowpose.evaluation.metrics.pose import mpjpe
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.io.datasets.h36m_labels import H36M_32
+from flowpose.labels.datasets.h36m_labels import H36M_32
 from flowpose.paper.targets import draw_skeleton_target
 from flowpose.types.pose import Keypoints, Pose
 

@@ -31,11 +31,11 @@ from golden_compare import (
 )
 from video_files import decode
 
+from flowpose.estimates.sources.metro_dcpose import read_dcpose, read_metro
 from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.frames.cropped_frames import jpeg_round_trip
+from flowpose.io.joints.timeline import Timeline
 from flowpose.io.npz import read_pickled
-from flowpose.io.video.frame_extraction import jpeg_round_trip
-from flowpose.people.sources.metro_dcpose import read_dcpose, read_metro
-from flowpose.people.sources.timeline import Timeline
 from flowpose.types.pose import Pose
 
 ITERATIONS = 20

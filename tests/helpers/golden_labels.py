@@ -7,9 +7,9 @@ import numpy as np
 from golden_compare import LABEL_M, LABEL_PX, Row, absolute
 
 from flowpose.geometry.skeletons import HUMAN36M_17
-from flowpose.io.datasets.h36m_cameras import H36mCamera
-from flowpose.io.datasets.h36m_labels import H36M_32
-from flowpose.io.datasets.h36m_names import CAMERAS
+from flowpose.labels.datasets.h36m_cameras import H36mCamera
+from flowpose.labels.datasets.h36m_labels import H36M_32
+from flowpose.labels.datasets.h36m_names import CAMERAS
 
 
 def check_labels(path: Path) -> Iterator[Row]:

@@ -6,10 +6,10 @@ import cv2
 import numpy as np
 from far_poses import far_pose
 
+from flowpose.frames.video.image_array import ImageArray
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.guided.adapt_flow import GuidedFlow
 from flowpose.guided.adaptation.limbs import Body
-from flowpose.io.video.image_array import ImageArray
 from flowpose.settings import FlowSettings
 from flowpose.types.flow import FlowResult
 from flowpose.types.initial_estimate import InitialEstimate

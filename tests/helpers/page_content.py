@@ -11,12 +11,12 @@ from video_files import write_video
 from flowpose.evaluation.metrics.metric import MetricValues
 from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.evaluation.metrics.sequence import write_scores
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.flow_file import read_pairs, write_flows
 from flowpose.io.storage.pose_file import write_initial_estimate
 from flowpose.io.storage.truth_file import write_truth
-from flowpose.io.video.source import VideoSource
 from flowpose.people.person import read_person
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.initial_estimate import InitialEstimate

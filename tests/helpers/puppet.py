@@ -3,11 +3,11 @@
 import numpy as np
 from video_files import write_video
 
+from flowpose.estimates.lifting.feet import add_feet
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.guided.expected_errors.visibility import find_visible_joints
-from flowpose.guided.lifting.feet import add_feet
 from flowpose.people.person import Person
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose

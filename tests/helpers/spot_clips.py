@@ -47,7 +47,7 @@ def load_spots(*_):
 def extract_spots(task):
     """Do a worker's task. It dies or waits if the clip has a file with that suffix beside it."""
     from flowpose.api import clip
-    from flowpose.run import videos
+    from flowpose.command import videos
 
     name, video, *_ = task
     note(name)
@@ -62,9 +62,9 @@ def extract_spots(task):
 
 def pretend_version(monkeypatch, version):
     """Let this process act as if it had been started after an update."""
-    monkeypatch.setattr("flowpose.run.extraction.read_version", lambda: version)
+    monkeypatch.setattr("flowpose.command.extraction.read_version", lambda: version)
     for module in "extraction", "videos", "table":
-        monkeypatch.setattr(f"flowpose.run.{module}.VERSION", version)
+        monkeypatch.setattr(f"flowpose.command.{module}.VERSION", version)
 
 
 def make_project(folder):
@@ -76,7 +76,7 @@ def make_project(folder):
     use_spots(project)
     # As after the light installation.
     project.edit("workflow/scripts/planning/networks.py", 'find_spec("torch")', "False")
-    file = "workflow/scripts/flowpose/run/videos.py"
+    file = "workflow/scripts/flowpose/command/videos.py"
     project.edit(file, "map_in_workers(_extract_clip", "map_in_workers(extract_spots")
     imports = f"sys.path.append({str(Path(__file__).parent)!r})\nfrom spot_clips import *\n"
     project.edit(file, "import sys\n", f"import sys\n{imports}")

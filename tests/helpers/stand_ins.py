@@ -87,7 +87,7 @@ def _refine_pose_paper(initial, flows, settings, _):
 
 class _GuidedFlow:
     def __init__(self, video, header, poses, settings, *, fps, initial, is_dis):
-        from flowpose.io.video.source import VideoFrames
+        from flowpose.frames.video.source import VideoFrames
 
         self.images, self.initial = list(VideoFrames(video, header.frame_range, fps)), initial
         keys = settings.use_pose_motion, settings.crop_area_px, settings.fusion, is_dis

@@ -15,8 +15,8 @@ import pandas as pd
 import yaml
 from forked_snakemake import run_snakemake
 
+from flowpose.estimates.sources.metro_dcpose import DCPOSE_17
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.people.sources.metro_dcpose import DCPOSE_17
 
 TABLE, SEQUENCES = "results/table.csv", "results/sequences.csv"
 ROOT = Path(__file__).parents[2]
@@ -191,7 +191,7 @@ def use_spots(project):
         path = project.folder / DOWNLOAD / file
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()
-    real = "from flowpose.tracking.mediapipe_pose import MediaPipe"
+    real = "from flowpose.estimates.tracking.mediapipe_pose import MediaPipe"
     fake = "from fake_mediapipe import FakeMediaPipe as MediaPipe"
     path = f"import sys; sys.path.append({str(ROOT / 'tests' / 'helpers')!r})"
     project.edit("workflow/scripts/stages/find_people.py", real, f"{path}\n{fake}")

@@ -8,10 +8,10 @@ from pathlib import Path
 import av
 import numpy as np
 
+from flowpose.frames.cropped_frames import FrameExtraction, write_frames
+from flowpose.frames.frame_selection import select_frames
+from flowpose.frames.video.decoding import open_video, probe_video
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
-from flowpose.io.video.decoding import open_video, probe_video
-from flowpose.io.video.frame_extraction import FrameExtraction, write_frames
-from flowpose.io.video.frame_selection import select_frames
 from flowpose.settings import FrameSettings
 
 # Some frames are predicted from later ones, and every twelfth is a key frame.

@@ -11,7 +11,7 @@ import pytest
 from spot_clips import write_clip
 from toy import ROOT
 
-from flowpose.run.videos import Outcome
+from flowpose.command.videos import Outcome
 from flowpose.steps import extract_videos, list_videos
 from flowpose.threads import choose_thread_variables
 
@@ -74,7 +74,7 @@ def note_environment(task, **_):
 def test_the_workers_of_the_api_get_the_variables_and_their_caller_does_not(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("OPENCV_FOR_THREADS_NUM", "3")
-    monkeypatch.setattr("flowpose.run.videos._extract_clip", note_environment)
+    monkeypatch.setattr("flowpose.command.videos._extract_clip", note_environment)
     monkeypatch.setattr("flowpose.api.clip.locate_file", lambda _: __file__)
     write_clip("clips/a.mkv")
     before = dict(os.environ)

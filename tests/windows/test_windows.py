@@ -23,7 +23,7 @@ import pandas as pd
 import pytest
 
 import flowpose
-from flowpose.io.video.source import VideoFrames
+from flowpose.frames.video.source import VideoFrames
 
 pytestmark = pytest.mark.skipif(
     "FLOWPOSE_WINDOWS" not in os.environ, reason="left out, as it needs Windows: make test-windows"

@@ -19,12 +19,12 @@ from toy import N_FRAMES, ROOT, Project, copy_sources, new_project, write_inputs
 
 import flowpose
 from flowpose.evaluation.metrics.flow import end_point_errors
+from flowpose.frames.video.decoding import open_video
 from flowpose.geometry.joint_angles import ANGLES, name_angles
 from flowpose.geometry.skeletons import MEDIAPIPE_33
-from flowpose.io.datasets.joint_labels import read_multiview
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_pose
-from flowpose.io.video.decoding import open_video
+from flowpose.labels.datasets.joint_labels import read_multiview
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 
 CLIP = f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"

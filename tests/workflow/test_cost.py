@@ -11,7 +11,7 @@ import yaml
 from plans import read_dataset
 from toy import PAPER, ROOT, Project, copy_sources, new_project
 
-from flowpose.io.datasets.h36m_names import ACTIVITIES
+from flowpose.labels.datasets.h36m_names import ACTIVITIES
 from flowpose.settings import FinetuningSettings, FlowSettings
 from planning.checks import describe_disk, estimate_flow_bytes
 from planning.cost import Extent, estimate_finetuning_job, estimate_flow_job

@@ -10,10 +10,10 @@ import flowpose
 from flowpose.evaluation.metrics.flow import end_point_errors
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow_at_joints
-from flowpose.io.datasets.joint_labels import read_multiview
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_keypoints, read_pose
+from flowpose.labels.datasets.joint_labels import read_multiview
 from flowpose.settings import DEFAULT_DOWNLOADS, FlowSettings
 
 IMPROVED = ["mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px"]

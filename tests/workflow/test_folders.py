@@ -10,8 +10,8 @@ import pytest
 from toy import N_FRAMES, Project
 from web import serving
 
+from flowpose.estimates.sources.keypoints import BODY_25
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.people.sources.keypoints import BODY_25
 
 pytestmark = pytest.mark.slow
 

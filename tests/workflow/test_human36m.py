@@ -15,13 +15,13 @@ from miniature import compute_mpjpe, write_users_files
 from snakemake.utils import update_config
 from toy import ROOT, Project, copy_sources
 
+from flowpose.estimates.lifting.lifter import WEIGHTS_FILE
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.guided.lifting.network import WEIGHTS_FILE
-from flowpose.io.datasets.h36m_names import canonical_action
 from flowpose.io.npz import read_pickled
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
+from flowpose.labels.datasets.h36m_names import canonical_action
 from tools.h36m_demo import ESTIMATED_FRAMES, Recording
 
 pytestmark = pytest.mark.slow

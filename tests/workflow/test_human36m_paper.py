@@ -25,7 +25,7 @@ from torchvision.models.optical_flow import raft_large
 from toy import ONE_THREAD, ROOT, TABLE, Run, copy_sources
 from web import serving
 
-from flowpose.io.datasets.h36m_raw import read_raw, write_labels
+from flowpose.labels.datasets.h36m_raw import read_raw, write_labels
 from tools.h36m_demo import Recording
 
 PAPER = "results/table.csv --configfile config/h36m.yaml"

@@ -12,10 +12,10 @@ from toy import ESTIMATES, N_FRAMES, SIDE
 from toy_jobs import without_settings
 from video_files import all_frames
 
-from flowpose.io.video.decoding import open_video
-from flowpose.people.person_crop import find_person_box
-from flowpose.people.sources.poses import read_mediapipe
-from flowpose.people.sources.timeline import Timeline
+from flowpose.estimates.sources.poses import read_mediapipe
+from flowpose.frames.person_crop import find_person_box
+from flowpose.frames.video.decoding import open_video
+from flowpose.io.joints.timeline import Timeline
 
 pytestmark = pytest.mark.slow
 

@@ -47,7 +47,7 @@ CHANGES = [
     (f"{LIBRARY}/guided/adaptation/fusion.onnx", None, 2 * FROM_GUIDED_FLOW),
     (f"{LIBRARY}/paper/targets.py", None, 2 * FROM_WEIGHTS),
     # Only one sequence has this reader.
-    (f"{LIBRARY}/people/sources/metro_dcpose.py", None, FROM_ESTIMATE),
+    (f"{LIBRARY}/estimates/sources/metro_dcpose.py", None, FROM_ESTIMATE),
 ]
 
 
@@ -160,8 +160,8 @@ def test_edits_that_change_no_result(project):
         # Code of pictures, on which the table does not depend.
         ("viz/methods_figure.py", "_TITLE_WIDTH = 20", "_TITLE_WIDTH = 30"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("people/sources/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
-        ("io/datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
+        ("estimates/sources/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
+        ("labels/datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
         ("../planning/cost.py", "_MAX_STORED_MB = 4000", "_MAX_STORED_MB = 9000"),
         ("errors.py", ": {problem}", " has {problem}"),
@@ -248,7 +248,7 @@ def test_dates_in_the_future_hide_no_change(project):
 @pytest.mark.parametrize(
     ("file", "rule"),
     [
-        (f"{LIBRARY}/evaluation/assemble_truth.py", "extract_frames"),
+        (f"{LIBRARY}/labels/assemble_truth.py", "extract_frames"),
         ("inputs/truth.npz", "assemble_truth"),
         ("results/toy/.settings/sequences/right/truth.json", "assemble_truth"),
     ],

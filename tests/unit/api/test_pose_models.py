@@ -12,10 +12,10 @@ from textured_man import FOCAL_PX, JOINTS, draw_frames, project
 
 import flowpose
 from flowpose.errors import DOES_NOT_FIT
+from flowpose.estimates.sources.model import run_pose_model
 from flowpose.formats import SkeletonName
+from flowpose.frames.video.image_array import ImageArray
 from flowpose.geometry.skeletons import COCO_17, METRO_14, SKELETONS, convert_joints
-from flowpose.io.video.image_array import ImageArray
-from flowpose.people.sources.model import run_pose_model
 
 T = 12
 FRAMES = draw_frames()[:T]

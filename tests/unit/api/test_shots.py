@@ -18,9 +18,9 @@ from flowpose.__main__ import command
 from flowpose._utils import resources
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.api.video_flow import _count_jobs
+from flowpose.estimates.tracking import find_people as tracker
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.guided import adapt_flow
-from flowpose.people.sources import tracker
 from flowpose.steps import extract_video
 
 

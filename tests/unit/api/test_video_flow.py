@@ -15,18 +15,19 @@ from video_files import write_video
 
 import flowpose
 from flowpose._utils.loading import keep_networks
-from flowpose.api.arrays import parse_frames
+from flowpose.api.array_checks import parse_frames
 from flowpose.api.flows import FlowPair
 from flowpose.api.networks import load_estimator
 from flowpose.api.video_flow import parse_video_flow
-from flowpose.flow.dis import DenseInverseSearch, search_flow
+from flowpose.flow.dis import DenseInverseSearch
+from flowpose.frames.video.decoding import probe_video
+from flowpose.frames.video.image_array import ImageArray
+from flowpose.geometry.inverse_search import search_flow
 from flowpose.geometry.vectors import norm
 from flowpose.guided.adapt_flow import GuidedFlow
 from flowpose.guided.adaptation.fusion import FusionNetwork
 from flowpose.guided.adaptation.image_fusion import fuse_image, preview_image
 from flowpose.guided.adaptation.person_fusion import PersonFusion
-from flowpose.io.video.decoding import probe_video
-from flowpose.io.video.image_array import ImageArray
 
 DIS = flowpose.settings.FlowSettings(model="dis")
 TEXTURE = cv2.resize(make_scene(2, (150, 200)).frames[0], None, fx=2, fy=2)

@@ -10,19 +10,19 @@ from pose_files import INDEX, write_pose_files
 from pose_format.utils.openpose import load_openpose_directory
 from puppet import changed
 
+from flowpose.estimates.sources.keypoints import BODY_25, read_coco, read_openpose
 from flowpose.exports.flow_formats import _encode_kitti, export_flow
 from flowpose.exports.pose_formats import (
     write_coco,
     write_openpose,
 )
+from flowpose.flow.flow_folder import read_true_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.io.datasets.flow_files import read_true_flow
+from flowpose.io.joints.timeline import Timeline
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.hashes import hash_file
 from flowpose.people.person import read_person
-from flowpose.people.sources.keypoints import BODY_25, read_coco, read_openpose
-from flowpose.people.sources.timeline import Timeline
 
 HEIGHT = 12
 WIDTH = 20

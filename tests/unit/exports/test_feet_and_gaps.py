@@ -15,9 +15,9 @@ from flowpose.exports.bvh import write_bvh
 from flowpose.exports.markers import write_trc
 from flowpose.exports.pose_formats import write_npz, write_pose_csv
 from flowpose.exports.trajectories import make_markers
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
-from flowpose.io.video.source import VideoSource
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.summary import list_caveats
 

@@ -5,8 +5,8 @@ import pytest
 from textured_man import make_texture
 
 from flowpose.errors import DOES_NOT_FIT
-from flowpose.flow.dis import search_flow
 from flowpose.flow.photometric_check import check_flows
+from flowpose.geometry.inverse_search import search_flow
 
 SHAPE, SIDE = (160, 240), 40
 # The upper left corners of the squares in five frames.

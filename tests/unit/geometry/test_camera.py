@@ -9,6 +9,7 @@ from video_files import write_video
 from walker import JointFlow, walker
 
 from flowpose.errors import InputError
+from flowpose.frames.video.decoding import open_video
 from flowpose.geometry.camera import (
     PinholeCamera,
     get_focal_length,
@@ -18,9 +19,8 @@ from flowpose.geometry.camera import (
 )
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.vectors import root_relative
-from flowpose.io.datasets.h36m_names import INTRINSICS
 from flowpose.io.storage.frames_file import add_header, read_header
-from flowpose.io.video.decoding import open_video
+from flowpose.labels.datasets.h36m_names import INTRINSICS
 from flowpose.types.pose import EstimateTraits, Keypoints, Pose
 
 SIZE = (1920, 1080)

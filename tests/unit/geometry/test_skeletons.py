@@ -3,6 +3,7 @@ from itertools import chain
 import numpy as np
 import pytest
 
+from flowpose.estimates.sources.metro_dcpose import DCPOSE_17
 from flowpose.geometry.skeletons import (
     HUMAN36M_17,
     LIMB_GROUPS,
@@ -13,8 +14,7 @@ from flowpose.geometry.skeletons import (
     convert_joints,
     find_sources,
 )
-from flowpose.io.datasets.h36m_labels import H36M_32
-from flowpose.people.sources.metro_dcpose import DCPOSE_17
+from flowpose.labels.datasets.h36m_labels import H36M_32
 
 
 @pytest.mark.parametrize(

@@ -45,7 +45,7 @@ def test_the_readers_of_human36m_do_not_import_pytorch():
     metro = Path(__file__).parents[2] / "golden" / "metro_cuda_fixture_results.npz"
     code = f"""
 import sys
-import flowpose.io.datasets.h36m_raw, flowpose.people.sources.metro_dcpose as estimates
+import flowpose.labels.datasets.h36m_raw, flowpose.estimates.sources.metro_dcpose as estimates
 assert len(estimates.read_pickled({str(metro)!r}, "results")) == 6 and "torch" not in sys.modules
 """
     subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)

@@ -10,13 +10,13 @@ from refining import refine_as_authors, refine_pose, unscaled_pixels
 from scipy.optimize import approx_fprime
 from video_files import all_frames
 
+from flowpose.estimates.sources.metro_dcpose import DCPOSE_17
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.guided.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
-from flowpose.people.sources.metro_dcpose import DCPOSE_17
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
 

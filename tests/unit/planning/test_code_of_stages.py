@@ -17,7 +17,7 @@ NETWORKS = SCRIPTS / "flowpose/flow/networks"
 # Some of the modules that compute each stage's result. The script imports most of them indirectly.
 NEEDED = {
     "estimate_flow": {"flow.consistency", "flow.dis", "flow.networks.raft.correlation"},
-    "adapt_flow": {"guided.adaptation.fusion", "guided.adaptation.limbs", "io.video.decoding"},
+    "adapt_flow": {"guided.adaptation.fusion", "guided.adaptation.limbs", "frames.video.decoding"},
     "finetune": {"paper.targets", "paper.training.schedule", "geometry.skeletons"},
     "estimate_finetuned_flow": {
         "paper.estimate_finetuned_flow",
@@ -26,13 +26,12 @@ NEEDED = {
     },
 }
 # No stage with a network needs these packages.
-UNRELATED = ("api.", "run.", "viz.", "exports.", "evaluation.", "people.", "tracking.")
+UNRELATED = ("api.", "command.", "viz.", "exports.", "evaluation.", "people.", "estimates.")
 UNRELATED += (
-    "guided.lifting.",
     "guided.expected_errors.",
     "guided.refinement.",
     "guided.world.",
-    "io.datasets.",
+    "labels.",
     "paper.energy",
 )
 
@@ -96,7 +95,7 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
     others = (
         "evaluation.metrics.",
         "guided.adaptation.guidance",
-        "tracking.tracker",
+        "estimates.tracking.tracker",
         "guided.refinement.",
     )
     others += ("guided.world.camera_motion",)
@@ -106,8 +105,8 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
 def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():
     modules = list_modules("extract_frames", "assemble_estimates")
     modules |= list_modules("refine_pose", "refine_pose_paper")
-    late = ("viz.", "exports.", "api.", "io.video.encoding")
-    assert "guided.lifting.network" in modules and not [
+    late = ("viz.", "exports.", "api.")
+    assert "estimates.lifting.lifter" in modules and not [
         name for name in modules if name.startswith(late)
     ]
 
@@ -118,7 +117,7 @@ def test_the_code_of_an_export_has_all_writers():
 
 
 def test_code_that_is_imported_on_demand_counts():
-    assert "people.person_crop" in list_modules("extract_frames")
+    assert "frames.person_crop" in list_modules("extract_frames")
     assert "flow.sparse.measurement" in list_modules("assemble_estimates")
 
 

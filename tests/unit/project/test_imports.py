@@ -24,17 +24,17 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         *(
             "running.job",
             "flowpose.io.storage.frames_file",
-            "flowpose.people",
+            "flowpose.estimates",
             "flowpose.io.storage.truth_file",
         ),
         *(
-            f"flowpose.people.sources.{name}"
+            f"flowpose.estimates.sources.{name}"
             for name in ("keypoints", "metro_dcpose", "files", "poses")
         ),
-        *("flowpose.io.datasets.joint_labels", "flowpose.io.datasets.flow_files"),
+        *("flowpose.labels.datasets.joint_labels", "flowpose.flow.flow_folder"),
         "flowpose.guided.refine_pose",
         # Who needs only poses can do without PyTorch: `make pose`.
-        *("flowpose.people.sources.tracker", "flowpose.people.join"),
+        *("flowpose.estimates.tracking.find_people", "flowpose.estimates.assemble_estimates"),
         *("flowpose.flow.estimate_flow", "flowpose.guided.adapt_flow", "flowpose.flow.dis"),
         *(
             "flowpose.flow.networks.opening",

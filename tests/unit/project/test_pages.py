@@ -13,7 +13,7 @@ from tools import pages
         ("workflow/scripts/running/job.py", True),
         ("Snakefile", True),
         ("workflow/scripts/flowpose/guided/adaptation/fusion.onnx", True),
-        ("workflow/scripts/flowpose/guided/lifting/network.npz", True),
+        ("workflow/scripts/flowpose/estimates/lifting/lifter.npz", True),
         # The benchmarks write these themselves.
         ("README.md", False),
         ("benchmarks/wild/tap_vid_backgrounds.npz", False),

@@ -11,7 +11,7 @@ from benchmarks.scenes.catalog import LONG_SCENES, SCENES
 from benchmarks.scenes.ground_truth import compute_ground_truth
 from benchmarks.scenes.rasterizer import Camera, rasterize
 from benchmarks.scenes.room import WALL_DISTANCE_M
-from flowpose.io.datasets.joint_labels import read_multiview
+from flowpose.labels.datasets.joint_labels import read_multiview
 
 ROOT = Path(__file__).parents[3]
 FOCAL_PX = 20.0

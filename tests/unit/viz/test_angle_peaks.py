@@ -6,9 +6,9 @@ import pytest
 from page_content import read_data
 from puppet import black_video, filmed, puppet, squats
 
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.peaks import Peak, find_peaks
 from flowpose.geometry.skeletons import WITH_FEET
-from flowpose.io.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
 

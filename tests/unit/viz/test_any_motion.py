@@ -12,11 +12,11 @@ from puppet import SIZE, black_video, puppet
 from stepper import on_treadmill, stepping
 
 from flowpose.errors import InputError
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
-from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.types.initial_estimate import InitialEstimate

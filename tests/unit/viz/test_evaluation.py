@@ -30,9 +30,9 @@ from video_files import decode, write_video
 
 import flowpose
 from flowpose.errors import InputError
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.video.source import VideoSource
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import CameraEstimate, Repairs
 from flowpose.viz.overlay import write_overlay
@@ -181,7 +181,7 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(
 ):
     """The crop moves 5 px to the right in each pair."""
     # The truth is far beside the person, where the labels would cover it.
-    monkeypatch.setattr("flowpose.viz.labels.LabelLayout.draw", lambda *_, **__: None)
+    monkeypatch.setattr("flowpose.viz.text_labels.LabelLayout.draw", lambda *_, **__: None)
     crop = TrackingCrop(np.array([[5 * t, 0, 280, HEIGHT] for t in range(N)]), (280, HEIGHT))
     true = walk + [-0.7, 0, 0]
     true[4] = np.nan

@@ -3,8 +3,8 @@
 import cv2
 import numpy as np
 
+from flowpose.frames.video.image_array import ImageArray
 from flowpose.geometry.warping import pixel_grid
-from flowpose.io.video.image_array import ImageArray
 from flowpose.viz.flow_panels import FlowPanels
 
 

@@ -9,12 +9,12 @@ import pytest
 from page_content import read_data
 from puppet import SIZE, black_video, filmed, puppet, squats
 
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.skeletons import WITH_FEET
-from flowpose.io.video.source import VideoSource
 from flowpose.viz import overlay
-from flowpose.viz.labels import Label, LabelLayout
 from flowpose.viz.page import draw_page
 from flowpose.viz.palette import BLACK, SIDE_COLOURS, measure_label
+from flowpose.viz.text_labels import Label, LabelLayout
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def boxes(monkeypatch):
         assert size >= measure_label(text, text_px)
         drawn[text.split()[0], colour].append([*corner, *(corner + size)])
 
-    monkeypatch.setattr("flowpose.viz.labels.draw_label", record)
+    monkeypatch.setattr("flowpose.viz.text_labels.draw_label", record)
     return drawn
 
 

@@ -13,8 +13,8 @@ from page_content import EPE, GREY, TITLE, draw_results, write_results
 from puppet import black_video, changed, filmed, puppet, squats
 from video_files import write_video
 
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.video.source import VideoSource
 from flowpose.people.scene import place_people
 from flowpose.types.initial_estimate import TrackInfo
 from flowpose.viz.page import draw_page

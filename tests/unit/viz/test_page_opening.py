@@ -4,7 +4,7 @@ import numpy as np
 from page_content import read_data
 from puppet import black_video, changed, filmed, puppet
 
-from flowpose.io.video.source import VideoSource
+from flowpose.frames.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
 

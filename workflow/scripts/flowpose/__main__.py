@@ -1,7 +1,7 @@
 """The command `flowpose`, which writes the poses and the optical flow of videos into folders.
 
 This module turns the options into settings, and errors into one-line messages. The work is done by
-`extract_video` and `extract_videos` in `flowpose.run`. docs/how-to/own-video.md is the user's
+`extract_video` and `extract_videos` in `flowpose.command`. docs/how-to/own-video.md is the user's
 guide.
 """
 

@@ -43,7 +43,7 @@ class Format:
 
     @property
     def module(self) -> str:
-        """The importable name of the reader's module, such as `flowpose.people.sources.poses`."""
+        """The name of the reader's module, such as `flowpose.estimates.sources.poses`."""
         return f"flowpose.{self.reader.partition(':')[0]}"
 
     def load(self) -> Callable[..., Any]:
@@ -55,20 +55,20 @@ def _tool(reader: str, *optional: str, required: str = "file", is_single: bool =
     """Build the `Format` entry for the output files of another pose estimation tool.
 
     Args:
-        reader: The reading function as `module:function`, relative to `flowpose.people.sources`.
+        reader: The reading function as `module:function`, relative to `flowpose.estimates.sources`.
         *optional: The optional config keys. The key `frames`, which maps the file's frames to the
             video's, is always added.
         required: The required config keys, separated by spaces.
         is_single: Whether the files hold only one person.
     """
     keys = tuple(required.split())
-    return Format(f"people.sources.{reader}", keys, ("frames", *optional), is_single)
+    return Format(f"estimates.sources.{reader}", keys, ("frames", *optional), is_single)
 
 
 _TRACKS = {
-    "people": Format("people.sources.files:read_tracks"),
+    "people": Format("estimates.sources.files:read_tracks"),
     "people_3dpw": Format(
-        "people.sources.threedpw:read_labelled_track",
+        "estimates.sources.threedpw_tracks:read_labelled_track",
         ("file", "labels", "person_id"),
         is_single=True,
     ),
@@ -77,8 +77,8 @@ FORMATS: dict[str, dict[str, Format]] = {
     "pose": {
         "mediapipe": _tool("poses:read_mediapipe", required="file camera"),
         "metro": _tool("metro_dcpose:read_metro"),
-        "model": Format("people.sources.files:read_model_poses", optional=("axes",)),
-        "none": Format("people.sources.poses:read_no_pose", ()),
+        "model": Format("estimates.sources.files:read_model_poses", optional=("axes",)),
+        "none": Format("estimates.sources.poses:read_no_pose", ()),
         "npz": _tool("poses:read_npz_estimates", "axes"),
         **_TRACKS,
         "phalp": _tool("poses:read_phalp", "axes"),
@@ -90,7 +90,7 @@ FORMATS: dict[str, dict[str, Format]] = {
         "dcpose": _tool("metro_dcpose:read_dcpose", "metro"),
         "mediapipe": _tool("poses:read_mediapipe", required="file camera", is_single=True),
         "mmpose": _tool("keypoints:read_mmpose"),
-        "model": Format("people.sources.files:read_model_keypoints"),
+        "model": Format("estimates.sources.files:read_model_keypoints"),
         "movement": _tool("keypoints:read_movement"),
         "npz": _tool("poses:read_npz_estimates", is_single=True),
         "openpose": _tool("keypoints:read_openpose", required="folder"),
@@ -100,22 +100,22 @@ FORMATS: dict[str, dict[str, Format]] = {
         "videopose3d": _tool("videopose3d:read_videopose3d_keypoints", "video", is_single=True),
     },
     "truth": {
-        "3dpw": Format("io.datasets.threedpw:read_3dpw_labels", ("file", "person_id")),
+        "3dpw": Format("labels.datasets.threedpw:read_3dpw_labels", ("file", "person_id")),
         "coco": _tool("keypoints:read_coco_labels", "person_id"),
         "human36m": Format(
-            "io.datasets.h36m_labels:read_h36m_labels",
+            "labels.datasets.h36m_labels:read_h36m_labels",
             ("file", "file_2d", "subject", "action", "camera"),
         ),
-        "multiview": Format("io.datasets.joint_labels:read_multiview", ("file", "camera")),
-        "none": Format("io.datasets.joint_labels:read_no_labels", ()),
-        "npz": Format("io.datasets.joint_labels:read_npz_labels"),
+        "multiview": Format("labels.datasets.joint_labels:read_multiview", ("file", "camera")),
+        "none": Format("labels.datasets.joint_labels:read_no_labels", ()),
+        "npz": Format("labels.datasets.joint_labels:read_npz_labels"),
         "opencap": Format(
-            "io.datasets.joint_labels:read_opencap", ("file", "calibration", "camera")
+            "labels.datasets.joint_labels:read_opencap", ("file", "calibration", "camera")
         ),
     },
     "true_flow": {
         "files": Format(
-            "io.datasets.flow_files:read_true_flow", ("folder",), optional=("persons", "occlusions")
+            "flow.flow_folder:read_true_flow", ("folder",), optional=("persons", "occlusions")
         ),
     },
 }

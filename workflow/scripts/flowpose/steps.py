@@ -17,11 +17,11 @@
 from flowpose.api.guided import adapt_flow, estimate_flow, filter_pose
 from flowpose.api.networks import fetch_demo_video, fetch_landmark_network
 from flowpose.api.paper import estimate_finetuned_flow, finetune, load_raft, refine_pose_paper
+from flowpose.command.video import extract_video
+from flowpose.command.videos import extract_videos
 from flowpose.evaluation.metrics.pose import mpjpe, pa_mpjpe
+from flowpose.frames.video.search import list_videos
 from flowpose.io.storage.shots_file import read_first_frames
-from flowpose.io.video.search import list_videos
-from flowpose.run.video import extract_video
-from flowpose.run.videos import extract_videos
 
 __all__ = [
     "adapt_flow",

@@ -19,7 +19,7 @@ from pydantic import AfterValidator, Field, model_validator
 from flowpose._utils.validation import Model, expects, make_error
 from flowpose.errors import InputError, check
 from flowpose.evaluation.metrics.names import METRIC_NAMES
-from flowpose.io.datasets.h36m_names import ACTIVITIES
+from flowpose.labels.datasets.h36m_names import ACTIVITIES
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.settings import (
     ALTERNATIVES,

@@ -252,9 +252,9 @@ def measure_frames(video: str, settings: VideoSettings) -> Extent | None:
         own environment lacks the packages to open it.
     """
     with suppress(ModuleNotFoundError, FlowposeError):
-        from flowpose.io.video.decoding import probe_video
-        from flowpose.io.video.frame_selection import select_frames
-        from flowpose.io.video.rotation import rotate_video
+        from flowpose.frames.frame_selection import select_frames
+        from flowpose.frames.video.decoding import probe_video
+        from flowpose.frames.video.rotation import rotate_video
 
         whole = probe_video(rotate_video(video, settings.rotate), fps=settings.fps)
         crop = None if settings.crop == "person" else settings.crop

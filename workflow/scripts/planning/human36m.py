@@ -9,7 +9,7 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
-from flowpose.io.datasets.h36m_names import (
+from flowpose.labels.datasets.h36m_names import (
     INTRINSICS,
     RAW_FOLDERS,
     RAW_SUFFIXES,

@@ -12,9 +12,9 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import InputError, advise_key, check
+from flowpose.frames.video.file_names import name_sequence
+from flowpose.frames.video.search import list_sequences
 from flowpose.io.storage.user_files import suggest_path
-from flowpose.io.video.file_names import name_sequence
-from flowpose.io.video.search import list_sequences
 
 
 def check_same_video(video: str, earlier: str, results: str) -> None:

@@ -6,8 +6,8 @@ The videos are divided into shards. Each shard is one job, which processes every
 from datetime import datetime
 from functools import cached_property
 
+from flowpose.command.clip_collection import ClipCollection
 from flowpose.errors import check
-from flowpose.run.clip_collection import ClipCollection
 from flowpose.settings.extraction import ShardSettings
 from planning.configuration import Config
 from planning.given_files import exit_on_input_error
@@ -105,7 +105,7 @@ class Shards:
         """
         # With conda, Snakemake's own environment lacks our packages.
         if self._section and not self._uses_conda:
-            from flowpose.run.plan import Plan
+            from flowpose.command.plan import Plan
 
             Plan(self.keys.for_clips()).locate_flow_weights()
             self.data.check_folder()

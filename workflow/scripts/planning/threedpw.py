@@ -62,7 +62,7 @@ def _read_outline(labels: Path) -> tuple[int, tuple[float, ...] | None]:
     can still be processed.
     """
     try:
-        from flowpose.io.datasets.threedpw import read_recording
+        from flowpose.labels.datasets.threedpw import read_recording
     except ModuleNotFoundError as error:
         problem = f"Snakemake needs the package {error.name} to list the people of 3DPW"
         raise InputError(f"threedpw: {problem} (run make pose, and use .venv)") from error

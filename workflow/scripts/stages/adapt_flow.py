@@ -5,11 +5,11 @@ serves as an additional estimate of the flow.
 """
 
 from flowpose.flow.networks.opening import open_estimator
+from flowpose.frames.video.rotation import rotate_video
 from flowpose.guided.adapt_flow import GuidedFlow
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_pose
-from flowpose.io.video.rotation import rotate_video
 from flowpose.settings import FlowSettings
 from running.job import (
     get_cache,

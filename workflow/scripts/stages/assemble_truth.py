@@ -2,9 +2,9 @@
 
 from dataclasses import replace
 
-from flowpose.evaluation.assemble_truth import assemble_truth, read_labels
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.truth_file import write_truth
+from flowpose.labels.assemble_truth import assemble_truth, read_labels
 from running.job import get_sources, job, read_settings
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:

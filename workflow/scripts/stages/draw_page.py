@@ -6,9 +6,9 @@ suffix, it writes a copy of the video with the estimated pose drawn on it (rule 
 
 from contextlib import ExitStack
 
+from flowpose.frames.video.rotation import rotate_video
+from flowpose.frames.video.source import VideoSource
 from flowpose.io.storage.flow_file import open_flows
-from flowpose.io.video.rotation import rotate_video
-from flowpose.io.video.source import VideoSource
 from flowpose.people.person import read_person
 from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels

@@ -8,10 +8,10 @@ import logging
 import os
 from pathlib import Path
 
+from flowpose.command.clip_collection import ClipCollection
+from flowpose.command.table import gather
 from flowpose.errors import check, format_count
 from flowpose.io.storage.result_folder import status
-from flowpose.run.clip_collection import ClipCollection
-from flowpose.run.table import gather
 from flowpose.settings.extraction import ShardSettings
 from running.job import logged
 

@@ -4,13 +4,13 @@ The config selects the frames to use. The script also writes their size and numb
 file, from which Snakemake estimates the memory and the time of later jobs.
 """
 
+from flowpose.estimates.sources.files import read_files
+from flowpose.frames.cropped_frames import write_frames
+from flowpose.frames.extract_frames import extract_frames
+from flowpose.frames.frame_selection import select_used
+from flowpose.frames.video.decoding import probe_video
+from flowpose.frames.video.rotation import rotate_video
 from flowpose.io.storage.atomic import write_text
-from flowpose.io.video.decoding import probe_video
-from flowpose.io.video.frame_extraction import write_frames
-from flowpose.io.video.frame_selection import select_used
-from flowpose.io.video.rotation import rotate_video
-from flowpose.people.extract_frames import extract_frames
-from flowpose.people.sources.files import read_files
 from running.job import get_sources, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:

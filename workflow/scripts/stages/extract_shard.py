@@ -8,10 +8,10 @@ tracks is a JSON file with the error message of each video that failed.
 import json
 import os
 
+from flowpose.command.clip_collection import ClipCollection
+from flowpose.command.videos import extract_clips
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.atomic import write_text
-from flowpose.run.clip_collection import ClipCollection
-from flowpose.run.videos import extract_clips
 from flowpose.settings.extraction import ShardSettings
 from running.job import logged
 

@@ -1,6 +1,6 @@
 """Convert Human3.6M's original 3D joint positions to VideoPose3D's 3D and 2D label files."""
 
-from flowpose.io.datasets.h36m_raw import write_label_files
+from flowpose.labels.datasets.h36m_raw import write_label_files
 from running.job import job
 
 with job(snakemake):

@@ -8,6 +8,7 @@ from studies import make_scores
 from video_files import all_frames
 
 from flowpose.errors import InputError
+from flowpose.estimates.initial_pose import make_empty_estimates
 from flowpose.evaluation.metrics.flow import (
     FLOW_METRICS,
     FlowCase,
@@ -18,7 +19,6 @@ from flowpose.evaluation.metrics.flow import (
 from flowpose.evaluation.metrics.sequence import read_scores, write_scores
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage import hdf5
-from flowpose.people.initial_estimate import make_empty_estimates
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose

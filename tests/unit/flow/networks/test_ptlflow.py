@@ -13,7 +13,7 @@ import flowpose
 from flowpose.errors import InputError
 from flowpose.evaluation.metrics.flow import end_point_errors
 from flowpose.flow.networks.network import open_network
-from flowpose.io.datasets.joint_labels import read_multiview
+from flowpose.labels.datasets.joint_labels import read_multiview
 from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings

@@ -12,15 +12,16 @@ from guided_scene import GuidedScene, make_pose, make_scene
 from scipy.ndimage import maximum_filter
 
 from flowpose.errors import InputError
-from flowpose.flow.dis import DenseInverseSearch, search_flow
+from flowpose.estimates.initial_pose import make_empty_estimates
+from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.geometry.inverse_search import search_flow
 from flowpose.geometry.warping import pixel_grid
 from flowpose.guided.adaptation.crops import follow_person
 from flowpose.guided.adaptation.person_fusion import PersonFusion
-from flowpose.people.initial_estimate import make_empty_estimates
 from flowpose.settings import FlowSettings
 
 DIS = DenseInverseSearch()

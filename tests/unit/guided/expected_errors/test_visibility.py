@@ -10,6 +10,8 @@ from scipy.spatial.transform import Rotation
 from scipy.stats import norm
 from walker import JointFlow, walker
 
+from flowpose.estimates.assemble_estimates import _warn_of_unsure_poses
+from flowpose.estimates.sources.keypoints import BODY_25
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.pose_formats import write_coco, write_openpose
 from flowpose.geometry.joint_angles import joint_angles
@@ -17,9 +19,7 @@ from flowpose.geometry.skeletons import COCO_17, LIMBS, NECK, WITH_FEET
 from flowpose.guided.expected_errors.visibility import estimate_angle_errors
 from flowpose.guided.world.ground import estimate_camera_to_world
 from flowpose.io.storage.pose_file import write_initial_estimate
-from flowpose.people.join import _warn_of_unsure_poses
 from flowpose.people.person import read_person
-from flowpose.people.sources.keypoints import BODY_25
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints
 from flowpose.viz.summary import list_caveats

@@ -8,9 +8,9 @@ from scipy.ndimage import gaussian_filter1d
 from scipy.spatial.transform import Rotation
 from walker import captured, film_joints
 
+from flowpose.estimates.lifting.lifter import WEIGHTS_FILE
 from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
 from flowpose.geometry.vectors import norm, root_relative
-from flowpose.guided.lifting.network import WEIGHTS_FILE
 from flowpose.guided.refinement.initialisation import _compute_correction
 from flowpose.types.pose import EstimateTraits, Keypoints
 

@@ -7,10 +7,10 @@ import pytest
 from refining import refine_pose
 from scipy.spatial.transform import Rotation
 
+from flowpose.estimates.lifting.lifter import lift_pose
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES
 from flowpose.geometry.vectors import norm, normalize, root_relative
-from flowpose.guided.lifting.network import lift_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.pose import Keypoints, Pose
 

@@ -18,6 +18,7 @@ from tqdm import tqdm
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import InputError
+from flowpose.estimates.initial_pose import make_empty_estimates
 from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.network import request_precision
@@ -29,7 +30,6 @@ from flowpose.paper.finetune import configure_for_training, finetune
 from flowpose.paper.targets import draw_target
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.paper.training.finetuning import plan_steps
-from flowpose.people.initial_estimate import make_empty_estimates
 from flowpose.settings import FinetuningSettings, FlowSettings
 
 SCENE = make_scene()

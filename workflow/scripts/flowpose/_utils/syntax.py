@@ -96,7 +96,7 @@ def find_module(name: str, root: Path) -> list[Path]:
     """Find the source files under a folder that Python runs when it imports a dotted name.
 
     Args:
-        name: The imported name, such as "flowpose.tracking.boxes". It may end in the name of a
+        name: The imported name, such as "flowpose.geometry.boxes". It may end in the name of a
             function or a class.
         root: The folder that contains the top-level packages and modules.
 

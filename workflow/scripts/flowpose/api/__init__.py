@@ -14,6 +14,6 @@ These modules are for experiments on one person:
   optimising the pose.
 * `evaluation` measures the errors of a pose and a flow against ground truth.
 
-Three modules prepare the arguments: `arrays` validates arrays and tensors, `settings` validates
-settings, and `networks` downloads and loads the networks.
+Three modules prepare the arguments: `array_checks` validates arrays and tensors, `settings`
+validates settings, and `networks` downloads and loads the networks.
 """

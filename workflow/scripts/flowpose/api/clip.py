@@ -18,7 +18,7 @@ from tqdm import tqdm
 
 from flowpose._utils.loading import load_once
 from flowpose._utils.streams import LazyStream
-from flowpose.api.arrays import (
+from flowpose.api.array_checks import (
     SkeletonLike,
     parse_frames,
     parse_keypoints,
@@ -30,19 +30,21 @@ from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorLike, Keys, parse_part, parse_video, select_video_keys
 from flowpose.arrays import File, Frames, Points3D
 from flowpose.errors import check
+from flowpose.estimates.assemble_estimates import assemble_estimates
+from flowpose.estimates.matching import match_poses
+from flowpose.estimates.sources.configured import complete_estimates, read_estimates, run_models
+from flowpose.estimates.sources.poses import convert_arrays
+from flowpose.estimates.tracking.detectors import Detector
+from flowpose.estimates.tracking.find_people import find_people
+from flowpose.estimates.tracking.mediapipe_pose import MediaPipe
 from flowpose.flow.networks.opening import Device
 from flowpose.formats import PoseAxes
-from flowpose.io.video.frame_selection import select_used
-from flowpose.io.video.image_array import VideoInput
-from flowpose.io.video.snapshot import Snapshot
-from flowpose.people.extract_frames import extract_frames
-from flowpose.people.join import assemble_estimates
-from flowpose.people.matching import match_poses
+from flowpose.frames.extract_frames import extract_frames
+from flowpose.frames.frame_selection import select_used
+from flowpose.frames.video.image_array import VideoInput
+from flowpose.frames.video.snapshot import Snapshot
+from flowpose.io.joints.timeline import Timeline
 from flowpose.people.retargeting import retarget_pose
-from flowpose.people.sources.estimator import complete_estimates, read_estimates, run_models
-from flowpose.people.sources.poses import convert_arrays
-from flowpose.people.sources.timeline import Timeline
-from flowpose.people.sources.tracker import find_people
 from flowpose.settings import (
     DETECTOR,
     ESTIMATE_KINDS,
@@ -51,8 +53,6 @@ from flowpose.settings import (
     FrameSettings,
     VideoSettings,
 )
-from flowpose.tracking.detectors import Detector
-from flowpose.tracking.mediapipe_pose import MediaPipe
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.people import People
 from flowpose.types.pose import Pose

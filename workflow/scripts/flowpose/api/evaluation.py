@@ -7,20 +7,20 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
-from flowpose.api.arrays import SkeletonLike, parse_skeleton, to_floats
+from flowpose.api.array_checks import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
 from flowpose.api.flows import OpticalFlow, check_origin, parse_fields
 from flowpose.errors import check
-from flowpose.evaluation.assemble_true_flow import check_true_flows
-from flowpose.evaluation.assemble_truth import assemble_truth
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
 from flowpose.evaluation.score import score
 from flowpose.evaluation.tables.study import average_scores
+from flowpose.flow.flow_folder import convert_true_flow
 from flowpose.flow.import_flow import check_flow_size
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.datasets.flow_files import convert_true_flow
-from flowpose.io.datasets.joint_labels import make_labels, read_no_labels
+from flowpose.labels.assemble_true_flow import check_true_flows
+from flowpose.labels.assemble_truth import assemble_truth
+from flowpose.labels.datasets.joint_labels import make_labels, read_no_labels
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose
 

@@ -14,19 +14,19 @@ from jaxtyping import Bool, Float
 from numpy.typing import ArrayLike
 
 from flowpose._utils.streams import Stream
-from flowpose.api.arrays import to_floats
+from flowpose.api.array_checks import to_floats
 from flowpose.api.clip import Clip
 from flowpose.arrays import File, Flow, Indices, Mask
 from flowpose.errors import check, format_count
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.consistency import find_occlusions
 from flowpose.flow.import_flow import check_flow_size, convert_given_flows
+from flowpose.frames.video.snapshot import Snapshot
 from flowpose.geometry.frames import FramesHeader
 from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.provenance import Provenance, get_software_versions
-from flowpose.io.video.snapshot import Snapshot
 from flowpose.settings import FlowSettings
 from flowpose.settings.extraction import ExtractionSettings, FlowExport
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX

@@ -12,14 +12,14 @@ from flowpose.api.networks import count_threads
 from flowpose.arrays import File, Flows
 from flowpose.errors import check
 from flowpose.exports.pose_formats import write_coco
+from flowpose.frames.frame_selection import select_span
+from flowpose.frames.video.file_names import name_video
+from flowpose.frames.video.snapshot import Snapshot
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.provenance import Provenance
 from flowpose.io.storage.shots_file import tabulate_shots
-from flowpose.io.video.file_names import name_video
-from flowpose.io.video.frame_selection import select_span
-from flowpose.io.video.snapshot import Snapshot
-from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
 from flowpose.settings import VideoSettings
 from flowpose.viz.flow_panels import FlowPanels

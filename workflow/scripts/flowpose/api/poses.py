@@ -15,27 +15,27 @@ from flowpose.api.networks import count_threads
 from flowpose.api.pose_result import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video, select_video_keys
 from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
-from flowpose.flow.cuts import find_cuts
-from flowpose.geometry.frames import CropTransform, FramesHeader
-from flowpose.guided.refine_pose import refine_pose
-from flowpose.io.video.frame_extraction import FrameExtraction
-from flowpose.io.video.frame_selection import (
-    check_crop,
-    select_span,
-    select_used,
-    warn_of_slow_motion,
-)
-from flowpose.io.video.snapshot import Snapshot
-from flowpose.people.choice import choose_main_people, choose_people
-from flowpose.people.extract_frames import choose_frames
-from flowpose.people.join import assemble_estimates
-from flowpose.people.scene import place_people
-from flowpose.people.sources.estimator import (
+from flowpose.estimates.assemble_estimates import assemble_estimates
+from flowpose.estimates.choice import choose_main_people, choose_people
+from flowpose.estimates.sources.configured import (
     Estimates,
     complete_estimates,
     read_estimates,
     run_models,
 )
+from flowpose.frames.cropped_frames import FrameExtraction
+from flowpose.frames.cuts import find_cuts
+from flowpose.frames.extract_frames import choose_frames
+from flowpose.frames.frame_selection import (
+    check_crop,
+    select_span,
+    select_used,
+    warn_of_slow_motion,
+)
+from flowpose.frames.video.snapshot import Snapshot
+from flowpose.geometry.frames import CropTransform, FramesHeader
+from flowpose.guided.refine_pose import refine_pose
+from flowpose.people.scene import place_people
 from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
 from flowpose.types.people import People
@@ -143,7 +143,7 @@ def check_span(video: Snapshot, settings: VideoSettings) -> range:
 class PoseEstimation:
     """The steps that estimate the 3D pose of every person in a video, without writing any file.
 
-    The command `flowpose` overrides the steps to save their results (`run/poses.py`).
+    The command `flowpose` overrides the steps to save their results (`command/poses.py`).
 
     Args:
         video: The opened video.

@@ -15,7 +15,7 @@ from typing import Literal
 from numpy.typing import ArrayLike
 
 from flowpose._utils.resources import count_cores, measure_free_memory
-from flowpose.api.arrays import parse_source
+from flowpose.api.array_checks import parse_source
 from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow, round_flows
 from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
@@ -24,13 +24,13 @@ from flowpose.api.poses import PoseEstimation, plan_poses
 from flowpose.api.settings import FlowLike, Keys, list_keys, parse_flow, parse_selection
 from flowpose.arrays import File
 from flowpose.errors import check, format_count
-from flowpose.flow.cuts import find_cuts
 from flowpose.flow.networks.opening import Device, Module
+from flowpose.frames.cuts import find_cuts
+from flowpose.frames.frame_selection import MIN_FRAMES, check_crop, select_indices
+from flowpose.frames.video.snapshot import Snapshot
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.guided.adapt_flow import GuidedFlow
 from flowpose.io.storage.hashes import hash_file
-from flowpose.io.video.frame_selection import MIN_FRAMES, check_crop, select_indices
-from flowpose.io.video.snapshot import Snapshot
 from flowpose.settings import ExtractionSettings, FlowSettings, FrameSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings, only_guides
 from flowpose.settings.parts import WORKING_SIDE_PX

@@ -8,16 +8,16 @@ from typing import Literal
 
 from numpy.typing import ArrayLike
 
-from flowpose.api.arrays import parse_source
+from flowpose.api.array_checks import parse_source
 from flowpose.api.networks import check_device
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import PoseEstimation, plan_poses
 from flowpose.api.settings import EstimatorLike, Keys
 from flowpose.arrays import File
+from flowpose.estimates.tracking.detectors import Detector
 from flowpose.flow.networks.opening import Device
 from flowpose.settings import FrameSettings, PoseSettings
 from flowpose.settings.extraction import PeopleSettings
-from flowpose.tracking.detectors import Detector
 
 
 def video_poses(

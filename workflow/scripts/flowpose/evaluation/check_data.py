@@ -12,18 +12,18 @@ import numpy as np
 
 from flowpose.arrays import File, Joints2D, Progress, Size
 from flowpose.errors import FlowposeError, format_count
-from flowpose.evaluation.assemble_truth import assemble_truth, read_labels
+from flowpose.estimates.assemble_estimates import assemble_estimates
+from flowpose.estimates.sources.files import read_files
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.score import score
 from flowpose.formats import SourceKeys
+from flowpose.frames.extract_frames import extract_frames
+from flowpose.frames.frame_selection import select_used
+from flowpose.frames.video.decoding import probe_video
+from flowpose.frames.video.rotation import rotate_video
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.io.video.decoding import probe_video
-from flowpose.io.video.frame_selection import select_used
-from flowpose.io.video.rotation import rotate_video
-from flowpose.people.extract_frames import extract_frames
-from flowpose.people.join import assemble_estimates
-from flowpose.people.sources.files import read_files
+from flowpose.labels.assemble_truth import assemble_truth, read_labels
 from flowpose.settings import VideoSettings
 
 # A shift counts as better if it lowers the error to this fraction. In 25 excerpts of a recording of

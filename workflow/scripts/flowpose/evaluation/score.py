@@ -11,8 +11,8 @@ from flowpose.arrays import Flows, Frames
 from flowpose.evaluation.metrics.flow import score_flow
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
-from flowpose.evaluation.truth_check import can_check_axes, check_relative_axes
 from flowpose.geometry.vectors import is_root_relative
+from flowpose.labels.truth_check import can_check_axes, check_relative_axes
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose

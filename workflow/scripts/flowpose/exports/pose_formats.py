@@ -12,6 +12,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File
+from flowpose.estimates.sources.keypoints import COCO_INFO
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.trajectories import find_seen_joints
 from flowpose.geometry.camera import get_focal_length, get_principal_point
@@ -21,7 +22,6 @@ from flowpose.geometry.skeletons import BODY_25, COCO_17, HIPS, Skeleton, conver
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.storage.atomic import atomic_write, write_text
 from flowpose.people.person import Person
-from flowpose.people.sources.keypoints import COCO_INFO
 
 # COCO's visibility flag for "labelled and visible". 0 is "not labelled".
 _COCO_VISIBLE = 2

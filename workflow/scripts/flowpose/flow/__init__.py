@@ -1,4 +1,4 @@
-"""Optical flow: estimating it, importing it, checking it, and using it to find cuts in a video.
+"""Stage 4, first part: estimate, import and check the optical flow that the methods start from.
 
 Dense flow:
 
@@ -7,11 +7,11 @@ Dense flow:
 * `networks`: the estimators that run a neural network, such as RAFT.
 * `estimate_flow`: runs an estimator on all pairs of consecutive frames.
 * `consistency`: the forward-backward error and the occlusion mask of a flow.
-* `import_flow`: reads flow that another program has computed.
+* `import_flow`: reads flow that another program has computed, from a `flow_folder`.
 * `photometric_check`: warns if imported or ground-truth flow does not match the images.
 
-Other uses of flow:
+Stages 2 and 3 use flow, too:
 
 * `sparse`: tracks only the keypoints of people and some corners of the background.
-* `cuts`: finds the cuts between the shots of an edited video.
+* `image_motion`: tests whether labels or keypoints move with the image.
 """

@@ -9,10 +9,10 @@ from jaxtyping import Float
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import Flow, Flows, Folder, Frames
 from flowpose.errors import check
+from flowpose.flow.flow_folder import list_flows, read_flow, select_pair_files
 from flowpose.flow.photometric_check import check_flows
 from flowpose.geometry.crop_flow import convert_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader
-from flowpose.io.datasets.flow_files import list_flows, read_flow, select_pair_files
 
 
 def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:

@@ -15,7 +15,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import Flow, Flows, Frames
 from flowpose.errors import DOES_NOT_FIT
-from flowpose.flow.dis import search_flow
+from flowpose.geometry.inverse_search import search_flow
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.geometry.warping import photometric_error
 

@@ -9,9 +9,10 @@ contrast, the method of the paper, in `flowpose.paper`, finetunes the flow netwo
 
 The steps, in their order:
 
-1. **Lifting** (`lifting`). A small network predicts the depth of the joints from the 2D keypoints.
-   If there are only keypoints, this gives the initial 3D pose. The network runs again at the start
-   of step 3, on the repaired inputs, where it also corrects the depth of another estimator's pose.
+1. **Lifting** (`flowpose.estimates.lifting`). A small network predicts the depth of the joints from
+   the 2D keypoints. If there are only keypoints, this gives the initial 3D pose of any method. The
+   network runs again at the start of step 3, on the repaired inputs, where it also corrects the
+   depth of another estimator's pose.
 2. **Repair** (`refinement.preparation`). Left/right swaps are found with the flow and undone. So
    are sudden flips of the depth. Limbs that the detector has lost are recovered by tracking, and
    outliers are dropped.

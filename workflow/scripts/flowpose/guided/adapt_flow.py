@@ -19,13 +19,13 @@ from jaxtyping import Bool
 from flowpose._utils.streams import Stream, prefetch_map
 from flowpose.arrays import FbErrorMap, Frame, RgbImage
 from flowpose.flow.estimator import Encoded, Estimator
+from flowpose.frames.video.image_array import VideoInput
+from flowpose.frames.video.source import VideoFrames
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.guided.adaptation.crops import follow_person
 from flowpose.guided.adaptation.guidance import FlowGuide, PersonView
 from flowpose.guided.adaptation.limbs import Body
-from flowpose.io.video.image_array import VideoInput
-from flowpose.io.video.source import VideoFrames
 from flowpose.settings import FlowSettings
 from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose

@@ -13,9 +13,9 @@ from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints2D, Progress
 from flowpose.errors import check, format_count
+from flowpose.estimates.lifting.feet import add_feet
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.vectors import norm
-from flowpose.guided.lifting.feet import add_feet
 from flowpose.guided.refinement.flow_weights import sample_joint_flow
 from flowpose.guided.refinement.initialisation import initialise_pose
 from flowpose.guided.refinement.other_tools import (

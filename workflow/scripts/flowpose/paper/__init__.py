@@ -1,4 +1,4 @@
-"""The method of "Bootstrapping Human Optical Flow and Pose" (Arko, Little and Yi, BMVC 2022).
+"""Stage 4: the method of "Bootstrapping Human Optical Flow and Pose" (Arko et al., BMVC 2022).
 
 A pretrained flow network is often wrong on fast, thin limbs, and a pose estimator that looks at
 single frames jitters. The method uses each estimate to improve the other, on one video and without
@@ -9,8 +9,8 @@ The steps, in their order:
 
 1. Initial flow. A pretrained network, usually RAFT, estimates the optical flow between consecutive
    frames (`flowpose.flow.estimate_flow`). The initial pose comes from a pose estimator
-   (`flowpose.people`). Other methods start from these estimates too, so their code is outside this
-   package.
+   (`flowpose.estimates`). Other methods start from these estimates too, so their code is outside
+   this package.
 2. Targets (`targets`). The motion of the pose's bones is drawn over the flow, as a thick stick
    figure.
 3. Finetuning (`finetune`). The network is trained to predict these targets. The subpackage

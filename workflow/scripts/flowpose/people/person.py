@@ -15,6 +15,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, FrameMask, Indices, JointMask, Points2D, Points3D, Transform
 from flowpose.errors import check
+from flowpose.estimates.tracking.pose_score import find_cut_off_trunks
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, name_angles, unwrap_degrees
@@ -33,7 +34,6 @@ from flowpose.io.storage.atomic import check_no_files
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_keypoints, read_pose, read_track
 from flowpose.people.writers import POSE_WRITERS
-from flowpose.tracking.scores import find_cut_off_trunks
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 

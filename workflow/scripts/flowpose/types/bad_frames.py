@@ -1,6 +1,6 @@
 """Replace the impossible poses of an estimate by interpolation.
 
-`flowpose.people.plausibility` finds these frames. The guided method always replaces them. The
+`flowpose.io.joints.plausibility` finds these frames. The guided method always replaces them. The
 filter and the paper's method both follow the setting `interpolate_bad_poses`.
 """
 

@@ -4,7 +4,8 @@ For one video:
 
 * `page` writes the interactive web page. `summary` writes its sentences, and `evaluation` adds the
   ground truth and the errors.
-* `overlay` draws the skeletons onto the video, with the text boxes of `labels`.
+* `overlay` draws the skeletons onto the video, with the text boxes of `text_labels`.
+* `encoding` writes such videos as MP4 files.
 * `flow_panels` colour-codes the optical flow for the page and the overlay.
 * `overview` draws people.png, from which the user picks a person.
 

@@ -15,7 +15,7 @@ from flowpose.geometry.crop_flow import affine_map
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.warping import estimate_camera_flow, pixel_grid
 from flowpose.guided.adaptation.candidates import take_pixels
-from flowpose.io.video.encoding import create_video
+from flowpose.viz.encoding import create_video
 from flowpose.viz.palette import encode_png, estimate_max_magnitude, flow_to_rgb
 
 # A shot's colour scale is chosen from at most this many frame pairs. The number is smaller for

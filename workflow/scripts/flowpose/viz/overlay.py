@@ -16,6 +16,7 @@ from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d, maximum_filter1d, minimum_filter1d
 
 from flowpose.arrays import Box, File, Pixels, Points2D, RgbImage, Size
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.frames import (
     CropTransform,
     FramesHeader,
@@ -26,11 +27,10 @@ from flowpose.geometry.frames import (
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HEAD, HIPS, METRO_14, NECK, WITH_FEET
 from flowpose.geometry.vectors import mask_points, normalize, person_height
-from flowpose.io.video.encoding import compute_slowdown, create_video
-from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
-from flowpose.viz.labels import Boxes, Label, LabelLayout
+from flowpose.viz.encoding import compute_slowdown, create_video
 from flowpose.viz.palette import COLOURS, SIDE_COLOURS, WHITE, draw_label, draw_lines, encode_png
+from flowpose.viz.text_labels import Boxes, Label, LabelLayout
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation

@@ -6,12 +6,12 @@ Each person is labelled with their number, so that the user can pick one with th
 import numpy as np
 
 from flowpose.arrays import File, RgbImage
+from flowpose.frames.video.decoding import open_video
+from flowpose.frames.video.image_array import VideoInput
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
-from flowpose.io.video.decoding import open_video
-from flowpose.io.video.image_array import VideoInput
 from flowpose.types.people import People
 from flowpose.viz.palette import GREY, draw_label, draw_lines, encode_png, get_person_colour
 

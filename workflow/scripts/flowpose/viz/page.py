@@ -20,15 +20,15 @@ from scipy.ndimage import median_filter
 
 from flowpose import __version__
 from flowpose.arrays import Angle, File
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.joint_angles import name_angles
 from flowpose.geometry.peaks import find_peaks, find_seen_angles, summarise_peaks
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
-from flowpose.io.video.encoding import compute_slowdown
-from flowpose.io.video.source import VideoSource
 from flowpose.people.person import Person
+from flowpose.viz.encoding import compute_slowdown
 from flowpose.viz.overlay import (
     Skeletons,
     choose_overlay_frames,

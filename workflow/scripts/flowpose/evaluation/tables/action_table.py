@@ -27,9 +27,9 @@ from flowpose.evaluation.tables.text_tables import (
     describe_joints,
     join_tables,
 )
-from flowpose.io.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
+from flowpose.labels.datasets.h36m_names import ACTIVITIES, get_activity
 
 _OVER_FRAMES, _OVER_ACTIONS = "mean over frames", "mean over actions"
 

@@ -21,13 +21,13 @@ from torch import Tensor, nn
 from flowpose._utils.user_code import allow_imports, explain_errors, load_function
 from flowpose.arrays import File, Flow, Frame, Frames
 from flowpose.errors import check
-from flowpose.flow.dis import search_flow
 from flowpose.flow.estimator import BACKWARD_ITERATIONS, Estimator, count_iterations_from_start
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import locate_image, pad
 from flowpose.flow.networks.tensors import as_array, upload
 from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
+from flowpose.geometry.inverse_search import search_flow
 from flowpose.settings import FlowSettings
 
 Images = Float[Tensor, "1 3 h w"]  # RGB from 0 to 1

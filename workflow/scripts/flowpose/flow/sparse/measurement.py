@@ -14,10 +14,10 @@ from flowpose.arrays import Indices, Progress
 from flowpose.flow.sparse.background import BACKGROUND_SIDE_PX, BackgroundTracker
 from flowpose.flow.sparse.joint_tracker import JointTracker
 from flowpose.flow.sparse.lucas_kanade import Pyramid, build_image_pyramid
+from flowpose.frames.video.image_array import VideoInput
+from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
-from flowpose.io.video.image_array import VideoInput
-from flowpose.io.video.source import VideoSource
 from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
 from flowpose.types.pose import Keypoints
 

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from flowpose.arrays import Flow, Frame
-from flowpose.flow.dis import search_flow
+from flowpose.geometry.inverse_search import search_flow
 from flowpose.geometry.vectors import norm
 from flowpose.geometry.warping import photometric_error
 from flowpose.guided.adaptation.candidates import (

@@ -8,6 +8,7 @@ rotates the pose into the camera's axes, and scales it to the person's height.
 import numpy as np
 
 from flowpose.arrays import File, FrameMask, Joints3D, Times, Vectors
+from flowpose.estimates.lifting.lifter import WEIGHTS_FILE, lift_pose
 from flowpose.geometry.camera import (
     PinholeCamera,
     look_at_rotation,
@@ -16,7 +17,6 @@ from flowpose.geometry.camera import (
 )
 from flowpose.geometry.skeletons import HEAD, LIMBS, NECK, SHOULDERS
 from flowpose.geometry.vectors import fit_similarity, norm, normalize, root_relative, subtract_mean
-from flowpose.guided.lifting.network import WEIGHTS_FILE, lift_pose
 from flowpose.guided.refinement.energy import Observations
 from flowpose.types.pose import Pose
 

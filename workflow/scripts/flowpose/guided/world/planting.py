@@ -27,9 +27,9 @@ from scipy import sparse
 from scipy.linalg import solveh_banded
 
 from flowpose.arrays import JointMask, Points3D, Times, Values
+from flowpose.estimates.lifting.feet import FOOT_KEYPOINT_SIGMA_M
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, WITH_FEET
 from flowpose.geometry.vectors import bone_lengths, norm, normalize
-from flowpose.guided.lifting.feet import FOOT_KEYPOINT_SIGMA_M
 from flowpose.guided.refinement.solver import list_windows
 from flowpose.guided.world.ground import HEIGHT_NOISE_M, measure_contact_heights
 from flowpose.guided.world.vertical import measure_heights

@@ -2,7 +2,7 @@
 
 The metadata is called the header. It consists of the frame numbers, the timestamps, the crop and
 scale, and the properties of the original video. Other result files, such as pose_0.h5, contain a
-copy of the header. The frames themselves are written by `flowpose.io.video.frame_extraction`.
+copy of the header. The frames themselves are written by `flowpose.frames.cropped_frames`.
 """
 
 import io

@@ -1,0 +1,113 @@
+"""Process one video into a folder of results, as the command `flowpose` does."""
+
+from pathlib import Path
+
+from flowpose._utils.messages import collect_warnings
+from flowpose._utils.resources import return_freed_memory
+from flowpose.api.pose_result import VideoPoses
+from flowpose.api.poses import check_span
+from flowpose.api.settings import Keys
+from flowpose.arrays import File
+from flowpose.command.clip_folder import ClipFolder, ClipRow
+from flowpose.command.extraction import Extraction
+from flowpose.command.flows import FlowWriter
+from flowpose.command.plan import Plan
+from flowpose.command.poses import SavedPoseEstimation, write_poses
+from flowpose.command.stamps import Task
+from flowpose.errors import SettingsError, reraise_as
+from flowpose.exports.flow_formats import read_clipped_percent
+from flowpose.frames.video.file_names import name_video
+from flowpose.io.storage.atomic import format_size, measure_free
+from flowpose.io.storage.result_folder import status
+from flowpose.settings import ExtractionSettings
+
+
+def extract_video(
+    video: File, folder: File, settings: Keys | None = None, *, overwrite: bool = False
+) -> VideoPoses:
+    """Estimate the poses and the optical flow of a video, and write the results into a folder.
+
+    This function does what the command-line tool `flowpose` does for one video. By default, it
+    writes each person's joints and joint angles, and a web page. docs/how-to/own-video.md lists all
+    files.
+
+    Tracks and flows that are already in the folder are reused if the video, the settings and
+    flowpose's code are unchanged. Outdated results are deleted. As an exception, exported optical
+    flow is kept after an update of flowpose, because it is slow to compute. Files that flowpose did
+    not write are never deleted or replaced.
+
+    If a call is interrupted, the next call resumes the work. Progress is logged to the logger
+    `flowpose.status` at the level INFO.
+
+    Args:
+        video: The path of a video file, or of a folder of images.
+        folder: The output folder of this video. It is created if necessary.
+        settings: A dictionary of settings. It takes the arguments of `video_poses`, and the
+            arguments `flow`, `max_side` and `jobs` of `video_flow`. In addition, `exports` lists
+            further output formats, such as "bvh" or "flo". `page` says whether to write the web
+            page. `bound` is the value in pixels at which the export "denseflow" clips the flow.
+            Specify your own model as a string, such as "my.py:build", and not as a callable.
+        overwrite: Whether to compute all results again. This also allows replacing the results of
+            another video in the folder.
+
+    Returns:
+        The people with their poses, as `video_poses` returns them.
+
+    Raises:
+        InputError: A setting or the video is not valid, the folder holds another video's results,
+            or one of your files has the name of a result.
+        FlowposeError: The disk is full, or a download has failed.
+
+    Examples:
+        >>> import os, tempfile
+        >>> settings = {"frames": {"end": 0.1}, "exports": ["bvh"], "page": False}
+        >>> with tempfile.TemporaryDirectory() as folder:
+        ...     people = flowpose.steps.extract_video(video, folder, settings)
+        ...     sorted(os.listdir(f"{folder}/people/1"))
+        ['angles.csv', 'peaks.csv', 'pose.bvh', 'pose.csv', 'pose.npz']
+    """
+    with reraise_as(SettingsError):
+        keys = ExtractionSettings.parse(settings or {})
+        Plan(keys)
+    task = Task(name_video(video), Path(video), Path(folder), keys)
+    return run_steps(Extraction(task), overwrite)
+
+
+def run_steps(extraction: Extraction, overwrite: bool = False) -> VideoPoses:
+    """Bring the results of one video up to date. `extract_video` describes the details."""
+    # A wrong setting or a broken flow network must fail before any result is deleted.
+    folder = extraction.task.folder
+    extraction.video.check_output(folder)
+    with collect_warnings() as warnings:
+        check_span(extraction.video, extraction.plan.poses.video)
+    flows = FlowWriter(extraction)
+    sizes = map(format_size, (flows.estimate_bytes(), measure_free(folder)))
+    status.info("%s: the results will need about %s, and the disk has %s free.", folder, *sizes)
+
+    with extraction.open_results(overwrite) as results:
+        with collect_warnings() as later_warnings:
+            people = SavedPoseEstimation(extraction).run()
+            # The arrays of all tracks would otherwise stay in memory while the flow is computed.
+            return_freed_memory()
+            write_poses(extraction, people)
+            flows.write(people)
+        extraction.check_unchanged()
+        n_frames = len(flows.frames["flow.h5"].index)
+        results.finish(_make_row(results, people, n_frames, warnings + later_warnings))
+    return people
+
+
+def _make_row(
+    results: ClipFolder, people: VideoPoses, n_frames: int, warnings: list[str]
+) -> ClipRow:
+    """Collect a video's row for videos.csv, with the warnings of this run and of older results."""
+    earlier = [text for name in results.list_retained() for text in results.entries[name].warnings]
+    row = {
+        "frames": n_frames,
+        "shots": len(people.shots),
+        "people": len(people),
+        "warnings": "; ".join(dict.fromkeys(warnings + earlier)),
+    }
+    if results.is_current("denseflow"):
+        row["clipped_percent"] = round(read_clipped_percent(results.path / "denseflow"), 4)
+    return row

@@ -1,0 +1,202 @@
+"""Combine one person's 2D keypoints and 3D poses into the input of the pose refinement.
+
+The keypoints and the poses may come from different tools. This step merges them into one
+`InitialEstimate`, so that later steps do not depend on those tools.
+"""
+
+import logging
+from dataclasses import replace
+from functools import cache
+
+import numpy as np
+
+from flowpose.arrays import Progress, Size
+from flowpose.estimates.checks import check_estimates
+from flowpose.estimates.initial_pose import assemble_pose, make_empty_estimates
+from flowpose.estimates.lifting.feet import add_feet
+from flowpose.estimates.matching import match_poses
+from flowpose.estimates.mirrors import warn_of_mirror_image
+from flowpose.estimates.placement import warn_of_turning_camera
+from flowpose.estimates.sideways import warn_of_sideways_video
+from flowpose.estimates.tracking.pose_score import find_cut_off_trunks
+from flowpose.frames.video.image_array import VideoInput
+from flowpose.geometry.camera import PinholeCamera, set_intrinsics
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import FACE, convert_joints
+from flowpose.settings import VideoSettings
+from flowpose.types.flow import SparseFlow
+from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
+from flowpose.types.people import People
+from flowpose.types.pose import Pose
+
+_log = logging.getLogger(__name__)
+
+
+def assemble_estimates(
+    keypoints: People,
+    poses: People | None,
+    settings: VideoSettings,
+    *,
+    header: FramesHeader,
+    video: VideoInput | None = None,
+    calibrated_size: Size | None = None,
+    progress: Progress = iter,
+) -> InitialEstimate:
+    """Select one person from the detections in a video, and prepare their pose for refinement.
+
+    The person's 2D keypoints are matched with the corresponding 3D poses. These poses are converted
+    to camera coordinates and checked for plausibility. Then the positions of the heels and toes are
+    estimated, and the optical flow at the keypoints is measured.
+
+    Args:
+        keypoints: The 2D keypoints of all people. `settings.person` refers to the person IDs in
+            this table.
+        poses: The 3D poses of all people, possibly from another source. If None, the pose is lifted
+            from the keypoints by flowpose's network.
+        settings: The video's settings. `person` selects the person, `focal_length` or `intrinsics`
+            describe the camera, and `fps` is the frame rate of a folder of images.
+        header: The numbers, the timestamps and the crop of the frames selected for processing.
+        video: The video, in which the optical flow at the keypoints is measured. It is not read if
+            `keypoints` already includes that flow.
+        calibrated_size: The width and height in px for which `intrinsics` were calibrated, if
+            known. If the video has another size, the intrinsics are ignored with a warning.
+        progress: Shows the progress of measuring the optical flow.
+
+    Returns:
+        The 3D pose in m, and the keypoints and their optical flow in px of the frames. If
+        flowpose's tracker has found nobody, all frames of the pose are missing.
+
+    Raises:
+        InputError: The selected person does not exist, the keypoints and the poses do not match
+            each other or the video, or they are physically implausible.
+    """
+    header = _add_intrinsics(header, settings, calibrated_size)
+    if keypoints.searched and not keypoints.count:
+        problem = "nobody was found, so this sequence has no pose and keeps its initial flow"
+        _log.warning("%s (check that a person is clearly visible in the selected frames)", problem)
+        return InitialEstimate(header, *make_empty_estimates(len(header.index)))
+    person = keypoints.select_person(settings.person)
+    number = int(person.numbers[0])
+    warn_of_mirror_image(keypoints, number)
+    poses = poses and match_poses(poses, keypoints, number)
+    assembly = assemble_pose(person, poses, header)
+    selected = assembly.keypoints
+
+    @cache
+    def measure_flow() -> SparseFlow | None:
+        """Return the optical flow at the person's keypoints, and the motion of the background.
+
+        If both were already measured while the person was tracked, they are reused. If not, they
+        are measured in the video. The result is None if there is no video either.
+        """
+        flow = person.select_flow(selected.detected_joints(), header)
+        if flow or video is None:
+            return flow
+        # This import is slow, and the tracker's people usually come with their flow.
+        from flowpose.flow.sparse.measurement import track_sparse_flow
+
+        return track_sparse_flow(video, selected, header, fps=settings.fps, progress=progress)
+
+    n_people = _count_people_in_shot(keypoints, person)
+    check_estimates(assembly, person, header, settings, n_people, measure_flow)
+    pose = add_feet(assembly.pose, selected, PinholeCamera.from_header(header), header.time)
+    if pose.traits.bad_frames and not settings.interpolate_bad_poses:
+        pose = replace(pose, traits=replace(pose.traits, keeps_bad_frames=True))
+    track = _describe_track(keypoints, person, poses, header)
+    _warn_of_unsure_poses(pose, track, header)
+    joint_flow, background = measure_flow() or (None, None)
+    if poses and poses.axes == "world":
+        warn_of_turning_camera(background, header, poses.source)
+    estimate = InitialEstimate(header, pose, selected, joint_flow, background, track)
+    warn_of_sideways_video(estimate, settings.rotate)
+    return estimate
+
+
+def _count_people_in_shot(everybody: People, person: People) -> int:
+    """Count the people in the shot (the part of the video between two cuts) that shows `person`.
+
+    `person` is always counted. Other people are not counted if they are spectators, that is, small
+    in the image and hardly moving.
+    """
+    number, shot = int(person.numbers[0]), person.header.video.find_shot(person.span.start)
+    is_elsewhere = (everybody.frames < shot.start) | (everybody.frames >= shot.stop)
+    # A model that runs in the tracker's boxes has rows only for the chosen people. So start from
+    # all numbers, and remove the people who are known to be in another shot.
+    in_shot = set(range(1, everybody.count + 1)) - set(everybody.numbers[is_elsewhere])
+    return len(in_shot - {number, *everybody.spectators}) + 1
+
+
+def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) -> None:
+    """Log a warning if a person's estimated poses are likely to be unreliable.
+
+    There are two possible warnings. One says that the shoulders seem to be outside the image in
+    most frames. The other says that the tracked person may be a false detection, such as an animal.
+    """
+    joints, size = header.crop.to_video(pose.joints_2d), header.video.size
+    is_cut_off = find_cut_off_trunks(joints, track.scores, size) & pose.estimated
+    if is_cut_off.sum() > pose.estimated.sum() / 2:
+        message = (
+            "person %d: the shoulders seem to be outside the image. Angles that depend on them are "
+            "uncertain, and other angles may be wrong too (film the whole trunk and the head)"
+        )
+        _log.warning(message, track.person)
+    elif track.doubt:
+        message = "person %d: marked as unsure, because %s. The track may be an animal or an object"
+        _log.warning(message, track.person, track.doubt)
+
+
+def _describe_track(
+    everybody: People, person: People, poses: People | None, header: FramesHeader
+) -> TrackInfo:
+    """Collect the metadata about one tracked person that reports and exports need.
+
+    This includes the person's number, the detection score in each frame, and the face keypoints.
+    """
+
+    def spread(people: People, values: np.ndarray) -> np.ndarray:
+        """Expand a person's per-detection values to an array with one entry per processed frame.
+
+        `values` has one entry for each frame in `people.frames`. Frames without a detection get 0,
+        and so do NaN values.
+        """
+        result = np.zeros((len(header.index), *values.shape[1:]), np.float32)
+        result[np.isin(header.index, people.frames)] = values[np.isin(people.frames, header.index)]
+        return np.nan_to_num(result)
+
+    scored = poses if poses and np.isnan(person.scores).all() else person
+    face = convert_joints(np.dstack([person.joints_2d, person.confidence]), person.skeleton, FACE)
+    number, used = int(person.numbers[0]), header.frame_range
+    is_at_end = person.frames[-1] < used[-1] + used.step
+    return TrackInfo(
+        person=number,
+        n_other_people=len(set(range(1, everybody.count + 1)) - {number, *everybody.doubts}),
+        ends_at_crossing=bool(is_at_end and number in person.ending_at_crossing),
+        doubt=scored.doubts.get(int(scored.numbers[0]), ""),
+        scores=None if np.isnan(scored.scores).all() else spread(scored, scored.scores),
+        face=None if np.isnan(face).all() else spread(person, face),
+        tool_id=person.get_tool_id(number),
+    )
+
+
+def _add_intrinsics(
+    header: FramesHeader, settings: VideoSettings, calibrated_size: Size | None
+) -> FramesHeader:
+    """Return a copy of the video's metadata, `header`, with the user's camera calibration added.
+
+    The focal length or the full intrinsics come from `settings`. `calibrated_size` is the image
+    size in px for which the intrinsics were calibrated, if known. If that size differs from the
+    video's size, the intrinsics are ignored with a warning.
+    """
+    video = header.video
+    if any(video.bars):
+        _log.info(
+            "video has black bars: %d px left and right, and %d px above and below", *video.bars
+        )
+    if settings.focal_length is not None:
+        video = replace(video, focal_length=settings.focal_length)
+    if calibrated_size not in (None, video.size):
+        sizes = f"{calibrated_size} px, but this video has {video.size} px (calibrate at this size)"
+        _log.warning("the camera's intrinsics are ignored, as they were calibrated for %s", sizes)
+    elif settings.intrinsics is not None:
+        video = set_intrinsics(video, settings.intrinsics)
+    return replace(header, video=video)

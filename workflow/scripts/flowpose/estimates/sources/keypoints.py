@@ -1,0 +1,470 @@
+"""Readers of the files that 2D keypoint detectors write.
+
+They cover COCO and AlphaPose, MMPose, movement, OpenPose and Pose2Sim, and Ultralytics YOLO. Each
+reader returns a `People` table. COCO's files also serve as ground truth.
+"""
+
+import json
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from operator import itemgetter
+from pathlib import Path
+from typing import Any
+
+import h5py
+import numpy as np
+from jaxtyping import Float
+
+from flowpose._utils.messages import name_some
+from flowpose.arrays import File, Folder, Indices, Size
+from flowpose.errors import check, format_count, wrap_parse_errors
+from flowpose.estimates.sources.conversion import make_people
+from flowpose.estimates.sources.tool_ids import parse_id
+from flowpose.geometry.skeletons import BODY_25, COCO_17, OPENPOSE_18, Skeleton, find_skeleton
+from flowpose.geometry.vectors import is_finite, mask_points
+from flowpose.io.joints.conventions import PEAKS_OR_FLAGS, PROBABILITIES
+from flowpose.io.joints.timeline import Timeline
+from flowpose.io.storage.hdf5 import open_unlocked
+from flowpose.labels.datasets.joint_labels import make_labels
+from flowpose.types.ground_truth import Labels
+from flowpose.types.people import People
+
+_HALPE_EXTRA = "head neck mid_hip l_big_toe r_big_toe l_small_toe r_small_toe l_heel r_heel"
+HALPE_26 = Skeleton((*COCO_17.joints, *_HALPE_EXTRA.split()))
+
+# These files do not name their keypoints, so the number of keypoints identifies the skeleton.
+_OPENPOSE_SKELETONS = {25: BODY_25, 18: OPENPOSE_18, 26: HALPE_26}
+# Of the 133 keypoints of COCO-WholeBody, only the first 17 are used.
+_MMPOSE_SKELETONS = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
+# AlphaPose's models of Halpe may add the hands (68), and also the face (136).
+_COCO_SKELETONS = {17: COCO_17, 26: HALPE_26, 68: HALPE_26, 133: COCO_17, 136: HALPE_26}
+
+# This `info` marks the COCO files that flowpose exports. Their image ids are frame numbers in the
+# video, and need not start at 0.
+COCO_INFO = {"description": "Keypoints by flowpose. The frames of the video count from 0."}
+
+# The scores of RTMW, which is MMPose's model `wholebody`, are not normalised. The upper limit only
+# serves to refuse percentages.
+_MMPOSE_SCORES = PEAKS_OR_FLAGS[0], 30.0
+
+# A line of a YOLO label file has the class, 4 numbers for the box, and then the keypoints.
+_YOLO_KEYPOINTS_START = 5
+_YOLO_KEYPOINTS_END = _YOLO_KEYPOINTS_START + 3 * len(COCO_17)
+# The box's confidence and a track id may follow.
+_YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
+_YOLO_REMEDY = "use a model for human poses, such as yolo11n-pose"
+
+# For each person in a frame: x, y and confidence of the keypoints, and the field with their ID.
+_FramePeople = list[tuple[Float[np.ndarray, "K 3"], object]]
+
+
+def read_coco(file: File, timeline: Timeline) -> People:
+    """Read 2D keypoints from COCO results, COCO annotations or `alphapose-results.json`.
+
+    https://cocodataset.org/#format-data describes the JSON format. People are identified across
+    frames by the field `track_id` (CVAT puts it under `attributes`), or by AlphaPose's field `idx`.
+
+    Args:
+        file: A JSON file of one of two kinds. Results are a list such as `[{"image_id": 0,
+            "keypoints": [x, y, confidence, ...]}]`, whose image ids are frame numbers from 0 or
+            file names. Annotations have the entries `images`, `annotations` and `categories`. In
+            annotations, the images' file names identify the frames, and a keypoint with a
+            visibility flag above 0 gets the confidence 1.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
+
+    Returns:
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
+
+    Raises:
+        InputError: The file is malformed, does not fit the video, or has no people, an unknown
+            number of joints, or images of different sizes.
+    """
+    frames, skeleton, keypoints, ids, size = _parse_coco(file, timeline)
+    return _make_people(file, timeline, frames, skeleton, keypoints, ids, image_size=size)
+
+
+def read_coco_labels(file: File, timeline: Timeline, person_id: int | None = None) -> Labels:
+    """Read one person's ground-truth 2D joints from COCO annotations, such as CVAT's export.
+
+    Args:
+        file: A JSON file as for `read_coco`. A joint with the visibility 0 has no label, and
+            neither has a frame without an annotation.
+        timeline: The video's metadata, and which video frame each image of the file belongs to.
+        person_id: The `track_id` of the person to score. It is needed only if the file has
+            several people.
+
+    Returns:
+        The 2D labels of all frames of the video, in px.
+
+    Raises:
+        InputError: The file is malformed or does not fit the video, or the person is ambiguous.
+    """
+    frames, skeleton, keypoints, track_ids, size = _parse_coco(file, timeline)
+    n_frames, ids = timeline.header.video.n_frames, np.array(list(map(parse_id, track_ids)))
+    points = mask_points(keypoints[:, : len(skeleton), :2], keypoints[:, : len(skeleton), 2] > 0)
+    is_used = is_finite(points).any(1) & (frames >= 0) & (frames < n_frames)
+    remedy = "give each person a track_id, and name one as person_id beside the format"
+    if known := sorted(set(ids[is_used]) - {""}):
+        remedy = f"set person_id beside the format to one of these track IDs: {name_some(known)}"
+    if person_id is not None:
+        is_used &= ids == str(person_id)
+        check(is_used.any(), file, f"nobody has the track_id {person_id}", remedy)
+    counts = np.bincount(frames[is_used], minlength=n_frames)
+    check(counts.max() < 2, file, f"frame {counts.argmax()} has {counts.max()} people", remedy)
+    check(person_id is not None or len(known) < 2, file, f"there are {len(known)} people", remedy)
+    joints_2d = np.full((n_frames, len(skeleton), 2), np.nan)
+    joints_2d[frames[is_used]] = points[is_used]
+    labels = make_labels({"joints_2d": joints_2d}, skeleton, {"joints_2d": str(file)})
+    return replace(labels, video_size=size)
+
+
+def _parse_coco(
+    file: File, timeline: Timeline
+) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any], Size | None]:
+    """Parse a JSON file of COCO keypoints.
+
+    Returns:
+        The video's frame of each of the n annotations, their skeleton, their keypoints (x, y and
+        confidence), their raw track IDs, and the size of the images if the file states it.
+    """
+    remedy = "if it is AlphaPose's, write it with --format coco"
+    with wrap_parse_errors(file, "a JSON file of COCO keypoints", remedy):
+        content = json.loads(Path(file).read_bytes())
+        people = content["annotations"] if isinstance(content, dict) else content
+        # A labelling project may also have boxes of other things.
+        people = [person for person in people if person.get("keypoints")]
+        check(people, file, "the file contains no people with keypoints", "check the tool's output")
+        ids = [person["image_id"] for person in people]
+        track_ids = [_get_coco_track_id(person) for person in people]
+        keypoints = np.array([person["keypoints"] for person in people], np.float64)
+        keypoints = keypoints.reshape(len(people), -1, 3)
+        if isinstance(content, dict):
+            skeleton = _parse_coco_skeleton(content["categories"], f"{file}: categories")
+            keypoints = keypoints.reshape(len(people), len(skeleton), 3)
+            names = {image["id"]: image["file_name"] for image in content["images"]}
+            sizes = {(image.get("width"), image.get("height")) for image in content["images"]}
+            problem = "the images differ in size, so they cannot be the frames of one video"
+            check(len(sizes) == 1, f"{file}: images", problem, "give one file for each video")
+            size = next(filter(all, sizes), None)
+        else:
+            where, remedy = f"{file}: keypoints", "use a model with the joints of COCO or Halpe"
+            skeleton = _look_up_skeleton(_COCO_SKELETONS, keypoints.shape[1], where, remedy)
+            names, size = {image_id: str(image_id) for image_id in ids}, None
+
+        info = content.get("info") if isinstance(content, dict) else None
+        if isinstance(info, dict) and COCO_INFO.items() <= info.items():
+            timeline.check_fingerprint(file, info.get("video_fingerprint", ""))
+            every_frame = replace(timeline, frames=timeline.frames or {"first": 0, "step": 1})
+            frames = every_frame.locate(file, np.array(ids))
+        else:
+            first = 0 if all(map(_is_alphapose_frame, ids)) else None
+            found = timeline.locate_names(file, [Path(name).stem for name in names.values()], first)
+            frame_by_id = dict(zip(names, found, strict=True))
+            frames = np.array([frame_by_id[image_id] for image_id in ids])
+    return frames, skeleton, keypoints, track_ids, size
+
+
+def read_mmpose(file: File, timeline: Timeline) -> People:
+    """Read 2D keypoints from the JSON file that MMPose writes for a video.
+
+    Args:
+        file: The output of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of one of MMPose's
+            demo scripts, with 17, 26 or 133 joints. If a detection has a `track_id`, it identifies
+            the person.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
+
+    Returns:
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
+
+    Raises:
+        InputError: The file is malformed, does not fit the video, has no people, or has an
+            unsupported number of joints.
+    """
+    with wrap_parse_errors(file, "an MMPose JSON file for a video"):
+        content = json.loads(Path(file).read_bytes())
+        # The demo scripts wrap the list of frames, and count from 1.
+        items, first = (content["instance_info"], 1) if isinstance(content, dict) else (content, 0)
+        instances = [
+            (item["frame_id"] - first, person)
+            for item in items
+            for person in item["instances"]
+            if not _has_fallback_box(person)
+        ]
+        check(instances, file, f"nobody was detected in its {format_count(len(items), 'frame')}")
+        points = np.array([person["keypoints"] for _, person in instances], np.float64)
+        supported = ", ".join(map(str, _MMPOSE_SKELETONS))
+        is_supported = points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS
+        problem = f"expected {supported} joints in 2D, found an array of shape {points.shape[1:]}"
+        check(is_supported, file, problem, "use MMPose's model human, body26 or wholebody")
+        keypoints = np.dstack([points, [person["keypoint_scores"] for _, person in instances]])
+    frames = timeline.locate(file, np.array([number for number, _ in instances]), len(items))
+    skeleton = _MMPOSE_SKELETONS[points.shape[1]]
+    ids = [person.get("track_id") for _, person in instances]
+    return _make_people(file, timeline, frames, skeleton, keypoints, ids, limits=_MMPOSE_SCORES)
+
+
+def read_movement(file: File, timeline: Timeline) -> People:
+    """Read 2D keypoints of DeepLabCut, SLEAP or Lightning Pose from a `movement` netCDF file.
+
+    The Python package `movement` (https://movement.neuroinformatics.dev) converts the output of
+    these tools into a common xarray data set.
+
+    Args:
+        file: The netCDF4 file that the data set's `to_netcdf` writes. The names of its individuals
+            are used as track IDs.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
+
+    Returns:
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
+
+    Raises:
+        InputError: The file is malformed, does not fit the video, is not 2D, or has no keypoint
+            with a known name.
+    """
+    with (
+        wrap_parse_errors(file, "a netCDF4 pose file from the movement package"),
+        open_unlocked(file) as h5,
+    ):
+        # Times are in seconds if the file has a frame rate, and in frames otherwise.
+        numbers = np.rint(h5["time"][()] * h5.attrs.get("fps", 1)).astype(int)
+        names = h5["keypoint" if "keypoint" in h5 else "keypoints"].asstr()[()].tolist()
+        ids = h5["individual" if "individual" in h5 else "individuals"].asstr()[()].tolist()
+        points = _read_transposed(h5["position"], "time", "individual", "keypoint", "space")
+        confidence = _read_transposed(h5["confidence"], "time", "individual", "keypoint")
+    _, n_people, n_keypoints, n_axes = points.shape
+    problem = f"expected x and y in px, found {n_axes} axes"
+    check(n_axes == 2, f"{file}: position", problem, "give a file of 2D keypoints")
+    # Some tools report no confidence.
+    confidence = np.nan_to_num(confidence, nan=1)
+    keypoints = np.concatenate([points, confidence[..., None]], axis=-1).reshape(-1, n_keypoints, 3)
+    skeleton = find_skeleton(names, f"{file}: keypoints")
+    frames = timeline.locate(file, numbers).repeat(n_people)
+    return _make_people(file, timeline, frames, skeleton, keypoints, ids * len(numbers))
+
+
+def read_openpose(folder: Folder, timeline: Timeline) -> People:
+    """Read 2D keypoints from OpenPose's `--write_json` (BODY_25, COCO) or Pose2Sim (HALPE_26).
+
+    Args:
+        folder: A folder with one JSON file for every frame, counted from 0. The names are like
+            OpenPose's `<video>_000000000012_keypoints.json` or Pose2Sim's `<video>_000012.json`. A
+            `person_id` other than -1 is used as the track ID.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
+
+    Returns:
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
+
+    Raises:
+        InputError: The files are missing or malformed, do not fit the video, have no people, or
+            have normalised coordinates.
+    """
+    files = _list_files(folder, ("*_keypoints.json", "*.json"), "run OpenPose with --write_json")
+    rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_openpose_json)
+    has_px = (np.abs(keypoints[keypoints[..., 2] > 0, :2]) > 1).any()
+    problem = "expected px, found coordinates from -1 to 1"
+    check(has_px, folder, problem, "run OpenPose with --keypoint_scale 0")
+    names = [path.stem.removesuffix("_keypoints") for path in files]
+    first = 0 if all(re.fullmatch(r".*_\d{12}", name) for name in names) else None
+    frames = timeline.locate_names(folder, names, first, has_all=True)[rows]
+    return _make_people(folder, timeline, frames, skeleton, keypoints, ids)
+
+
+def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
+    """Read 2D keypoints from the files of Ultralytics YOLO's `save_txt=True` or `to_json()`.
+
+    Args:
+        folder: A folder with one file for each frame: either the `.txt` files of `save_txt=True`
+            (numbered from 1 for a video), or `.json` files with the output of `to_json()` (numbered
+            from 0). The files have track IDs if they were made by `model.track`.
+        timeline: The video's metadata, and which video frame each frame of the keypoints belongs
+            to.
+
+    Returns:
+        The keypoints of all people, in px of the original video. Person IDs start at 1.
+
+    Raises:
+        InputError: The files are missing or malformed, do not fit the video, or have no people.
+    """
+    files = _list_files(folder, ("*.txt", "*.json"), "run YOLO with save_txt=True")
+    names, first = [path.stem for path in files], None
+    if files[0].suffix == ".json":
+        rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_yolo_json)
+    else:
+        rows, skeleton, keypoints, ends = _read_frame_files(folder, files, _parse_yolo_labels)
+        # A line ends with the box's confidence, the ID, both or neither. An ID is a whole number.
+        has_confidence = any(len(end) == 2 or end[0] % 1 for end in ends if end)
+        ids = [end[1:] if has_confidence else end for end in ends]
+        keypoints[..., :2] *= timeline.header.video.size
+        first = 1 if all(re.fullmatch(r".*_[1-9]\d*", name) for name in names) else None
+    frames = timeline.locate_names(folder, names, first)[rows]
+    return _make_people(folder, timeline, frames, skeleton, keypoints, ids, limits=PROBABILITIES)
+
+
+def _make_people(
+    source: File,
+    timeline: Timeline,
+    frames: Indices,
+    skeleton: Skeleton,
+    keypoints: Float[np.ndarray, "n K 3"],
+    ids: list[Any],
+    **keys: Any,
+) -> People:
+    """Build a `People` object, flowpose's table of detections, from an array of 2D keypoints."""
+    used = keypoints[:, : len(skeleton)]
+    keys |= {"joints_2d": used[..., :2], "confidence": used[..., 2]}
+    return make_people(source, timeline.header, frames, skeleton, ids=ids, **keys)
+
+
+def _get_coco_track_id(person: dict) -> object:
+    """Get the track ID of one COCO annotation, or None if it has none.
+
+    The ID is read from the field `track_id` (CVAT puts it under `attributes`), or from AlphaPose's
+    field `idx`. COCO's own field `id` is not used, because it differs for every annotation.
+    """
+    fields = person | (person.get("attributes") or {})
+    return fields.get("track_id", fields.get("idx"))
+
+
+def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
+    """Get the skeleton from the keypoint names in the `categories` of a COCO annotation file.
+
+    Raises:
+        InputError: Not exactly one category has keypoints. The message begins with `where`.
+    """
+    name_lists = [category["keypoints"] for category in categories if category.get("keypoints")]
+    problem = f"expected 1 keypoint category, found {len(name_lists)}"
+    check(len(name_lists) == 1, where, problem, "list keypoint names only in the person category")
+    return find_skeleton(name_lists[0], where)
+
+
+def _look_up_skeleton(
+    skeletons: dict[int, Skeleton], n_joints: int, where: File, remedy: str
+) -> Skeleton:
+    """Identify a skeleton by its number of joints, for a file that does not name the joints.
+
+    Raises:
+        InputError: `skeletons` has no entry for this number. The message ends with `remedy`.
+    """
+    problem = f"expected people with {', '.join(map(str, skeletons))} joints, found {n_joints}"
+    check(n_joints in skeletons, where, problem, remedy)
+    return skeletons[n_joints]
+
+
+def _is_alphapose_frame(image_id: int | str) -> bool:
+    """Tell whether an image id is AlphaPose's name for a video frame, such as `12.jpg`."""
+    return bool(re.fullmatch(r"(0|[1-9]\d*)\.jpg", str(image_id)))
+
+
+def _has_fallback_box(person: dict) -> bool:
+    """Tell whether an MMPose instance is a stand-in for a frame in which nobody was detected.
+
+    In such a frame, MMPose runs its pose model on the whole image, and gives that box the score 1.
+    """
+    return person.get("bbox_score") == 1 and person["bbox"][0][:2] == [0, 0]
+
+
+def _read_transposed(dataset: h5py.Dataset, *axes: str) -> Float[np.ndarray, "..."]:
+    """Read a netCDF variable as float64, with its named dimensions in the order given by `axes`."""
+    # Older versions of movement name some axes in the plural.
+    stored_axes = [axis[0].name.strip("/").removesuffix("s") for axis in dataset.dims]
+    return dataset[()].transpose([stored_axes.index(axis) for axis in axes]).astype(np.float64)
+
+
+def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Path]:
+    """List the files in a folder that match the glob pattern `patterns[0]`, sorted by name.
+
+    If there are none, `patterns[1]` is used instead. Hidden files are skipped.
+
+    Raises:
+        InputError: The folder does not exist, or no file matches. In the second case, the message
+            ends with `remedy`.
+    """
+    check(Path(folder).is_dir(), folder, "no such folder", "check the path to the keypoint files")
+    preferred, fallback = (sorted(Path(folder).glob(f"[!.]{pattern}")) for pattern in patterns)
+    check(preferred or fallback, folder, f"found no files {' or '.join(patterns)}", remedy)
+    return preferred or fallback
+
+
+def _read_frame_files(
+    folder: File, files: list[Path], parse: Callable[[Path], _FramePeople]
+) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any]]:
+    """Parse a list of keypoint files, one for each frame, and stack all their detections.
+
+    Returns:
+        Four values for the n detections: the index of each one's file in `files`, their common
+        skeleton, their keypoints (x, y and confidence, shape (n, K, 3)), and their raw track IDs.
+
+    Raises:
+        InputError: No file has a person, or the number of joints varies.
+    """
+    instances = [(index, *person) for index, path in enumerate(files) for person in parse(path)]
+    check(instances, folder, f"nobody was detected in its {format_count(len(files), 'file')}")
+    indices, keypoints, ids = zip(*instances, strict=True)
+    counts = sorted(set(map(len, keypoints)))
+    check(len(counts) == 1, folder, f"the number of joints varies: {counts}", "use only one model")
+    skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
+    return np.array(indices), skeleton, np.stack(keypoints), list(ids)
+
+
+def _parse_openpose_json(path: Path) -> _FramePeople:
+    """Parse OpenPose's JSON file for one frame.
+
+    Returns:
+        For each person, x, y (px) and confidence of the keypoints, shape (K, 3), and the
+        `person_id`.
+    """
+    with wrap_parse_errors(path, "an OpenPose JSON file"):
+        entries = json.loads(path.read_bytes())["people"]
+        flat_arrays = [np.array(entry["pose_keypoints_2d"], np.float64) for entry in entries]
+        # Pose2Sim writes NaN for frames in which it failed.
+        people = [
+            (flat.reshape(-1, 3), entry.get("person_id"))
+            for flat, entry in zip(flat_arrays, entries, strict=True)
+            if not np.isnan(flat).all()
+        ]
+    remedy = "run OpenPose with --model_pose BODY_25 or COCO, or Pose2Sim with Body_with_feet"
+    for keypoints, _ in people:
+        _look_up_skeleton(_OPENPOSE_SKELETONS, len(keypoints), path, remedy)
+    return people
+
+
+def _parse_yolo_labels(path: Path) -> _FramePeople:
+    """Parse the text file that Ultralytics YOLO writes for one frame.
+
+    Returns:
+        For each person, x, y and confidence of the 17 keypoints, with x and y as fractions of the
+        image size, and a list of the remaining numbers in the line. These are the box's confidence,
+        the track ID, both or neither.
+    """
+    with wrap_parse_errors(path, "an Ultralytics label file"):
+        lines = path.read_text(encoding="utf-8-sig").splitlines()
+        rows = [np.array(line.split(), np.float64) for line in lines if line.strip()]
+    expected = f"{_YOLO_KEYPOINTS_END} to {_YOLO_MAX_COLUMNS} numbers per line"
+    for row in rows:
+        problem = f"expected {expected}, found {len(row)}"
+        check(_YOLO_KEYPOINTS_END <= len(row) <= _YOLO_MAX_COLUMNS, path, problem, _YOLO_REMEDY)
+    start, end = _YOLO_KEYPOINTS_START, _YOLO_KEYPOINTS_END
+    return [(row[start:end].reshape(-1, 3), row[end:].tolist()) for row in rows]
+
+
+def _parse_yolo_json(path: Path) -> _FramePeople:
+    """Parse the JSON file of Ultralytics YOLO's `to_json()` for one frame.
+
+    Returns:
+        For each person, x, y (px) and confidence of the keypoints, shape (17, 3), and the
+        `track_id`, if any.
+    """
+    with wrap_parse_errors(path, "an Ultralytics JSON file"):
+        entries, get_columns = json.loads(path.read_bytes()), itemgetter("x", "y", "visible")
+        people = [
+            (np.array(get_columns(entry["keypoints"]), np.float64).T, entry.get("track_id"))
+            for entry in entries
+        ]
+    for keypoints, _ in people:
+        _look_up_skeleton({17: COCO_17}, len(keypoints), path, _YOLO_REMEDY)
+    return people

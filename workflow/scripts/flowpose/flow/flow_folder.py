@@ -1,0 +1,304 @@
+"""Read optical flow from a folder of Middlebury `.flo` or KITTI `.png` files, and masks for it.
+
+The functions match the files to the selected frames of a video, and crop and scale them like those
+frames. They serve both for ground-truth flow and for flow that another program has estimated.
+"""
+
+import struct
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import File, Flow, Folder, Mask
+from flowpose.errors import check, format_count
+from flowpose.frames.video.file_names import natural_sort_key
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.warping import flow_to_frames
+
+# The header of Middlebury's .flo format: magic bytes, width and height.
+_FLO_HEADER = struct.Struct("<4sii")
+_FLO_MAGIC = b"PIEH"
+# In that format, components of at least this magnitude mark invalid flow.
+_FLO_INVALID_PX = 1e9
+# In KITTI's format, flow = (value - 2^15) / 64.
+_KITTI_ZERO = 2**15
+_KITTI_STEP_PX = 1 / 64
+
+
+@dataclass(frozen=True)
+class FlowFiles:
+    """The paths of a video's ground-truth flow files and masks, in natural order.
+
+    Attributes:
+        flows: One flow file for each pair of frames.
+        persons: One mask image of the person for each frame, or None.
+        occlusions: One mask image of the occluded pixels for each pair of frames, or None.
+    """
+
+    flows: Sequence[Path]
+    persons: Sequence[Path] | None
+    occlusions: Sequence[Path] | None
+
+    def iter_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
+        """Load the true flow and the masks of each frame pair, cropped and scaled like the frames.
+
+        The ground truth may cover only some of the pairs, if the video is a folder of images. In
+        that case, each flow file must be named like the first image of its pair.
+
+        Args:
+            header: The numbers and the crop of the T selected frames, with the video's properties.
+
+        Yields:
+            A tuple for each of the T-1 pairs: the flow in pixels (H, W, 2), the mask of the person
+            (H, W), and the mask of the occluded pixels (H, W). Invalid flow is NaN. A pair without
+            a flow file has only NaN. A mask is None if no folder of such masks was given.
+
+        Raises:
+            InputError: The number or size of the files does not fit the video, a file is damaged,
+                or a folder of masks has no mask for one of the flow files.
+        """
+        flow_paths = select_pair_files(self.flows, header)
+        person_paths = _select_first_frame_files(self.persons, header) if self.persons else None
+        occlusion_paths = select_pair_files(self.occlusions, header) if self.occlusions else None
+        for t, flow_path in enumerate(flow_paths):
+            if flow_path is None:
+                flow = np.full((*header.crop.size[::-1], 2), np.nan, np.float32)
+            else:
+                flow = convert_true_flow(read_flow(flow_path), header, t, flow_path)
+            person, occluded = (
+                None if paths is None else _load_mask(paths[t], flow_path, header, t)
+                for paths in (person_paths, occlusion_paths)
+            )
+            yield flow, person, occluded
+
+
+def read_true_flow(
+    folder: Folder, persons: Folder | None = None, occlusions: Folder | None = None
+) -> FlowFiles:
+    """Read ground-truth flow from a `.flo` or KITTI `.png` per frame pair, with optional masks.
+
+    This function only lists the files, and `FlowFiles.iter_pairs` loads them later. All files must
+    have the image size of the original video.
+
+    Args:
+        folder: A folder of `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+        persons: A folder of `.png` masks that are black except for the person.
+        occlusions: A folder of `.png` masks that are black except for the occluded pixels.
+
+    Returns:
+        The paths of the flows and the masks, sorted by the numbers in their names.
+
+    Raises:
+        InputError: A folder has no such files, or the flows are in both formats.
+    """
+    return FlowFiles(
+        list_flows(folder),
+        persons=_list_files(persons, ("*.png",), "mask files (.png)") if persons else None,
+        occlusions=_list_files(occlusions, ("*.png",), "mask files (.png)") if occlusions else None,
+    )
+
+
+def list_flows(folder: Folder) -> list[Path]:
+    """List the optical flow files in a folder, sorted by the numbers in their names.
+
+    Args:
+        folder: A folder of `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+
+    Raises:
+        InputError: The folder has no flow files, or has files of both formats.
+    """
+    flows = _list_files(folder, ("*.flo", "*.png"), "flow files (.flo or .png)")
+    suffixes = {path.suffix for path in flows}
+    check(len(suffixes) == 1, folder, "it has both .flo and .png files", "keep only one format")
+    return flows
+
+
+def read_flow(path: Path) -> Flow:
+    """Load an optical flow field from a Middlebury `.flo` file or a 16-bit KITTI `.png` file.
+
+    Returns:
+        The flow in pixels, shape (H, W, 2). Pixels that the file marks as invalid are NaN.
+
+    Raises:
+        InputError: The file is damaged, or is not in the format that its suffix implies.
+    """
+    return _read_flo(path) if path.suffix == ".flo" else _read_kitti(path)
+
+
+def _list_files(folder: File, patterns: Sequence[str], description: str) -> list[Path]:
+    """List the files in a folder that match any glob pattern, sorted by the numbers in their names.
+
+    If there are none, an InputError is raised, in which `description` says what was expected.
+    """
+    paths = [path for pattern in patterns for path in Path(folder).glob(pattern)]
+    check(paths, folder, f"no {description} in this folder", "check the path of the folder")
+    return sorted(paths, key=natural_sort_key)
+
+
+def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
+    """Match flow or mask files to frame pairs by name, for a video that is a folder of images.
+
+    A file belongs to the pair whose first image has the same name: `0007.flo` is the flow from
+    `0007.png` to the next image.
+
+    Returns:
+        The file of each pair, or None for a pair without one. The list is empty if the video is not
+        a folder of images, if `frames.step` is not 1, or if the name of some file matches no image.
+    """
+    image_names = header.video.stems
+    by_name = {path.stem: path for path in files}
+    if header.frame_range.step != 1 or not by_name.keys() <= set(image_names):
+        return []
+    return [by_name.get(image_names[frame]) for frame in header.index[:-1]]
+
+
+def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
+    """Choose the flow file or occlusion mask for each pair of consecutive processed frames.
+
+    The folder must have one of these layouts:
+
+    1. The video is a folder of images, and each file is named like the first image of its pair.
+    2. There is exactly one file for each processed pair.
+    3. There is one file for each pair of the whole video.
+
+    Layouts 1 and 3 require `frames.step: 1`.
+
+    Args:
+        files: All files of the folder, sorted by the numbers in their names.
+        header: The numbers of the T video frames that are processed, and the video's properties.
+
+    Returns:
+        The file of each of the T-1 pairs. With matching by name, a pair without a file gets None.
+
+    Raises:
+        InputError: The files fit none of the three layouts.
+    """
+    if matched := _match_by_name(files, header):
+        return matched
+    n_pairs = len(header.index) - 1
+    if len(files) == n_pairs:
+        return files
+    n_video_pairs = header.video.n_frames - 1
+    # Some datasets also have a file for the last frame.
+    covers_video = header.frame_range.step == 1 and len(files) in (n_video_pairs, n_video_pairs + 1)
+    problem = f"found {format_count(len(files), 'file')} for {n_pairs} selected pairs of frames"
+    remedy = (
+        f"provide one file per pair, or one for each of the video's {n_video_pairs} pairs with "
+        "frames.step: 1. If only some pairs have a file, use a folder of images and name each "
+        "file after its image"
+    )
+    check(covers_video, files[0].parent, problem, remedy)
+    return [files[frame] for frame in header.index[:-1].tolist()]
+
+
+def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
+    """Choose the person mask for each pair of consecutive processed frames.
+
+    A pair gets the mask of its first frame. `masks` must have one file per processed frame, or one
+    per frame of the whole video. If the video is a folder of images, the masks may instead be named
+    like these images, and a pair without a mask then gets None.
+    """
+    if matched := _match_by_name(masks, header):
+        return matched
+    n_used = len(header.index)
+    if len(masks) == n_used:
+        return masks[:-1]
+    n_video = header.video.n_frames
+    problem = f"found {format_count(len(masks), 'mask')} for {n_used} selected frames"
+    remedy = f"give one for each selected frame, or one for each of the video's {n_video} frames"
+    check(len(masks) == n_video, masks[0].parent, problem, remedy)
+    return [masks[frame] for frame in header.index[:-1]]
+
+
+def convert_true_flow(
+    flow: Float[np.ndarray, "h w 2"], header: FramesHeader, t: int, where: File
+) -> Flow:
+    """Crop and scale a ground-truth flow field of the original video to match the processed frames.
+
+    The field is resampled by nearest neighbour, and its vectors are rescaled. If the crop follows
+    the person, the crop's own motion is included in the result.
+
+    Args:
+        flow: The flow at the video's full size, in pixels of the video, shape (h, w, 2).
+        header: The numbers and the crop of the selected frames, with the video's properties.
+        t: The index of the frame pair: the flow leads from selected frame t to t + 1.
+        where: The file or argument that the flow came from, for the error message.
+
+    Returns:
+        The flow in pixels of the frames, shape (H, W, 2).
+
+    Raises:
+        InputError: The flow does not have the size of the video.
+    """
+    return flow_to_frames(_crop_and_resize(flow, header, t, where), header.crop, t)
+
+
+def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, t: int) -> Mask:
+    """Load a mask image as a boolean array, cropped and scaled like the t-th processed frame.
+
+    `flow_path` is the flow file to which the mask belongs. If both paths are None, the mask is all
+    False. If there is a flow file but no mask, an InputError is raised.
+    """
+    if path is not None:
+        return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, t, path) > 0
+    check(flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow")
+    return np.zeros(header.crop.size[::-1], bool)
+
+
+def _crop_and_resize(image: np.ndarray, header: FramesHeader, t: int, where: File) -> np.ndarray:
+    """Crop and scale a flow field or mask like the selected frame t, by nearest-neighbour sampling.
+
+    The values are not changed. An `image` that does not have the size of the original video raises
+    an InputError, which names it by `where`.
+    """
+    size = image.shape[1::-1]
+    problem = "it has {} x {} px, but the video has {} x {}".format(*size, *header.video.size)
+    remedy = "give files of the video's own size; crop and frames.width apply to them, too"
+    check(size == tuple(header.video.size), where, problem, remedy)
+    crop = header.crop.at(t)
+    # Interpolation would mix the motions on both sides of a motion boundary.
+    columns = crop.box[0] + ((np.arange(crop.size[0]) + 0.5) / crop.scale[0]).astype(int)
+    rows = crop.box[1] + ((np.arange(crop.size[1]) + 0.5) / crop.scale[1]).astype(int)
+    return image[rows[:, None], columns]
+
+
+def _read_flo(path: Path) -> Flow:
+    """Load a Middlebury `.flo` file as flow in pixels (H, W, 2), with NaN at invalid pixels.
+
+    OpenCV's reader is not used, because it does not validate the size that a damaged file declares.
+    """
+    content = path.read_bytes()
+    header_size = _FLO_HEADER.size
+    magic, width, height = _FLO_HEADER.unpack(content[:header_size].ljust(header_size, b"\0"))
+    # Each pixel has two float32.
+    is_complete = min(width, height) > 0 and len(content) == header_size + 8 * width * height
+    problem = "not a flow file in Middlebury's format, or truncated"
+    check(magic == _FLO_MAGIC and is_complete, path, problem, "write or copy the file again")
+    flow = np.frombuffer(content, "<f4", offset=header_size).reshape(height, width, 2)
+    valid = (np.abs(flow) < _FLO_INVALID_PX).all(-1, keepdims=True)
+    return np.where(valid, flow, np.float32(np.nan))
+
+
+def _read_kitti(path: Path) -> Flow:
+    """Load a 16-bit KITTI `.png` file as flow in pixels (H, W, 2), with NaN at invalid pixels."""
+    image = _read_image(path, cv2.IMREAD_UNCHANGED)
+    problem = "not a flow file in KITTI's format, a PNG of three channels of 16 bits"
+    remedy = "give the flow values as KITTI PNG or .flo files, not as colour images"
+    check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem, remedy)
+    # The PNG's channels are u, v and valid. OpenCV returns them in reverse order.
+    valid, v, u = np.moveaxis(image.astype(np.float32), -1, 0)
+    flow = (np.stack([u, v], -1) - _KITTI_ZERO) * np.float32(_KITTI_STEP_PX)
+    return np.where(valid[..., None] > 0, flow, np.float32(np.nan))
+
+
+def _read_image(path: Path, flags: int) -> np.ndarray:
+    """Load an image with OpenCV's `IMREAD_*` flags, and raise an InputError if it is damaged."""
+    # On Windows, cv2.imread cannot open a path with letters outside ASCII.
+    content = np.fromfile(path, np.uint8)
+    image = cv2.imdecode(content, flags) if content.size else None
+    check(image is not None, path, "not a readable image", "replace the damaged file")
+    return np.asarray(image)

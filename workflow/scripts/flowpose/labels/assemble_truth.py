@@ -1,0 +1,104 @@
+"""Convert a dataset's annotated joints into the ground truth for the pose metrics.
+
+Datasets differ in their skeletons, sampling rates and image sizes. This module converts the 3D
+joints to a common skeleton, and resamples all joints to the video frames that are processed.
+"""
+
+import logging
+from functools import partial
+
+import numpy as np
+
+from flowpose.arrays import Frames
+from flowpose.errors import check
+from flowpose.formats import FORMATS, SourceKeys, read_source
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.skeletons import METRO_14, convert_joints
+from flowpose.geometry.vectors import mask_points
+from flowpose.io.joints.conventions import check_row_count, is_detected
+from flowpose.io.joints.plausibility import check_size
+from flowpose.io.joints.timeline import Timeline
+from flowpose.labels.truth_check import check_truth
+from flowpose.types.ground_truth import GroundTruth, Labels
+
+_log = logging.getLogger(__name__)
+
+
+def read_labels(source: SourceKeys, header: FramesHeader) -> Labels:
+    """Read the ground-truth joints of a video with the reader of the configured format.
+
+    Args:
+        source: The config's entry, such as `{"format": "coco", "file": "labels.json"}`.
+        header: The video's metadata, for the formats that number or name their frames.
+
+    Raises:
+        InputError: A file is missing, is not of this format, or does not fit the video.
+    """
+    keys = dict(source)
+    if "frames" in FORMATS["truth"][keys["format"]].optional:
+        keys["timeline"] = Timeline(header, keys.pop("frames", None))
+    return read_source("truth", keys)
+
+
+def assemble_truth(
+    labels: Labels, header: FramesHeader, frames: Frames | None = None
+) -> GroundTruth:
+    """Resample a dataset's ground-truth joints to the video frames selected for processing.
+
+    The joint positions are interpolated linearly in time. If they look wrong, for example because
+    left and right are swapped, a warning is logged.
+
+    Args:
+        labels: The ground-truth 3D and 2D joints of the whole video. They are given either for
+            every video frame or at timestamps of their own.
+        header: The frame numbers, timestamps and crop of the T selected frames.
+        frames: The T RGB images. If given, a warning is also logged when the labels do not move
+            together with the image content.
+
+    Returns:
+        The 3D and 2D joints in the T frames. The 3D joints are the 14 of the skeleton METRO_14, in
+        metres in the camera's axes. The 2D joints are those of the dataset, in pixels of the
+        frames. Frames outside the annotated time span are NaN.
+
+    Raises:
+        InputError: The length, time span or image size of the labels does not match the video, or
+            the labelled person has an impossible size.
+    """
+    for remark in labels.remarks:
+        _log.info(remark)
+    if labels.time is None:
+        n_labels = len(labels.joints_3d)
+        n_frames = header.video.n_frames
+        check_row_count(labels.source, n_labels, n_frames, may_end_early=labels.may_end_early)
+        if 0 < n_labels <= header.index[-1]:
+            problem = f"the labels cover only {n_labels} of the video's {n_frames} frames"
+            _log.warning("%s: %s, so the later frames are not scored", labels.source, problem)
+        # The labels have no timestamps, so the frame numbers serve as the time axis.
+        label_times = np.arange(n_labels, dtype=float)
+        frame_times = header.index.astype(float)
+    else:
+        first, last = labels.time[[0, -1]]
+        check(
+            ((first <= header.time) & (header.time <= last)).any(),
+            labels.source,
+            f"the labels cover {first:.2f} to {last:.2f} s of the video, but the selected "
+            f"frames cover {header.time[0]:.2f} to {header.time[-1]:.2f} s",
+            "check that the labels belong to this video, and count time from its first frame",
+        )
+        label_times = labels.time
+        frame_times = header.time
+    resample = partial(
+        resample_linear, sample_times=label_times, query_times=frame_times, fill_value=np.nan
+    )
+    problem = f"the 2D labels are for {labels.video_size} px, but the video has {header.video.size}"
+    remedy = "use the dataset's original video; to process smaller frames, set frames.width"
+    check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
+    labels_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
+    joints_3d = convert_joints(resample(labels.joints_3d), labels.skeleton_3d, METRO_14)
+    check_size(joints_3d, labels.source)
+    joints_2d = header.crop.to_frame(resample(labels_2d))
+    names_2d = labels.skeleton_2d.joints
+    truth = GroundTruth(joints_3d, joints_2d, names_2d, header.time)
+    check_truth(truth, header, frames, labels.source)
+    return truth
