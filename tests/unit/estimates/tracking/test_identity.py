@@ -9,7 +9,7 @@ from first_stages import assemble_tracks
 from video_files import write_video
 
 from flowpose.estimates.tracking.find_people import find_people
-from flowpose.estimates.tracking.identity import Tracklet, identify_people, measure_slip
+from flowpose.estimates.tracking.identity import ColouredTracklet, identify_people, measure_slip
 from flowpose.estimates.tracking.mediapipe_pose import MediaPipe
 from flowpose.geometry.skeletons import HIPS, METRO_14, convert_joints
 from flowpose.io.storage.people_file import read_people, write_people
@@ -29,9 +29,8 @@ def track(start, end, *, x=50.0, colour=GREY, radius=20.0):
     hips = np.column_stack([np.broadcast_to(x, n), np.zeros(n)])
     colours = np.tile(colour, (n, 4, 1))
     sizes, zeros = np.full(n, 1.8 * radius), np.zeros(n)
-    return Tracklet(
-        0, range(n), time, hips, sizes, zeros, zeros > 0, sizes, colours, zeros.copy(), zeros + 0.7
-    )
+    features = time, hips, sizes, zeros, zeros > 0, sizes, zeros + 0.7
+    return ColouredTracklet(0, range(n), *features, colours=colours, slip=zeros.copy())
 
 
 def identify(*tracks):

@@ -10,5 +10,5 @@ The steps are, in order:
    person's poses, and `initial_pose`, `per_frame` and `placement` to convert them and to place them
    in front of the camera. `lifting` adds the feet, and predicts a pose if there are only keypoints.
 4. `checks` checks the estimate, with the tests in `agreement`. `mirrors` and `sideways` warn of
-   reflections and of rotated videos.
+   reflections and of rotated videos, and `scores` says which poses are unsure.
 """

@@ -17,8 +17,8 @@ from flowpose.estimates.lifting.feet import add_feet
 from flowpose.estimates.matching import match_poses
 from flowpose.estimates.mirrors import warn_of_mirror_image
 from flowpose.estimates.placement import warn_of_turning_camera
+from flowpose.estimates.scores import find_cut_off_trunks
 from flowpose.estimates.sideways import warn_of_sideways_video
-from flowpose.estimates.tracking.pose_score import find_cut_off_trunks
 from flowpose.frames.video.image_array import VideoInput
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader

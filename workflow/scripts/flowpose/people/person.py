@@ -15,7 +15,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, FrameMask, Indices, JointMask, Points2D, Points3D, Transform
 from flowpose.errors import check
-from flowpose.estimates.tracking.pose_score import find_cut_off_trunks
+from flowpose.estimates.scores import find_cut_off_trunks
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, name_angles, unwrap_degrees

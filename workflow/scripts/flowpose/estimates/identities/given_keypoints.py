@@ -15,6 +15,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import Indices, Values
 from flowpose.estimates.identities.association import BoxTrack, is_duplicate, match_boxes
+from flowpose.estimates.identities.linking import SAME_PLACE, compare_positions, link_tracklets
 from flowpose.estimates.identities.prominence import (
     MIN_MOTION,
     CameraMotion,
@@ -29,8 +30,7 @@ from flowpose.estimates.identities.ranking import (
     rank_people,
     select_people,
 )
-from flowpose.estimates.tracking.colours import BODY_PARTS
-from flowpose.estimates.tracking.identity import SAME_PLACE, Identity, Tracklet
+from flowpose.estimates.identities.tracklets import Identity, Tracklet
 from flowpose.frames.frame_selection import MIN_FRAMES
 from flowpose.geometry.boxes import box_centre, box_size
 from flowpose.geometry.frames import FramesHeader
@@ -87,13 +87,18 @@ def track_keypoints(shot: People, searched_s: float) -> Indices:
     ids = [""] * len(labels) if shot.tool_ids is None else shot.tool_ids.tolist()
     tracks = _associate(shot, ids)
     tracklets = [_make_tracklet(i, shot.select_rows(rows)) for i, rows in enumerate(tracks)]
-    for label, person in enumerate(select_people(tracklets, searched_s), 1):
+    for label, person in enumerate(select_people(tracklets, searched_s, _identify_by_position), 1):
         for tracklet in person.tracklets:
             labels[tracks[tracklet.track_id][tracklet.rows]] = label
     # A lone person retains the frames in which the detector has erred. These frames are marked
     # later, when the keypoints are combined with the 3D poses.
     is_one_person = is_alone and len(set(ids) - {""}) < 2 and not _changes_place(shot, labels)
     return np.ones_like(labels) if is_one_person else labels
+
+
+def _identify_by_position(tracks: list[Tracklet]) -> list[Identity]:
+    """Group tracks by person. Keypoints have no appearance, so only their positions count."""
+    return [Identity(person) for person in link_tracklets(tracks, compare_positions)]
 
 
 def _changes_place(shot: People, labels: Indices) -> bool:
@@ -203,8 +208,7 @@ def _make_tracklet(track_id: int, track: People, camera: CameraMotion | None = N
     """Summarise one track of another tool's keypoints as a `Tracklet`.
 
     A tracklet has the person's position, size and motion in each frame. It is used to link tracks
-    across gaps, and to rank people by prominence. Its fields for the clothing colours are NaN,
-    because only keypoints are available here. Its per-frame confidence scores are all 1.
+    across gaps, and to rank people by prominence. Its confidence scores are all 1.
     """
     # A pose without keypoints has no box. Its prominence then only counts its frames.
     boxes, n, video = np.nan_to_num(track.boxes), len(track.frames), track.header.video
@@ -224,8 +228,6 @@ def _make_tracklet(track_id: int, track: People, camera: CameraMotion | None = N
         motion=motion,
         moves=motion > MIN_MOTION,
         prominence=measure_prominence(boxes, motion, video.size),
-        colours=np.full((n, len(BODY_PARTS), 3), np.nan),
-        slip=np.zeros(n),
         scores=np.ones(n),
         is_detected=bool(tool_id) and n >= MIN_FRAMES,
         tool_id=tool_id,

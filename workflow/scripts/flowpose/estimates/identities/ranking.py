@@ -5,13 +5,14 @@ or come from a user's pose model. A track that is kept despite a low confidence 
 duration may show an animal or an object. Such tracks are called "unsure", and are numbered last.
 """
 
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
 
 from flowpose.estimates.identities.prominence import SMALL
-from flowpose.estimates.tracking.identity import Identity, Tracklet, identify_people
-from flowpose.estimates.tracking.pose_score import SURE_SCORE, TRACK_SCORE
+from flowpose.estimates.identities.tracklets import Identity, Tracklet
+from flowpose.estimates.scores import SURE_SCORE, TRACK_SCORE
 from flowpose.geometry.interpolation import find_runs
 from flowpose.types.people import People
 
@@ -25,15 +26,17 @@ _MOVING_FRACTION, _MOVING_S = 0.25, 1.0
 _MIN_LIVING_MOTION = 0.005
 
 
-def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
-    """Turn the tracker's raw tracks into a list of people, with the most prominent person first.
+def select_people(
+    tracks: Sequence[Tracklet], searched_s: float, identify: Callable[[list[Any]], list[Identity]]
+) -> list[Identity]:
+    """Turn raw tracks into a list of people, with the most prominent person first.
 
-    False positives are dropped, tracks are split at identity switches, and the pieces that show the
-    same person are linked.
+    False positives are dropped, and the tracks that show the same person are linked.
 
     Args:
         tracks: All tracks of one shot (the video between two cuts).
         searched_s: The duration of the video segment in which people were tracked, s.
+        identify: The function that groups some of the tracks, or their pieces, by person.
 
     Returns:
         The people with high-confidence tracks, followed by the others. Each group is sorted by
@@ -43,7 +46,7 @@ def select_people(tracks: list[Tracklet], searched_s: float) -> list[Identity]:
     sure = [person.tracklets[0] for person in kept if not find_doubt(person, searched_s)]
     unsure = [person.tracklets[0] for person in kept if find_doubt(person, searched_s)]
     # The groups are linked separately, so that no object is linked to a person of similar colours.
-    people = identify_people(sure) + identify_people(unsure)
+    people = identify(sure) + identify(unsure)
     # A track that was cut may leave pieces that are brief, or that lie on an object.
     return _drop_false(people, searched_s)
 

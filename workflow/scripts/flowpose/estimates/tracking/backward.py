@@ -15,7 +15,7 @@ import numpy as np
 from flowpose.estimates.identities.association import MAX_LOST_S
 from flowpose.estimates.identities.prominence import CameraMotion
 from flowpose.estimates.identities.ranking import find_doubt, is_brief, is_spectator, rank_people
-from flowpose.estimates.tracking.identity import Identity
+from flowpose.estimates.identities.tracklets import Identity
 from flowpose.estimates.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.estimates.tracking.mediapipe_pose import MediaPipe
 from flowpose.estimates.tracking.observation import Observation, is_on_body

@@ -13,11 +13,11 @@ import numpy as np
 
 from flowpose.arrays import RgbImage
 from flowpose.estimates.identities.prominence import SMALL
+from flowpose.estimates.scores import TRACK_SCORE
 from flowpose.estimates.tracking.colours import compare_colours
 from flowpose.estimates.tracking.mediapipe_pose import MediaPipe, Roi
 from flowpose.estimates.tracking.observation import Observation, is_on_body
 from flowpose.estimates.tracking.person_track import GOOD_FIT, PersonTrack, measure_fit
-from flowpose.estimates.tracking.pose_score import TRACK_SCORE
 from flowpose.estimates.tracking.roi_crop import enclose_roi, list_rois, observe_person
 from flowpose.geometry.boxes import BoundingBox, box_iou, box_size
 

@@ -10,9 +10,10 @@ from jaxtyping import Float
 
 from flowpose.estimates.identities.association import is_duplicate
 from flowpose.estimates.identities.prominence import SMALL
+from flowpose.estimates.scores import SURE_SCORE
 from flowpose.estimates.tracking.colours import MAX_COLOUR_DIFFERENCE, Colours
 from flowpose.estimates.tracking.mediapipe_pose import Roi
-from flowpose.estimates.tracking.pose_score import MIN_SCORE, SURE_SCORE
+from flowpose.estimates.tracking.pose_score import MIN_SCORE
 from flowpose.geometry.boxes import BoundingBox, shift_box
 from flowpose.geometry.skeletons import FLOW_BONES, HEAD, HIPS, METRO_14, MIRRORED, NECK
 from flowpose.geometry.vectors import norm

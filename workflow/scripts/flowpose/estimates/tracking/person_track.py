@@ -12,14 +12,10 @@ from jaxtyping import Float
 from flowpose.arrays import Size
 from flowpose.estimates.identities.association import MAX_LOST_S, BoxTrack
 from flowpose.estimates.identities.prominence import measure_motion, measure_prominence
+from flowpose.estimates.scores import BEST_FRACTION, TRACK_SCORE
 from flowpose.estimates.tracking.colours import MAX_COLOUR_DIFFERENCE, compare_colours
 from flowpose.estimates.tracking.observation import Observation
-from flowpose.estimates.tracking.pose_score import (
-    BEST_FRACTION,
-    BODY_JOINTS,
-    MIN_SCORE,
-    TRACK_SCORE,
-)
+from flowpose.estimates.tracking.pose_score import BODY_JOINTS, MIN_SCORE
 from flowpose.geometry.boxes import BoundingBox, box_iou, box_size, clip_boxes
 from flowpose.geometry.vectors import is_finite, norm
 

@@ -1,4 +1,4 @@
-"""The confidence score of a MediaPipe pose, and the thresholds that the tracker applies to it.
+"""The confidence score of a MediaPipe pose. `flowpose.estimates.scores` has its thresholds.
 
 The tracker uses this score to start and end tracks, and to reject false positives. MediaPipe's
 network outputs a probability that a person is present, but this is high even for a swan or a cloud.
@@ -10,18 +10,10 @@ mean height of selected peaks. A clearly visible person scores 0.6 to 0.8, and m
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import FrameMask, Points2D, Size
-from flowpose.geometry.frames import is_in_image
-from flowpose.geometry.skeletons import ANKLES, LIMBS, MEDIAPIPE_33, NECK
-from flowpose.geometry.vectors import norm, normalize
+from flowpose.geometry.skeletons import MEDIAPIPE_33
 
 # A pose below this score has low confidence, and does not correct the box of its track.
 MIN_SCORE = 0.22
-# A pose with this score starts a track, or keeps it alive.
-TRACK_SCORE = 0.43
-# From this score on, a pose is "sure": it almost certainly shows a person. selection.py applies
-# TRACK_SCORE and SURE_SCORE to whole tracks, too.
-SURE_SCORE = 0.55
 
 LIMB_JOINTS = [
     joint
@@ -35,10 +27,6 @@ _N_BEST_JOINTS = 6
 # Most false poses lie on their side. So the score falls by a tenth as the cosine of the trunk's
 # angle from the vertical goes from 0.8 to 0.3.
 _TILT_COSINES, _TILT_WEIGHTS = (0.3, 0.8), (0.9, 1)
-# People turn away and are occluded, so a track is judged by this best fraction of its frames.
-BEST_FRACTION = 0.25
-# A trunk is about this fraction of a leg's length.
-_TRUNK_PER_LEG = 0.7
 
 
 def compute_pose_confidence(presence: float, peaks: Float[np.ndarray, "35"]) -> float:
@@ -72,33 +60,3 @@ def weigh_tilt(up: Float[np.ndarray, "2"]) -> float:
     """
     cosine = np.cos(np.arctan2(up[0], -up[1]))
     return float(np.interp(cosine, _TILT_COSINES, _TILT_WEIGHTS))
-
-
-def find_cut_off_trunks(
-    joints: Points2D, scores: Float[np.ndarray, "T"] | None, size: Size
-) -> FrameMask:
-    """Find the frames in which the image border probably cuts off a person's upper body.
-
-    If the image ends at the chest, MediaPipe often squeezes a small trunk and a head into the
-    belly, and reports them as visible. A frame is marked if all of these hold:
-
-    * The pose has a low confidence score.
-    * At least one knee is inside the image.
-    * Extending the body beyond the neck by one trunk length leads out of the image.
-
-    Args:
-        joints: The 14 joints, or 18 with heels and toes, in px of the original video, shape (T, J,
-            2).
-        scores: The confidence score of each pose, shape (T,). If None, no frame is marked.
-        size: The width and height of the original video, px.
-
-    Returns:
-        True for each frame in which the trunk is probably cut off, shape (T,).
-    """
-    if scores is None:
-        return np.zeros(len(joints), bool)
-    neck, feet = joints[:, NECK], joints[:, ANKLES].mean(1)
-    leg = norm(np.diff(joints[:, LIMBS[0]], axis=1)).sum(1).max(1, keepdims=True)
-    beyond = neck + _TRUNK_PER_LEG * leg * normalize(neck - feet)
-    has_knees = is_in_image(joints[:, LIMBS[0, 1]], size).any(1)
-    return (scores < SURE_SCORE) & has_knees & ~is_in_image(beyond, size)

@@ -21,7 +21,7 @@ from flowpose.estimates.identities.prominence import (
     measure_velocity,
 )
 from flowpose.estimates.tracking.colours import compare_colours
-from flowpose.estimates.tracking.identity import Tracklet, measure_slip
+from flowpose.estimates.tracking.identity import ColouredTracklet, measure_slip
 from flowpose.estimates.tracking.keyframes import VideoFrame
 from flowpose.estimates.tracking.observation import Observation, is_on_body
 from flowpose.flow.sparse.joint_tracker import JointTracker
@@ -74,7 +74,9 @@ class Track:
         columns = {name: values[rows] for name, values in self.columns.items()}
         return replace(self, frames=self.frames[rows], columns=columns)
 
-    def to_tracklet(self, track_id: int, header: FramesHeader, camera: CameraMotion) -> Tracklet:
+    def to_tracklet(
+        self, track_id: int, header: FramesHeader, camera: CameraMotion
+    ) -> ColouredTracklet:
         """Compute the per-frame features for re-identifying and ranking the person of this track.
 
         The features include the person's position, size, motion and clothing colours.
@@ -85,7 +87,7 @@ class Track:
             camera: The motion of the background in the part of the video that contains the track.
 
         Returns:
-            A `Tracklet`, which holds these features for all frames of the track.
+            A `ColouredTracklet`, which holds these features for all frames of the track.
         """
         keypoints, image_size = self.keypoints, header.video.size
         boxes = enclose(keypoints, image_size)
@@ -103,7 +105,7 @@ class Track:
         travel = np.min([measure_travel(d, time, boxes, camera) for d in displacements], axis=0)
         motion, moves = np.maximum(motion, travel), moves | (travel > 0)
         steps = np.diff(np.searchsorted(camera.time, time))
-        return Tracklet(
+        return ColouredTracklet(
             track_id,
             rows=range(len(self.frames)),
             time=time,

@@ -20,9 +20,10 @@ from flowpose.estimates.identities.ranking import (
     number_across_shots,
     select_people,
 )
+from flowpose.estimates.identities.tracklets import Identity
 from flowpose.estimates.tracking.backward import BackwardTracker
 from flowpose.estimates.tracking.detectors import Detector
-from flowpose.estimates.tracking.identity import Identity
+from flowpose.estimates.tracking.identity import identify_people
 from flowpose.estimates.tracking.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.estimates.tracking.mediapipe_pose import MediaPipe
 from flowpose.estimates.tracking.recorder import Recorder, Track
@@ -114,7 +115,7 @@ def track_shot(
     # A pose sequence needs at least two frames.
     tracklets = [t.to_tracklet(i, header, camera) for i, t in tracks.items() if len(t.frames) > 1]
     searched_s = float(np.ptp(header.time[used]))
-    people = select_people(tracklets, searched_s)
+    people = select_people(tracklets, searched_s, identify_people)
     video_info = replace(bars.describe(header.video), filenames=())
     return People(
         **_join_rows(people, tracks),
