@@ -16,7 +16,7 @@ __definitions__:
 
 # Settings and code become files, whose dates stand for the other triggers (docs/reference/results.md).
 rerun-triggers: [mtime]
-# Snakemake would trust the checksums of a failed job: see findings/snakemake-failed-job.sh.
+# Snakemake 9.27.2 records the checksums of a failed job's inputs, and would then keep outdated results of later jobs.
 max-checksum-file-size: 0
 rerun-incomplete: true
 # A bad sequence does not stop the others.

@@ -27,7 +27,8 @@ rule extract_shard:
         gpu=lambda w: shards.gpus,
         mem_mb=lambda w, threads, attempt: attempt
         * (threads * WORKER_MB + shards.keys.has_other_network * USER_MODEL_MB),
-        # The retries must stay in the profile: see findings/snakemake-retries.sh.
+        # The retries must stay in the profile. Snakemake 9.27.2 applies a rule's own `retries` inside
+        # the cluster's job, where no memory is added.
         can_get_more_memory=lambda w, attempt: int(workflow.remote_exec and attempt == 1),
         runtime=per_attempt(240),
     message:

@@ -46,8 +46,8 @@ def record_run():
 
 def stop_polling():
     """Keep Snakemake idle while it waits for a job. This is our one use of its internals."""
-    # No option turns off the limit on the rate of jobs, whose timers take up to a core: see
-    # findings/snakemake-timers-pile-up.sh. A cluster needs that limit.
+    # No option turns off the limit on the rate of jobs. In Snakemake 9.27.2, each finished job adds
+    # one of its timers for the rest of the run, and these take up to a core. A cluster needs the limit.
     scheduler = getattr(workflow, "scheduler", None)
     if workflow.local_exec and hasattr(scheduler, "job_rate_limiter"):
         scheduler.job_rate_limiter = None

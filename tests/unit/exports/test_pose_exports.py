@@ -110,7 +110,7 @@ def test_the_example_of_the_documents_opens_the_pose_in_movement(tmp_path, expor
     subprocess.run([*uv, "venv", "--python", sys.executable, tmp_path / "venv"], check=True)
     locked = ROOT / "envs/requirements-movement.txt"
     subprocess.run([*uv, "pip", "sync", "--python", python, locked], check=True)
-    # Saving fails for poses without a `source_software`: findings/movement-netcdf-of-arrays.sh.
+    # movement 0.17.0 cannot save poses without a `source_software`, as netCDF has no None.
     report = "import json; poses.to_netcdf('a.nc'); print(json.dumps(poses.to_dict()))"
     poses = json.loads(run_example("movement", tmp_path, python, report).splitlines()[-1])
 

@@ -33,9 +33,7 @@ PATTERNS = (
     "tests/*/README.md",
 )
 PAGES = sorted(str(page.relative_to(ROOT)) for pattern in PATTERNS for page in ROOT.glob(pattern))
-FOLDERS = (
-    "benchmarks|config|docs|envs|findings|flowpose|planning|profiles|tests|tools|training|workflow"
-)
+FOLDERS = "benchmarks|config|docs|envs|flowpose|planning|profiles|tests|tools|training|workflow"
 
 
 def anchors(page):

@@ -111,7 +111,7 @@ def write_c3d(path: File, person: Person) -> None:
         warnings.catch_warnings(action="ignore", category=UserWarning),
     ):
         writer.write(stream)
-        # The writer has given each invalid point its last valid position, which looks like a joint
-        # at rest (findings/c3d-invalid-point-keeps-position.sh). So the points are written again.
+        # c3d 0.6.0 has given each invalid point its last valid position, which pupyC3D 0.1.3 and
+        # biomdp 0.11.2 show as a joint at rest. So the points are written again.
         stream.seek(_C3D_BLOCK_BYTES * (int(writer.header.data_block) - 1))
         stream.write(frames[..., :4].tobytes())

@@ -195,7 +195,7 @@ def sample(
     Returns:
         The sampled values, shape (h, w) or (h, w, c).
     """
-    # OpenCV's types ask for an array, but see findings/opencv-remap-empty-map.sh.
+    # OpenCV's types ask for an array, but OpenCV 5.1.0 warps wrongly with an empty one.
     no_map: Any = None
     return cv2.remap(image, points, no_map, interpolation, borderMode=cv2.BORDER_REPLICATE)
 
