@@ -37,12 +37,12 @@ def test_every_rule_that_computes_a_result_depends_on_its_code(rule):
 
 
 def test_every_rule_whose_result_is_read_again_makes_it_again_if_it_is_deleted():
-    for path in WORKFLOW.glob("rules/*.smk"):
-        text = "" if path.stem in ("figures", "exports") else path.read_text()
-        pattern = r"code=code\((.*)\n(?: .*\n)*? {4}output:\n *(?:\w+=|\*\*)?(.*),"
-        for rule in re.finditer(pattern, text):
-            if "make_tables" not in rule[1]:
-                assert re.search(rf"run_if_missing\(\*?{re.escape(rule[2])}", rule[0]), rule[1]
+    final = r'code\("(figures/|exports/|tables/make_tables)'
+    rules = [text for text in RULES.values() if "code=code(" in text and not re.search(final, text)]
+    assert RULES["finetune"] in rules
+    for text in rules:
+        output = re.search(r"output:\n *(?:\w+=|\*\*)?(.*),", text)[1]
+        assert re.search(rf"run_if_missing\(\*?{re.escape(output)}", text), output
 
 
 def test_a_rule_that_is_used_again_with_other_inputs_keeps_its_settings():

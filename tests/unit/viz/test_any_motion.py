@@ -1,10 +1,12 @@
 """No motion can fail a run: each one gives its results or an InputError, and no warning."""
 
 import re
-import shutil
-from contextlib import suppress
+import tempfile
+from pathlib import Path
 
+import av
 import numpy as np
+import pandas as pd
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
@@ -22,6 +24,7 @@ from flowpose.people.writers import POSE_WRITERS
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
 from flowpose.viz import page
+from flowpose.viz.overlay import choose_overlay_frames
 from flowpose.viz.summary import list_caveats, summarise_people
 
 pytestmark = pytest.mark.filterwarnings("error")
@@ -139,13 +142,14 @@ def skip_overlay(path, *_, **__):
 
 
 def write_results(folder, pose, video):
-    """Write the page, and check its summary."""
+    """Write the page, check its summary, and return the path of its video."""
     paths = folder / "page.html", folder / "overlay.mp4"
     page.draw_page(*paths, {1: pose}, pose.header, VideoSource(video), title="a")
     sentences = [summarise_people({1: pose}, pose.header), *list_caveats(pose)]
     assert len(sentences) <= 2 and not re.search(
         r"\b(nan|inf)\b", " ".join([*sentences, repr(pose)])
     )
+    return paths[1]
 
 
 @pytest.mark.slow
@@ -155,11 +159,22 @@ def test_any_motion_has_a_summary_a_page_and_exports(tmp_path, monkeypatch, join
     pose = film(joints, **flaws)
     monkeypatch.setattr(page, "write_overlay", skip_overlay)
     write_results(tmp_path, pose, tmp_path / "unused.mp4")
-    # All examples share the folder, and `save` would refuse to replace this one.
-    shutil.rmtree(tmp_path / "openpose", ignore_errors=True)
+    # All examples share `tmp_path`.
+    folder = Path(tempfile.mkdtemp(dir=tmp_path))
+    refused = set()
     for name in POSE_WRITERS:
-        with suppress(InputError):
-            pose.save(tmp_path / name)
+        try:
+            pose.save(folder / name)
+        except InputError:
+            refused.add(name)
+    assert {path.name for path in folder.iterdir()} >= POSE_WRITERS.keys() - refused
+    # Only the formats with a skeleton or with markers need all joints.
+    assert refused <= (
+        {"pose.trc", "pose.c3d", "pose.bvh", "pose.glb"} if "unknown" in flaws else set()
+    )
+    with np.load(folder / "pose.npz") as arrays:
+        np.testing.assert_array_equal(arrays["estimated"], pose.estimated)
+    assert len(pd.read_csv(folder / "angles.csv")) == len(pose.time)
 
 
 @pytest.mark.slow
@@ -167,4 +182,8 @@ def test_any_motion_has_a_summary_a_page_and_exports(tmp_path, monkeypatch, join
 @given(joints=MOTIONS, flaws=SOME_FLAWS)
 def test_any_motion_has_an_overlay(tmp_path, joints, flaws):
     pose = film(joints[:20], **flaws)
-    write_results(tmp_path, pose, black_video(tmp_path, pose))
+    with av.open(write_results(tmp_path, pose, black_video(tmp_path, pose))) as overlay:
+        images = [frame.to_ndarray(format="gray") for frame in overlay.decode(video=0)]
+    assert len(images) == len(choose_overlay_frames(pose.header))
+    # The page draws the skeletons itself, so its video stays black.
+    assert not np.any(images)
