@@ -63,6 +63,8 @@ EDITS = {
         "range(len(frames) - 1)",
         "range(0, len(frames) - 1)",
     ),
+    "frames code": ("frames/cropped_frames", ".apply(image)\n", ".apply(image) // 2\n"),
+    "reader code": ("estimates/sources/conversion", "2d=joints_2d,", "2d=joints_2d + 1,"),
     "filter code": (
         "evaluation/baselines/filter_pose",
         "initial.header.time",

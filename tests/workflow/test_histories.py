@@ -27,10 +27,10 @@ pytestmark = pytest.mark.slow
 SWITCHES = (
     *("epochs", "added method", "video", "name", "network code", "cycles", "sparse", "truth"),
     *("height", "other part", "training code", "gain", "steps", "filter code", "listed file"),
-    *("estimates", "order", "crop flow", "frames"),
+    *("estimates", "order", "crop flow", "frames", "reader code", "frames code"),
 )
 # A history may also try one of these, and undo it later.
-TRIALS = (*(name for name in SWITCHES if name != "gain"), "device")
+TRIALS = (*(name for name in SWITCHES if name != "gain"), "device", "training message")
 TRIALS += ("removed method", "exclude") * 4
 FAULTS = ("refused", "error", "job", "run", "survivor", "survivor", "late survivor")
 RUNS = ("fault", "fault", "forced", "one target")
@@ -327,9 +327,9 @@ def test_results_that_are_copied_with_their_dates_are_current(history):
     history.check_table()
 
 
-def test_a_reworded_message_costs_no_training_and_other_code_can_be_accepted(history):
+def test_a_reworded_message_costs_no_job_and_other_code_can_be_accepted(history):
     history.switch("training message")
-    assert "reusing" in succeed(history, WEIGHTS)
+    assert history.planned() == {}
     history.switch("harmless training code")
     command = re.search("cp .*", history.fail(Fault("error"), WEIGHTS).text)[0]
     subprocess.run(command, shell=True, cwd=history.folder, check=True)

@@ -82,14 +82,35 @@ def test_a_change_reruns_what_depends_on_it(project, name, value, jobs):
 def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
     append_to(project.folder / LIBRARY / "viz/methods_figure.py")
     assert stages(project.planned(target=[TABLE, "results/toy/figure.png"])) == {"draw_methods": 1}
-    for folder in ("viz", "exports", "evaluation", "guided/world", "guided/refinement", "api"):
-        files = list(project.folder.glob(f"{LIBRARY}/{folder}/*.py"))
+    others = "viz", "exports", "evaluation", "guided", "estimates/tracking", "people", "api"
+    for folder in (*others, "command", "labels"):
+        files = list(project.folder.glob(f"{LIBRARY}/{folder}/**/*.py"))
         assert files, folder
         for file in files:
             append_to(file)
     project.set("methods", [PAPER])
     jobs = project.planned()
     assert "score" in jobs and not jobs.keys() & {*NETWORK_RULES, "refine_pose_paper"}
+    assert not jobs.keys() & {"extract_frames", "assemble_estimates"}
+
+
+@pytest.mark.slow
+def test_a_reworded_message_repeats_no_job(project):
+    project.edit(f"{LIBRARY}/io/joints/plausibility.py", "the same depth", "equal depth")
+    project.edit(f"{LIBRARY}/frames/extract_frames.py", "will be wrong at", "are wrong at")
+    project.edit(f"{LIBRARY}/estimates/agreement.py", "never move, but", "stand still, but")
+    project.edit(f"{LIBRARY}/paper/finetune.py", 'problem = "', 'problem = "reworded: ')
+    assert project.planned() == {}
+
+
+@pytest.mark.slow
+def test_the_frames_depend_on_the_readers_only_if_the_crop_follows_a_person(project):
+    project.set("sequences.right.crop", "person")
+    project.set("sequences.right.follow", "toy")
+    frames = [f"results/toy/{name}/frames.h5" for name in CONFIG["sequences"]]
+    assert (run := project.snakemake(target=frames)).ok, run.text
+    append_to(project.folder / LIBRARY / "estimates/sources/files.py")
+    assert stages(project.planned(target=frames)) == {"extract_frames": 1}
 
 
 @pytest.mark.slow

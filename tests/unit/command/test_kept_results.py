@@ -33,7 +33,7 @@ from flowpose.estimates.tracking.mediapipe_pose import MediaPipe
 from flowpose.frames.video.decoding import open_video
 from flowpose.frames.video.source import VideoFrames
 from flowpose.io.storage import hashes
-from flowpose.settings import ExtractionSettings
+from flowpose.settings import ExtractionSettings, VideoSettings
 from flowpose.steps import extract_video, extract_videos, list_videos
 
 MODELS = """
@@ -208,6 +208,12 @@ def test_every_key_is_an_input_unless_it_cannot_change_a_clip():
     others = {"jobs", "device", "page"}
     keys = list_inputs(*CHAIN, "page.html") - {"version", "video", "models", "title"}
     assert keys == ExtractionSettings.model_fields.keys() - others == {*OTHER_VALUES}
+
+
+def test_every_setting_of_a_video_is_an_input():
+    # The command takes a height for each person, and its method always interpolates bad poses.
+    missing = VideoSettings.model_fields.keys() - list_inputs(*CHAIN)
+    assert missing == {"height", "interpolate_bad_poses"}
 
 
 @pytest.mark.slow

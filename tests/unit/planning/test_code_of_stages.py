@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from flowpose.formats import FORMATS
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.settings import FlowSettings
 from planning.code_digest import SCRIPTS, digest_code, digest_modules, digest_training
@@ -90,16 +91,19 @@ def test_another_network_counts_with_its_adapters(model, adapters):
     assert not [name for name in modules if name.startswith("flow.networks.raft")]
 
 
-def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_refinement():
-    modules = list_modules("extract_frames", "assemble_estimates", "refine_pose_paper")
-    others = (
-        "evaluation.metrics.",
-        "guided.adaptation.guidance",
-        "estimates.tracking.tracker",
-        "guided.refinement.",
-    )
-    others += ("guided.world.camera_motion",)
-    assert "paper.energy" in modules and not [name for name in modules if name.startswith(others)]
+def test_the_frames_depend_on_no_later_stage():
+    modules = list_modules("extract_frames")
+    later = ("labels.", "estimates.", "flow.", "paper.", "guided.", "evaluation.", "people.")
+    assert "frames.cuts" in modules and not [name for name in modules if name.startswith(later)]
+
+
+def test_no_reader_and_no_job_of_the_papers_method_uses_the_tracker_or_the_guided_method():
+    scripts = "assemble_estimates", "run_pose_model", "refine_pose_paper", "assemble_truth"
+    readers = (reader.module for formats in FORMATS.values() for reader in formats.values())
+    modules = list_modules(*scripts) | name_modules(digest_modules(*readers))
+    assert modules >= {"paper.energy", "estimates.identities.linking"}
+    others = ("estimates.tracking.", "guided.", "evaluation.")
+    assert not [name for name in modules if name.startswith(others)]
 
 
 def test_pictures_and_exports_do_not_reach_a_network_through_the_pose():

@@ -32,14 +32,16 @@ def trains_again(tmp_path, monkeypatch):
     (tmp_path / "stages/__pycache__").symlink_to(SCRIPTS / "stages/__pycache__")
 
     def trains_again(module, old, new):
-        code = digest_network_code(PTLFLOW if "ptlflow" in module else INT8)
-        before, path = digest_training(code), tmp_path / f"flowpose/{module}.py"
+        flow, path = PTLFLOW if "ptlflow" in module else INT8, tmp_path / f"flowpose/{module}.py"
+        before = digest_training(digest_network_code(flow))
         assert old in path.read_text()
         path.write_text(path.read_text().replace(old, new))
         monkeypatch.setattr(code_digest, "SCRIPTS", tmp_path)
-        return digest_training(code) != before
+        code_digest.digest_modules.cache_clear()
+        return digest_training(digest_network_code(flow)) != before
 
-    return trains_again
+    yield trains_again
+    code_digest.digest_modules.cache_clear()
 
 
 @pytest.mark.parametrize(

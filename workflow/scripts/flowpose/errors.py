@@ -17,6 +17,10 @@ DOES_NOT_FIT = "does not fit the video"
 # The same holds for the warning of a finetuning that has damaged the network.
 LOSS_HAS_RISEN = "the finetuning has raised the loss"
 
+# The type of a text for a warning or an error. Rewording such a text repeats no job of the
+# workflow, so code may test whether the text is empty, but must not depend on its words.
+Message = str
+
 
 class FlowposeError(Exception):
     """The base class of all errors that a user can correct, as opposed to bugs in flowpose.

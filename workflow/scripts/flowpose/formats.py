@@ -65,6 +65,9 @@ def _tool(reader: str, *optional: str, required: str = "file", is_single: bool =
     return Format(f"estimates.sources.{reader}", keys, ("frames", *optional), is_single)
 
 
+# Stage 1 reads keypoints only if it follows a person. The stage loads this function by name, so its
+# frames otherwise do not depend on the code of stage 3.
+ANY_ESTIMATES = Format("estimates.sources.files:read_files")
 _TRACKS = {
     "people": Format("estimates.sources.files:read_tracks"),
     "people_3dpw": Format(

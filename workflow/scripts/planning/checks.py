@@ -11,7 +11,7 @@ from planning.cost import measure_frames
 from planning.dataset import Dataset
 from planning.given_files import exit_on_input_error
 from planning.human36m import compare_with_test_set
-from planning.stage_settings import ESTIMATE_KEYS
+from planning.stage_settings import ESTIMATE_KEYS, FRAME_KEYS
 
 # Typical bytes per pixel of a stored frame. The demo's frames take 1.7 to 2.1.
 _FRAME_BYTES, _JPEG_BYTES = 1.7, 0.08
@@ -43,7 +43,7 @@ def describe_videos(dataset: Dataset) -> dict[str, dict[str, Any]]:
     return {
         name: {
             "video": item.video,
-            "settings": item.select("fps", "rotate", "frames", "crop"),
+            "settings": item.select(*FRAME_KEYS),
             "flow_bytes": estimate_flow_bytes(dataset, name),
         }
         for name, item in dataset.sequences.items()

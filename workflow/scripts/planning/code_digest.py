@@ -2,7 +2,8 @@
 
 A job's code is its script and every module in workflow/scripts that the script imports, directly or
 indirectly, and the .smk file of its rule. A rule depends on these hashes by listing `code(...)`
-among its inputs. Comments, docstrings and the formatting of Python files do not affect the hashes.
+among its inputs. Comments, docstrings, the formatting of Python files and the wording of warnings
+and errors do not affect the hashes.
 """
 
 import ast
@@ -15,12 +16,12 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
-from typing import NamedTuple
 
 from flowpose._utils import syntax
 from flowpose._utils.syntax import Code, describe_tree, find_module, follow_imports
 from flowpose.errors import check
 from flowpose.io.storage.hashes import digest_value
+from planning import message_texts
 
 SCRIPTS = Path(__file__).resolve().parents[1]
 # These files cannot change a result: they only log, check or define types, or their values are
@@ -53,8 +54,6 @@ _NOT_PART_OF_TRAINING = {
     "flowpose/paper/training/checkpoints.py",
     "flowpose/paper/training/loss_log.py",
 }
-# The names of the variables that by convention hold the pieces of an error message.
-_MESSAGE_NAMES = ("where", "problem", "remedy")
 _API = ("flowpose.steps", "flowpose.api.evaluation", "flowpose.api.video_poses")
 
 # Most scripts import the same modules.
@@ -97,18 +96,11 @@ def remove_comments(source: str) -> str:
     return _RULE_MESSAGE.sub("", _RULE_DOCSTRING.sub(r"\1", code))
 
 
-class _Module(NamedTuple):
-    """One parsed source file, with a second hash that also ignores the texts of its messages."""
-
-    code: Code
-    without_messages: str
-
-
 @cache
 def digest_code(script: str) -> dict[str, str]:
     """Hash the script of a Snakemake rule, and every module of the project that it imports.
 
-    Comments, docstrings and formatting do not affect the hashes.
+    Comments, docstrings, formatting and the wording of messages do not affect the hashes.
 
     Args:
         script: The script's path relative to workflow/scripts, such as "stages/finetune.py".
@@ -155,8 +147,7 @@ def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
 
     A saved training run is reused as long as these hashes stay the same. They cover the finetuning
     script, the training code with its imports, and the network's code. To avoid needless
-    retraining, they ignore message texts, file readers, and modules that only deal with hardware,
-    caches and logs.
+    retraining, they ignore file readers, and modules that only deal with hardware, caches and logs.
 
     Args:
         network_code: A hash for the path of each source file of the network. If the network comes
@@ -168,11 +159,7 @@ def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
     """
     script = digest_files([SCRIPTS / "stages/finetune.py"])
     code = {**script, **digest_modules("flowpose.paper.finetune"), **network_code}
-    return {
-        name: _digest_without_messages(SCRIPTS / name) if name.endswith(".py") else digest
-        for name, digest in code.items()
-        if name not in _NOT_PART_OF_TRAINING
-    }
+    return {name: digest for name, digest in code.items() if name not in _NOT_PART_OF_TRAINING}
 
 
 def list_edited(digests: Mapping[str, str]) -> list[str]:
@@ -215,86 +202,38 @@ def list_code(*files: Path) -> list[Path]:
 @cache
 def _digest_module(path: Path) -> str:
     """Hash a module's code together with its data files, such as weights, as 12 hex digits."""
-    return _add_data_files(path, _parse(path).code.digest)
-
-
-def _digest_without_messages(path: Path) -> str:
-    """Hash a module's code and data files, ignoring the texts of its log and error messages."""
-    return _add_data_files(path, _parse(path).without_messages)
-
-
-def _add_data_files(path: Path, digest: str) -> str:
-    """Combine the hash of a module's code with the content of its data files into a new hash.
-
-    A data file has the module's path with another suffix, such as `.npz` or `.onnx`.
-    """
     data_files = filter(Path.is_file, map(path.with_suffix, _DATA_SUFFIXES))
-    content = b"".join([digest.encode(), *map(Path.read_bytes, data_files)])
+    content = b"".join([_parse(path).digest.encode(), *map(Path.read_bytes, data_files)])
     return hashlib.sha256(content).hexdigest()[:12]
 
 
 @cache
-def _parse(path: Path) -> _Module:
-    """Compute the hashes and the imports of a source file, or read them from a cache on disk.
+def _parse(path: Path) -> Code:
+    """Compute the hash and the imports of a source file, or read them from a cache on disk.
 
     A file that is not Python is hashed byte by byte, and has no imports.
     """
     source = path.read_bytes()
     if path.suffix != ".py":
-        digest = hashlib.sha256(source).hexdigest()
-        return _Module(Code(digest, [], []), digest)
+        return Code(hashlib.sha256(source).hexdigest(), [], [])
     # Without a cache on disk, parsing all files would delay every run by a second.
-    parser = Path(syntax.__file__).read_bytes() + Path(__file__).read_bytes()
+    parser = Path(syntax.__file__).read_bytes() + Path(message_texts.__file__).read_bytes()
     cached = SCRIPTS / "stages/__pycache__" / f"{hashlib.sha256(source + parser).hexdigest()}.json"
     with suppress(OSError, ValueError):
-        code, without_messages = json.loads(cached.read_text())
-        return _Module(Code(*code), without_messages)
-    tree = ast.parse(source, path)
-    module = _Module(describe_tree(tree), describe_tree(_MessageRemover().visit(tree)).digest)
+        return Code(*json.loads(cached.read_text()))
+    code = describe_tree(message_texts.remove_messages(ast.parse(source, path)))
     with suppress(OSError):
         cached.parent.mkdir(parents=True, exist_ok=True)
-        cached.write_text(json.dumps(module))
-    return module
+        cached.write_text(json.dumps(code))
+    return code
 
 
 @cache
 def _read_code(path: Path) -> Code:
     """Parse a source file of the project, and add the modules that it imports only when it runs."""
-    code = _parse(path).code
+    code = _parse(path)
     # `from flowpose import evaluate` imports the whole API.
     public = (name for name in code.imports if re.fullmatch(r"flowpose(\.[^_.]\w*)?", name))
     if any(len(_find_module(name, SCRIPTS)) == 1 for name in public):
         return code._replace(imports=[*code.imports, *_API])
     return code
-
-
-class _MessageRemover(ast.NodeTransformer):
-    """A syntax tree transformer that deletes the texts of log and error messages.
-
-    The conditions under which the messages appear stay in the tree. So rewording a message does not
-    change the tree's hash, but changing a check does.
-    """
-
-    def visit_Call(self, node: ast.Call) -> ast.AST:
-        """Remove the message arguments from a call of `check`, `_log.*` or an exception class.
-
-        For example, `check(ok, where, problem)` becomes `check(ok)`. Rewording a message then does
-        not change the hash of the syntax tree.
-        """
-        function = ast.unparse(node.func)
-        if function == "check":
-            node.args = node.args[:1]
-        elif function.startswith("_log.") or function.endswith("Error"):
-            node.args = []
-        return self.generic_visit(node)
-
-    def visit_Assign(self, node: ast.Assign) -> ast.AST:
-        """Replace the message text in an assignment such as `problem = "no such file"` by "".
-
-        This applies to the variables `where`, `problem` and `remedy`, which hold the parts of error
-        messages. Rewording a message then does not change the hash of the syntax tree.
-        """
-        is_text = isinstance(node.value, ast.Constant | ast.JoinedStr)
-        if is_text and ast.unparse(node.targets[0]) in _MESSAGE_NAMES:
-            node.value = ast.Constant("")
-        return self.generic_visit(node)

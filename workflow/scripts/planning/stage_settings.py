@@ -17,8 +17,9 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError
+from flowpose.formats import ANY_ESTIMATES
 from flowpose.io.storage.hashes import digest_value
-from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings
+from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings, VideoSettings
 from flowpose.settings.fields import is_function
 from planning.code_digest import digest_modules, digest_rule
 from planning.dataset import Dataset
@@ -28,9 +29,10 @@ from planning.named_videos import check_same_video
 from planning.networks import digest_library_code, locate_weights
 from planning.sequence import SourceFiles, VideoSequence
 
-# The settings on which the extracted frames depend, and those on which the initial pose depends.
-FRAME_KEYS = ("fps", "rotate", "frames", "crop", "person", "cuts")
-ESTIMATE_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics", "interpolate_bad_poses")
+# The video's settings on which the initial pose depends, and those on which the frames depend. Only
+# the exceptions are named, so that a new setting repeats too much rather than too little.
+ESTIMATE_KEYS = VideoSettings.model_fields.keys() - {"height", "detector", "landmarks"}
+FRAME_KEYS = ESTIMATE_KEYS - {"focal_length", "intrinsics", "interpolate_bad_poses"}
 _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
 
@@ -211,6 +213,10 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
                 **sequence.select(*FRAME_KEYS, estimator=sequence.followed),
                 only_with_person=sequence.follows_tracker,
             )
+            if sequence.followed_sources:
+                content = replace(
+                    content, code={**content.code, **digest_modules(ANY_ESTIMATES.module)}
+                )
             return _with_video(sequence, content)
         case ["estimators", name]:
             content = _describe_sources(

@@ -4,7 +4,7 @@ The config selects the frames to use. The script also writes their size and numb
 file, from which Snakemake estimates the memory and the time of later jobs.
 """
 
-from flowpose.estimates.sources.files import read_files
+from flowpose.formats import ANY_ESTIMATES
 from flowpose.frames.cropped_frames import write_frames
 from flowpose.frames.extract_frames import extract_frames
 from flowpose.frames.frame_selection import select_used
@@ -21,7 +21,7 @@ with job(snakemake) as provenance:
     sources = get_sources(inputs, values["formats"])
     frames = extract_frames(
         video,
-        read_files(sources, used, video).get("keypoints"),
+        ANY_ESTIMATES.load()(sources, used, video).get("keypoints") if sources else None,
         settings,
         only_with_person=values["only_with_person"],
         threads=threads,

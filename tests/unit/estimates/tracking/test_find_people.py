@@ -252,8 +252,7 @@ def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
     names = {path.relative_to(code_digest.SCRIPTS).as_posix() for path in counted}
     assert "flowpose/estimates/tracking/mediapipe_pose.py" in names
     assert not [name for name in names if name.startswith("flowpose/viz/")]
-    sources = {path.stem for path in counted if path.parent.name == "sources"}
-    assert sources == {"__init__", "tracker"}
+    assert not [name for name in names if name.startswith("flowpose/estimates/sources/")]
 
 
 @pytest.mark.slow

@@ -19,7 +19,7 @@ from typing import Any, Literal
 import torch
 from filelock import BaseFileLock, FileLock, Timeout
 
-from flowpose.errors import FlowposeError
+from flowpose.errors import FlowposeError, Message
 
 Device = Literal["auto", "cpu", "cuda"]
 # The precisions in which PyTorch runs a network. tf32 is float32 with matrix products in TF32, and
@@ -98,7 +98,7 @@ def select_device(device: torch.device) -> Iterator[None]:
         raise FlowposeError(f"out of GPU memory: {problem} ({remedy})") from error
 
 
-def find_gpu_problem() -> str:
+def find_gpu_problem() -> Message:
     """Check whether PyTorch can use any GPU of this machine, and describe the problem if it cannot.
 
     Returns:

@@ -7,6 +7,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 
+from flowpose.errors import Message
+
 # More than _MAX_OF_A_KIND similar warnings are merged. A message lists at most _MAX_NAMED names.
 _MAX_OF_A_KIND, _MAX_NAMED = 2, 10
 
@@ -79,9 +81,9 @@ def sum_up_warnings(prefix: str = "") -> Iterator[None]:
                 _log.warning(prefix + message.removeprefix(prefix))
 
 
-def name_some(names: Sequence[str]) -> str:
+def name_some(names: Sequence[str]) -> Message:
     """Join up to ten names with commas, and count the rest, as in "a, b, ..., j and 5 more"."""
-    more = f" and {len(names) - _MAX_NAMED} more" if names[_MAX_NAMED:] else ""
+    more: Message = f" and {len(names) - _MAX_NAMED} more" if names[_MAX_NAMED:] else ""
     return ", ".join(names[:_MAX_NAMED]) + more
 
 
@@ -94,7 +96,7 @@ def _hold_back(record: logging.LogRecord) -> bool:
     return False
 
 
-def _sum_up(first: str, *others: str) -> str:
+def _sum_up(first: str, *others: str) -> Message:
     """Merge similar warnings into one message, which quotes the first and counts the others.
 
     If the other warnings begin with a person's ID, as in "person 2: ...", the message also lists

@@ -13,7 +13,7 @@ from jaxtyping import Bool, Float
 from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose.arrays import Joints2D, Joints3D, Values, Weights
-from flowpose.errors import DOES_NOT_FIT, check
+from flowpose.errors import DOES_NOT_FIT, Message, check
 from flowpose.flow.image_motion import KEYPOINTS, MAX_FB_ERROR, is_mismatch, measure_following
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader
@@ -288,7 +288,7 @@ def _scale_flow(
     return points / size, (ends - points[:-1]) / size, fb_error / size
 
 
-def _describe_frozen_or_random(points: Joints2D, flows: _Flows) -> str:
+def _describe_frozen_or_random(points: Joints2D, flows: _Flows) -> Message:
     """Detect 2D keypoints that are frozen or jump at random, given their reliable optical flow.
 
     Returns:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 import numpy as np
 
 from flowpose.arrays import FrameMask
-from flowpose.errors import check
+from flowpose.errors import Message, check
 from flowpose.estimates import agreement
 from flowpose.estimates.initial_pose import Assembly, GivenPose, PoseFit
 from flowpose.estimates.per_frame import FEW_FRAMES_REMEDY
@@ -101,7 +101,7 @@ def check_estimates(
         projected = mask_points(fit.pose.joints_2d, assembly.pose.estimated[:, None])
         agreement.check_pose_moves_with_keypoints(projected, fit.keypoints, poses.source)
 
-    effect = "The guided method ignores the keypoints of these frames"
+    effect: Message = "The guided method ignores the keypoints of these frames"
     plausibility.report_jumps(assembly.jumps, header, effect, strict=checks_keypoints)
     if checks_keypoints and (flow := measure_flow()):
         agreement.check_keypoints(assembly.keypoints, flow.joints, header, person.source)
@@ -115,12 +115,13 @@ def _report_jumps_of_pose(
     of_pose = jumps._replace(is_bad=jumps.is_bad & ~given.is_steady)
     source_2d = poses.source if poses.confidence.any() else person.source
     of_points = plausibility.Jumps(given.is_steady, [], source_2d)
-    for found, effect in (
-        (of_pose, "These frames count as interpolated, but are still scored"),
-        (of_points, "The 3D pose is steady there, so only its position is interpolated"),
-    ):
-        if not interpolates:
-            effect = "The paper's method keeps these poses, as interpolate_bad_poses is off"
+    effects: list[Message] = [
+        "These frames count as interpolated, but are still scored",
+        "The 3D pose is steady there, so only its position is interpolated",
+    ]
+    if_kept: Message = "The paper's method keeps these poses, as interpolate_bad_poses is off"
+    for found, effect in zip((of_pose, of_points), effects, strict=True):
+        effect = effect if interpolates else if_kept
         plausibility.report_jumps(found, header, effect, strict=poses.needs_checks)
 
 

@@ -16,7 +16,7 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Points2D
-from flowpose.errors import check
+from flowpose.errors import Message, check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps, resample_linear
 from flowpose.geometry.skeletons import (
@@ -39,7 +39,7 @@ from flowpose.types.pose import Keypoints
 # person's size. A heatmap has about 64 cells along the person's box, and a joint outside the image
 # peaks in the last two of them.
 _EDGE_FRACTION = 0.03
-FEW_FRAMES_REMEDY = (
+FEW_FRAMES_REMEDY: Message = (
     "are the estimates of another video? If not, select the frames that they cover with "
     "frames.start and frames.end, or with frames.first and frames.step"
 )

@@ -14,7 +14,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Flow, Folder, Mask
-from flowpose.errors import check, format_count
+from flowpose.errors import Message, check, format_count
 from flowpose.frames.video.file_names import natural_sort_key
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.warping import flow_to_frames
@@ -95,10 +95,11 @@ def read_true_flow(
     Raises:
         InputError: A folder has no such files, or the flows are in both formats.
     """
+    masks: Message = "mask files (.png)"
     return FlowFiles(
         list_flows(folder),
-        persons=_list_files(persons, ("*.png",), "mask files (.png)") if persons else None,
-        occlusions=_list_files(occlusions, ("*.png",), "mask files (.png)") if occlusions else None,
+        persons=_list_files(persons, ("*.png",), masks) if persons else None,
+        occlusions=_list_files(occlusions, ("*.png",), masks) if occlusions else None,
     )
 
 
@@ -111,7 +112,8 @@ def list_flows(folder: Folder) -> list[Path]:
     Raises:
         InputError: The folder has no flow files, or has files of both formats.
     """
-    flows = _list_files(folder, ("*.flo", "*.png"), "flow files (.flo or .png)")
+    description: Message = "flow files (.flo or .png)"
+    flows = _list_files(folder, ("*.flo", "*.png"), description)
     suffixes = {path.suffix for path in flows}
     check(len(suffixes) == 1, folder, "it has both .flo and .png files", "keep only one format")
     return flows

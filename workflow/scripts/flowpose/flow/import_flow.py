@@ -66,8 +66,8 @@ def check_flow_size(flow: Flow, header: FramesHeader, where: str) -> None:
         InputError: The flow has neither of the two sizes.
     """
     size, video_size, frame_size = flow.shape[1::-1], header.video.size, header.crop.size
-    problem = "the flow has {} x {} px, but the video has {} x {} and its scaled frames {} x {}"
-    problem = problem.format(*size, *video_size, *frame_size)
+    template = "the flow has {} x {} px, but the video has {} x {} and its scaled frames {} x {}"
+    problem = template.format(*size, *video_size, *frame_size)
     check(size in (video_size, frame_size), where, problem, "give flows of one of those two sizes")
 
 

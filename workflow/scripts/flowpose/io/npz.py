@@ -151,7 +151,8 @@ def as_float_array(value: Any, where: str, *shape: int | str) -> np.ndarray:
     Raises:
         InputError: The value is not a numeric NumPy array, or has another shape.
     """
-    expected = f"expected numbers of shape {shape}".replace("'", "")
+    axes = str(shape).replace("'", "")
+    expected = f"expected numbers of shape {axes}"
     check(isinstance(value, np.ndarray), where, f"{expected}, found {reprlib.repr(value)}")
     is_numeric = value.dtype.kind in "fiub"
     has_shape = value.ndim == len(shape) and all(

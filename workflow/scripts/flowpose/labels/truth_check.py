@@ -15,7 +15,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Frames, Indices, Joints2D, Joints3D
-from flowpose.errors import DOES_NOT_FIT, check
+from flowpose.errors import DOES_NOT_FIT, Message, check
 from flowpose.flow.image_motion import (
     LABELS,
     Following,
@@ -174,7 +174,7 @@ def check_relative_axes(
         _log.warning("%s: the ground truth %s: %s (%s)", where, DOES_NOT_FIT, problem, remedy)
 
 
-def _find_crossed_sides(joints: Joints3D | Joints2D) -> str:
+def _find_crossed_sides(joints: Joints3D | Joints2D) -> Message:
     """Detect a left/right swap between neighbouring joint pairs, such as hips and shoulders.
 
     A swap shows as left-right vectors that point in opposite directions in most frames.
@@ -195,7 +195,7 @@ def _find_crossed_sides(joints: Joints3D | Joints2D) -> str:
     return ""
 
 
-def _find_impossible_body(joints: Joints3D) -> str:
+def _find_impossible_body(joints: Joints3D) -> Message:
     """Detect implausible bone lengths, or knees that bend backward, in 3D joint labels (m).
 
     Returns:
@@ -215,7 +215,7 @@ def _find_impossible_body(joints: Joints3D) -> str:
     return ""
 
 
-def _compare_labels(rays: Joints2D, pixels: Joints2D) -> str:
+def _compare_labels(rays: Joints2D, pixels: Joints2D) -> Message:
     """Detect limb joints whose 2D labels disagree with the projection of their 3D labels.
 
     The camera need not be known: both sets of points are centred in each frame, and the focal
@@ -239,7 +239,7 @@ def _compare_labels(rays: Joints2D, pixels: Joints2D) -> str:
     return names and f"the 3D and 2D labels disagree at {names} (is their joint order the same?)"
 
 
-def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: Frames) -> str:
+def _compare_with_images(candidates: _Candidates, header: FramesHeader, frames: Frames) -> Message:
     """Check whether ground-truth 2D joints move together with the image content.
 
     A problem is reported if the joints lie outside the images, do not move with the optical flow,

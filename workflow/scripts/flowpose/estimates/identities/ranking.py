@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 
+from flowpose.errors import Message
 from flowpose.estimates.identities.prominence import SMALL
 from flowpose.estimates.identities.tracklets import Identity, Tracklet
 from flowpose.estimates.scores import SURE_SCORE, TRACK_SCORE
@@ -160,7 +161,7 @@ def rank_people(people: list[Identity], searched_s: float) -> list[Identity]:
     )
 
 
-def find_doubt(person: Identity, searched_s: float) -> str:
+def find_doubt(person: Identity, searched_s: float) -> Message:
     """Give the reason why a tracked person may be a false positive, such as an animal or an object.
 
     Args:

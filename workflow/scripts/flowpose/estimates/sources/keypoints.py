@@ -18,7 +18,7 @@ from jaxtyping import Float
 
 from flowpose._utils.messages import name_some
 from flowpose.arrays import File, Folder, Indices, Size
-from flowpose.errors import check, format_count, wrap_parse_errors
+from flowpose.errors import Message, check, format_count, wrap_parse_errors
 from flowpose.estimates.sources.conversion import make_people
 from flowpose.estimates.sources.tool_ids import parse_id
 from flowpose.geometry.skeletons import BODY_25, COCO_17, OPENPOSE_18, Skeleton, find_skeleton
@@ -53,7 +53,7 @@ _YOLO_KEYPOINTS_START = 5
 _YOLO_KEYPOINTS_END = _YOLO_KEYPOINTS_START + 3 * len(COCO_17)
 # The box's confidence and a track id may follow.
 _YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
-_YOLO_REMEDY = "use a model for human poses, such as yolo11n-pose"
+_YOLO_REMEDY: Message = "use a model for human poses, such as yolo11n-pose"
 
 # For each person in a frame: x, y and confidence of the keypoints, and the field with their ID.
 _FramePeople = list[tuple[Float[np.ndarray, "K 3"], object]]
@@ -149,8 +149,9 @@ def _parse_coco(
             check(len(sizes) == 1, f"{file}: images", problem, "give one file for each video")
             size = next(filter(all, sizes), None)
         else:
-            where, remedy = f"{file}: keypoints", "use a model with the joints of COCO or Halpe"
-            skeleton = _look_up_skeleton(_COCO_SKELETONS, keypoints.shape[1], where, remedy)
+            where = f"{file}: keypoints"
+            advice: Message = "use a model with the joints of COCO or Halpe"
+            skeleton = _look_up_skeleton(_COCO_SKELETONS, keypoints.shape[1], where, advice)
             names, size = {image_id: str(image_id) for image_id in ids}, None
 
         info = content.get("info") if isinstance(content, dict) else None
@@ -263,7 +264,8 @@ def read_openpose(folder: Folder, timeline: Timeline) -> People:
         InputError: The files are missing or malformed, do not fit the video, have no people, or
             have normalised coordinates.
     """
-    files = _list_files(folder, ("*_keypoints.json", "*.json"), "run OpenPose with --write_json")
+    remedy: Message = "run OpenPose with --write_json"
+    files = _list_files(folder, ("*_keypoints.json", "*.json"), remedy)
     rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_openpose_json)
     has_px = (np.abs(keypoints[keypoints[..., 2] > 0, :2]) > 1).any()
     problem = "expected px, found coordinates from -1 to 1"
@@ -290,7 +292,8 @@ def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
     Raises:
         InputError: The files are missing or malformed, do not fit the video, or have no people.
     """
-    files = _list_files(folder, ("*.txt", "*.json"), "run YOLO with save_txt=True")
+    remedy: Message = "run YOLO with save_txt=True"
+    files = _list_files(folder, ("*.txt", "*.json"), remedy)
     names, first = [path.stem for path in files], None
     if files[0].suffix == ".json":
         rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_yolo_json)
@@ -427,7 +430,9 @@ def _parse_openpose_json(path: Path) -> _FramePeople:
             for flat, entry in zip(flat_arrays, entries, strict=True)
             if not np.isnan(flat).all()
         ]
-    remedy = "run OpenPose with --model_pose BODY_25 or COCO, or Pose2Sim with Body_with_feet"
+    remedy: Message = (
+        "run OpenPose with --model_pose BODY_25 or COCO, or Pose2Sim with Body_with_feet"
+    )
     for keypoints, _ in people:
         _look_up_skeleton(_OPENPOSE_SKELETONS, len(keypoints), path, remedy)
     return people

@@ -11,7 +11,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose._utils.tensors import to_numpy
-from flowpose.errors import check
+from flowpose.errors import Message, check
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.joints.conventions import PEAKS_OR_FLAGS, clip_confidence, is_detected
@@ -22,7 +22,9 @@ from flowpose.io.npz import as_float_array
 _MIN_EXTENT_M, _MAX_EXTENT_M = 0.005, 20
 # Keypoints that are all this near to 0 are fractions of the image.
 _MAX_FRACTION = 2
-KEYPOINTS_REMEDY = "with several people, yield (joints, keypoints) and set the model for both keys"
+KEYPOINTS_REMEDY: Message = (
+    "with several people, yield (joints, keypoints) and set the model for both keys"
+)
 
 
 def parse_result(

@@ -92,13 +92,14 @@ def detect_people(detector: Detector, image: RgbImage) -> list[BoundingBox]:
     )
     check(is_numeric and rows.shape[1:] == (5,), "detector", problem, _REMEDY)
     boxes, scores = rows[:, :4].astype(float), rows[:, 4].astype(float)
-    for is_right, problem in (
-        (np.isfinite(rows).all(), "the result contains NaN or infinite values"),
-        (((scores >= 0) & (scores <= 1)).all(), "a score is not between 0 and 1"),
-        ((boxes[:, 2:] >= boxes[:, :2]).all(), "a box has a negative width or height"),
-        (not 0 < boxes.max() < _MAX_FRACTION, "the boxes are in fractions of the image, not in px"),
-    ):
-        check(is_right, "detector", problem, _REMEDY)
+    problem = "the result contains NaN or infinite values"
+    check(np.isfinite(rows).all(), "detector", problem, _REMEDY)
+    problem = "a score is not between 0 and 1"
+    check(((scores >= 0) & (scores <= 1)).all(), "detector", problem, _REMEDY)
+    problem = "a box has a negative width or height"
+    check((boxes[:, 2:] >= boxes[:, :2]).all(), "detector", problem, _REMEDY)
+    problem = "the boxes are in fractions of the image, not in px"
+    check(not 0 < boxes.max() < _MAX_FRACTION, "detector", problem, _REMEDY)
     boxes = clip_boxes(boxes, (image.shape[1], image.shape[0]))
     rectangles = np.hstack([boxes[:, :2], boxes[:, 2:] - boxes[:, :2]])
     kept = cv2.dnn.NMSBoxes(rectangles.tolist(), scores.tolist(), _MIN_SCORE, _NMS_IOU)

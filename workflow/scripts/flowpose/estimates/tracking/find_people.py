@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.arrays import Progress
-from flowpose.errors import check, format_count
+from flowpose.errors import Message, check, format_count
 from flowpose.estimates.tracking.detectors import Detector, open_detector
 from flowpose.estimates.tracking.mediapipe_pose import MediaPipe
 from flowpose.estimates.tracking.shot_tracking import join_tracks, track_shot
@@ -29,7 +29,7 @@ from flowpose.types.people import People
 
 # With `frames.count`, this many further frames are searched. A very short track would be dropped.
 _MARGIN_FRAMES = 30
-_REMEDY_FOR_NOBODY = (
+_REMEDY_FOR_NOBODY: Message = (
     "the default detector misses people who are small, in the dark, or seen from behind. Try the "
     "key detector with facebook/detr-resnet-50 (docs/how-to/detectors.md), or set crop"
 )
@@ -101,7 +101,7 @@ def find_people(
         if people is None or 1 in people.doubts or (people.numbers == 1).sum() < count:
             people = search(detector, None)
         log_people(people)
-    remedy = "try another value of the key `detector`, or set `crop`"
+    remedy: Message = "try another value of the key `detector`, or set `crop`"
     remedy = _REMEDY_FOR_NOBODY if settings.detector == "mediapipe" else remedy
     problem = f"nobody was found in {format_count(len(people.searched), 'frame')}"
     check(people.count or allow_nobody, video, problem, remedy)

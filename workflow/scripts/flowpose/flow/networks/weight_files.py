@@ -19,7 +19,7 @@ from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
 from flowpose.arrays import File
-from flowpose.errors import FlowposeError, InputError, check, wrap_parse_errors
+from flowpose.errors import FlowposeError, InputError, Message, check, wrap_parse_errors
 
 # Training scripts often save the weights under one of these keys, beside the optimizer's state.
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")
@@ -71,10 +71,10 @@ def load_tensors(path: File) -> Any:
     except OSError as error:
         remedy = "check the disk and the permissions, and run it again"
         raise FlowposeError(f"{path}: cannot be read: {error.strerror} ({remedy})") from error
-    remedy = "delete the file, and create or download it again"
+    if_damaged = "delete the file, and create or download it again"
     damage = _find_damage(content)
-    check(not damage, path, f"damaged: {damage}", remedy)
-    remedy = f"set flow.weights to a file with a state_dict; if it is damaged, {remedy}"
+    check(not damage, path, f"damaged: {damage}", if_damaged)
+    remedy = f"set flow.weights to a file with a state_dict; if it is damaged, {if_damaged}"
     expected = "a checkpoint that loads without running code"
     placeholders = torch.serialization.safe_globals([(_Skipped, name) for name in _SKIPPED_TYPES])
     with wrap_parse_errors(path, expected, remedy), placeholders:
@@ -87,7 +87,7 @@ def load_tensors(path: File) -> Any:
             raise
 
 
-def _find_damage(content: bytes) -> str | None:
+def _find_damage(content: bytes) -> Message | None:
     """Check the bytes of a PyTorch file for damage, and return None if none is found.
 
     Otherwise the result is a text for an error message, such as the name of the corrupt entry in

@@ -120,8 +120,8 @@ class Video:
         unrotated_size = None if size is None else rotate_size(size, self._rotate)
         for number, frame in frames:
             actual = self._measure(frame)
-            problem = "frame {} is {} x {} px, but the first is {} x {}"
-            problem = problem.format(number, *actual, *self.size)
+            template = "frame {} is {} x {} px, but the first is {} x {}"
+            problem = template.format(number, *actual, *self.size)
             check(actual == self.size, path, problem, "cut the video where its size changes")
             if frame.is_corrupt:
                 damaged.append(number)

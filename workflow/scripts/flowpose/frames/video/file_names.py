@@ -12,6 +12,7 @@ from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path, PurePath
 
+from flowpose.errors import Message
 from flowpose.io.storage.hashes import hash_file, hash_folder
 
 # The fingerprint is computed whenever a video is opened, so only samples are read. The sizes of two
@@ -165,7 +166,7 @@ def fingerprint_video(files: Sequence[Path], rotate: int) -> str:
     return digest.hexdigest()[:16]
 
 
-def find_break(images: Sequence[Path]) -> str:
+def find_break(images: Sequence[Path]) -> Message:
     """Find the first irregularity in the numbering of image files, such as a missing frame.
 
     In a regular numbering, the names have the same text, and a counter grows in equal steps, as in

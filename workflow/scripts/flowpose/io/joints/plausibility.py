@@ -13,7 +13,7 @@ import scipy  # Its submodules load lazily.
 from jaxtyping import Bool, Float, Int
 
 from flowpose.arrays import FrameMask, Indices, Joints2D, Joints3D, Times, Values
-from flowpose.errors import check
+from flowpose.errors import Message, check
 from flowpose.geometry.frames import FramesHeader, frame_rate
 from flowpose.geometry.interpolation import Series, find_runs
 from flowpose.geometry.skeletons import HIPS, LIMBS
@@ -37,13 +37,17 @@ ADULT_LIMB_M = 0.35
 _MIN_ADULT_LIMB_M = 0.3
 _MAX_ADULT_LIMB_M = 0.45
 # Common mistakes of units, by the factor that they cause.
-_UNIT_MISTAKES = {1000: "mm instead of m", 100: "cm instead of m", 0.001: "m instead of mm"}
+_UNIT_MISTAKES: dict[float, Message] = {
+    1000: "mm instead of m",
+    100: "cm instead of m",
+    0.001: "m instead of mm",
+}
 # The limb length of a child of about six years. Shorter limbs get a warning, because a pose that is
 # normalised to a body height of 1 has them, too.
 _MIN_USUAL_LIMB_M = 0.24
 # A pose that is thinner than this along one axis was probably estimated only in 2D.
 _MIN_THICKNESS_M = 0.001
-FLAT_POSE_REMEDY = (
+FLAT_POSE_REMEDY: Message = (
     "If this is a 2D estimate, such as Sports2D's, give it as keypoints, with pose: {format: none}"
 )
 
@@ -60,7 +64,7 @@ _MEDIAN_SCALE_TOLERANCE = 0.02
 # and if the scale in four of five frames is within this tolerance.
 _FRAME_SCALE_TOLERANCE = 0.05
 # Common ranges of normalised image coordinates. The key is the length of the range.
-_NORMALIZED_RANGES = {1: "0 to 1", 2: "-1 to 1"}
+_NORMALIZED_RANGES: dict[int, Message] = {1: "0 to 1", 2: "-1 to 1"}
 
 # The hips may deviate from steady motion by this much between two frames, in heights of the person.
 # With these limits, sprinters, cyclists, falls and somersaults pass at 10 Hz. To reject them would
@@ -295,7 +299,8 @@ def format_frames(index: Indices, mask: FrameMask) -> str:
         '0, 10 to 20'
     """
     ends = (dict.fromkeys(index[[run.start, run.stop - 1]].tolist()) for run in find_runs(mask))
-    return ", ".join(" to ".join(map(str, numbers)) for numbers in ends)
+    through: Message = " to "
+    return ", ".join(through.join(map(str, numbers)) for numbers in ends)
 
 
 def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
@@ -310,7 +315,7 @@ def compute_max_shift(dt: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
     return np.asarray(_MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt)
 
 
-def _describe_switches(segments: _Segments, header: FramesHeader) -> str:
+def _describe_switches(segments: _Segments, header: FramesHeader) -> Message:
     """Build a message that says where pose estimates seem to jump to another person or scene.
 
     `segments` has the frame indices of each continuous section between such jumps. The message
@@ -327,8 +332,12 @@ def _describe_switches(segments: _Segments, header: FramesHeader) -> str:
     for segment in sorted(segments, key=len, reverse=True)[:3]:
         first, last = segment[0], segment[-1]
         # The limits are halfway between two frames, so that rounding cannot add another frame.
-        start = f"frames.start {time[first - 1 : first + 1].mean():.3f}" if first > 0 else ""
-        end = f"frames.end {time[last : last + 2].mean():.3f}" if last + 1 < len(time) else ""
+        start: Message = (
+            f"frames.start {time[first - 1 : first + 1].mean():.3f}" if first > 0 else ""
+        )
+        end: Message = (
+            f"frames.end {time[last : last + 2].mean():.3f}" if last + 1 < len(time) else ""
+        )
         settings.append(", ".join(filter(None, (start, end))))
     return (
         "the person's position or size changes impossibly fast between frames "

@@ -15,7 +15,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Points2D
-from flowpose.errors import check
+from flowpose.errors import Message, check
 from flowpose.geometry.skeletons import HUMAN36M_17, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.npz import as_float_array, read_pickled
@@ -96,11 +96,12 @@ def read_h36m_labels(
         joints_world = calibration.to_world(joints_3d)
         joints_camera = joints_3d
 
-    remarks = [f"the 3D labels are in {coordinates} coordinates"]
+    remarks: list[Message] = [f"the 3D labels are in {coordinates} coordinates"]
     matching_camera = _identify_camera(joints_world, joints_2d, subject, camera)
     _check_camera(matching_camera, camera, coordinates, f"{file_2d}: {subject} {action}")
     if matching_camera is None:
-        remarks.append("no camera of Human3.6M projects the 3D labels to the 2D labels")
+        remark: Message = "no camera of Human3.6M projects the 3D labels to the 2D labels"
+        remarks.append(remark)
     if (subject, action) in SHIFTED_RECORDINGS:
         remarks.append(SHIFTED_RECORDINGS[subject, action])
     return Labels(

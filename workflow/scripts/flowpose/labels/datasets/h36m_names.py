@@ -6,7 +6,7 @@ Snakemake imports this module while it plans the jobs, so it must not import thi
 
 from pathlib import Path
 
-from flowpose.errors import check
+from flowpose.errors import Message, check
 
 # The camera ids, in the order of VideoPose3D's files.
 CAMERAS = ("54138969", "55011271", "58860488", "60457274")
@@ -34,11 +34,11 @@ _ACTIVITY_ALIASES = {"TakingPhoto": "Photo", "WalkingDog": "WalkDog"}
 
 # Faulty recordings by subject and action, each with a message for the user.
 # VideoPose3D leaves this one out (docs/reference/authors-code.md, B17).
-UNLABELLED_RECORDINGS = {
+UNLABELLED_RECORDINGS: dict[tuple[str, str], Message] = {
     ("S11", "Directions"): "its labels are left out, as one of its videos is damaged"
 }
 # The shifted labels of S9 are well known among users of the dataset.
-_SHIFT_WARNING = (
+_SHIFT_WARNING: Message = (
     "the labels are known to be some 200 mm off along the world's x axis: root-relative errors "
     "are unaffected, but the projected joints are displaced"
 )

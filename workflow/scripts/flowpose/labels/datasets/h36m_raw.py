@@ -21,7 +21,7 @@ from jaxtyping import Float, Float32
 from scipy.io import loadmat
 
 from flowpose.arrays import File
-from flowpose.errors import InputError, check, wrap_parse_errors
+from flowpose.errors import InputError, Message, check, wrap_parse_errors
 from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.hdf5 import open_unlocked
@@ -40,7 +40,10 @@ ACTIONS_PER_SUBJECT = 30
 
 _N_COLUMNS = 3 * len(H36M_32)
 # Other downloads of Human3.6M that users may give by mistake, by their number of columns.
-_OTHER_FEATURES = {64: "positions in the image (D2_Positions)", 78: "joint angles (D3_Angles)"}
+_OTHER_FEATURES: dict[int, Message] = {
+    64: "positions in the image (D2_Positions)",
+    78: "joint angles (D3_Angles)",
+}
 # Protects against decompression bombs. Real recordings have a few MB.
 _MAX_MEMBER_BYTES = 100 * 1024**2
 _DAMAGED_REMEDY = "truncated or damaged? download it again"

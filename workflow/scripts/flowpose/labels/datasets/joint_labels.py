@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from flowpose.arrays import File, Joints3D, Points2D, Points3D
-from flowpose.errors import check, wrap_parse_errors
+from flowpose.errors import Message, check, wrap_parse_errors
 from flowpose.geometry.camera import correlate_with_image
 from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, is_root_relative, mask_points
@@ -174,7 +174,10 @@ def make_labels(points: Arrays, skeleton: Skeleton, sources: dict[str, str]) -> 
         remedy = "are they fractions of the image? Multiply x by the video's width, y by its height"
         check(is_in_px, sources["joints_2d"], problem, remedy)
     else:
-        remarks = ("the ground truth has no joints_2d, so the flow is not scored at the joints",)
+        remark: Message = (
+            "the ground truth has no joints_2d, so the flow is not scored at the joints"
+        )
+        remarks = (remark,)
     if "joints_3d" in points:
         _check_camera_coordinates(joints_3d, joints_2d, skeleton, sources["joints_3d"])
     return Labels(sources[first], joints_3d, skeleton, joints_2d, skeleton, remarks=remarks)

@@ -13,6 +13,7 @@ import numpy as np
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import File, Flow, Frame
+from flowpose.errors import Message
 from flowpose.flow.networks.int8.compiled import Int8Raft
 from flowpose.flow.networks.int8.dead_leaves import draw_pair
 from flowpose.flow.networks.int8.estimator import OpenVinoEstimator, import_openvino
@@ -85,14 +86,16 @@ def _compile_and_test(raft: Network) -> Int8Raft:
         deviation_px,
     )
     if not deviation_px <= _MAX_DEVIATION_PX:
-        problem = f"with these weights on this CPU, its flow is {deviation_px:.2f} px off float32"
+        problem: Message = (
+            f"with these weights on this CPU, its flow is {deviation_px:.2f} px off float32"
+        )
         return Int8Raft(problem=problem)
     if seconds > float_s and all(
         _time_flow(estimator, pair)[1] > _time_flow(reference, pair)[1]
         for _ in range(_REPEATED_TIMINGS)
     ):
-        problem = "it is slower than float32 on this CPU"
-        return Int8Raft(problem=problem)
+        reason: Message = "it is slower than float32 on this CPU"
+        return Int8Raft(problem=reason)
     return int8
 
 
