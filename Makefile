@@ -5,7 +5,7 @@ CORES ?= $(shell getconf _NPROCESSORS_ONLN)
 BIN := .venv/bin
 # flowpose lists the errors of failed jobs itself.
 SNAKEMAKE = $(BIN)/snakemake --quiet rules host --cores $(CORES)
-CALM = FLOWPOSE_COMMAND=make $(BIN)/snakemake --logger progress --cores $(CORES)
+CALM = $(BIN)/python -m launching.calm
 CONFIGFILE = $(if $(CONFIG),--configfile $(CONFIG))
 ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
 SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
@@ -13,10 +13,9 @@ SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 .PHONY: table status video h36m-demo h36m jhmdb pose detectors ptlflow gpu-check site help
 .DELETE_ON_ERROR:
 
-# The rule table computes nothing. Forcing it prints the table even if all results are up to date.
 table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml.
 	$(if $(filter command,$(origin show)),$(error show is a key of the config: write KEYS='show=$(show)'))
-	@$(CALM) all table --forcerun table $(CONFIGFILE) $(SET_KEYS)
+	@$(CALM) $(CONFIGFILE) $(SET_KEYS) --cores $(CORES)
 
 # This must not update the packages under a run that is going on.
 status: $(if $(wildcard .venv/pose),,.venv/pose) ## Show the progress of a run, and its table so far.
@@ -33,10 +32,10 @@ H36M_DEMO_RESULTS = results$(if $(DEVICE),-$(DEVICE))$(if $(PROFILE),-$(notdir $
 FOOTAGE_FOLDER = resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos
 # Snakemake would look for the files of a profile with a relative path in the folder h36m-demo.
 h36m-demo: .venv/workflow ## Run the paper's five stages on a miniature of Human3.6M.
-	@$(CALM) $(FOOTAGE_FOLDER)/cam01.mp4 $(FOOTAGE_FOLDER)/cam04.mp4 resources/downloads/raft-sintel/raft-sintel.pth
+	@$(CALM) $(FOOTAGE_FOLDER)/cam01.mp4 $(FOOTAGE_FOLDER)/cam04.mp4 resources/downloads/raft-sintel/raft-sintel.pth --cores $(CORES)
 	@$(BIN)/python -m tools.h36m_demo h36m-demo
 	@$(CALM) table --directory h36m-demo $(if $(PROFILE),--profile $(or $(realpath $(PROFILE)),$(PROFILE))) \
-	  --configfile config/h36m.yaml config/h36m_demo.yaml --config results=$(H36M_DEMO_RESULTS) $(ALL_KEYS)
+	  --configfile config/h36m.yaml config/h36m_demo.yaml --config results=$(H36M_DEMO_RESULTS) $(ALL_KEYS) --cores $(CORES)
 	@echo "The inputs are in the folder h36m-demo, and the table is h36m-demo/$(H36M_DEMO_RESULTS)/table.md."
 
 h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
@@ -47,7 +46,7 @@ h36m: .venv/workflow ## Run Human3.6M without a GPU. It needs licensed files.
 CLONES ?= data/clones
 jhmdb: .venv/workflow ## Run both methods on real clips of JHMDB, without a GPU. HALF=test takes the other half.
 	@$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)" JHMDB JHMDB-study
-	@$(CALM) results/table.csv table --forcerun table --configfile config/jhmdb.yaml $(if $(filter test,$(HALF)),config/jhmdb_test.yaml) $(SET_KEYS)
+	@$(CALM) results/table.csv table --forcerun table --configfile config/jhmdb.yaml $(if $(filter test,$(HALF)),config/jhmdb_test.yaml) $(SET_KEYS) --cores $(CORES)
 
 pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 

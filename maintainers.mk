@@ -150,7 +150,7 @@ bench-scale: .venv/workflow results/h36m-full-size/table.csv
 
 results/h36m-full-size/table.csv: | .venv/workflow
 	$(CONVERT_C2F)
-	$(CALM) $@ --configfile config/h36m.yaml benchmarks/configs/h36m_full_size.yaml --config device=$(or $(DEVICE),cpu)
+	$(CALM) $@ --configfile config/h36m.yaml benchmarks/configs/h36m_full_size.yaml --config device=$(or $(DEVICE),cpu) --cores $(CORES)
 
 # Render the scenes of benchmarks/configs/scenes.yaml to data/scenes.
 scenes: .venv/scenes/installed
@@ -226,7 +226,7 @@ results-good-poses: .venv/pose
 # The figures in results/h36m-sample-fast show images of Human3.6M, which may not be published.
 results-h36m: .venv/workflow
 	$(CONVERT_C2F)
-	$(CALM) --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml
+	$(CALM) --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml --cores $(CORES)
 	$(WRITE_TABLES) h36m
 
 # The table of the fast mode, or with EXACT=1 that of the exact mode.
@@ -234,7 +234,7 @@ results-h36m: .venv/workflow
 results-h36m-modes: .venv/workflow
 	$(CONVERT_C2F)
 	$(CALM) table --configfile benchmarks/configs/h36m_windows.yaml \
-	  $(if $(EXACT),benchmarks/configs/h36m_windows_exact.yaml) --config device=$(or $(DEVICE),cpu)
+	  $(if $(EXACT),benchmarks/configs/h36m_windows_exact.yaml) --config device=$(or $(DEVICE),cpu) --cores $(CORES)
 	$(WRITE_TABLES) h36m-modes
 
 results-h36m-poses: .venv/workflow

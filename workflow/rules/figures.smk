@@ -1,6 +1,5 @@
 # Visualise the results: a web page and an overlay video for each sequence, a figure that compares
-# all methods, and a figure of the flow in the cycles of the paper's method.
-from planning.rows import choose_examples, choose_finetuned
+# all methods, and figures of the paper's cycles, for each sequence and for the whole study.
 
 
 rule draw_page:
@@ -13,6 +12,7 @@ rule draw_page:
         method=settings("{row}method"),
         estimator=exported_estimator,
         video=video,
+        links=linked_exports,
     output:
         report(
             f"{EXPORTS}page.html",
@@ -36,6 +36,14 @@ rule draw_page:
 
 
 use rule draw_page as draw_overlay with:
+    input:
+        unpack(exported_poses),
+        unpack(flows_of_page),
+        unpack(evaluation),
+        code=code("figures/draw_page"),
+        method=settings("{row}method"),
+        estimator=exported_estimator,
+        video=video,
     output:
         f"{EXPORTS}overlay.mp4",
     log:
@@ -47,7 +55,7 @@ use rule draw_page as draw_overlay with:
 rule draw_methods:
     """Draw example poses and flows of the main methods, and the mean errors of all methods."""
     input:
-        unpack(lambda w: example_results(choose_examples(study))),
+        unpack(lambda w: example_results(choose_examples(study), choose_sequence(dataset))),
         unpack(losses_and_true_flow),
         code=code("figures/draw_methods"),
         settings=settings("tables"),
@@ -76,12 +84,39 @@ rule draw_methods:
 
 
 rule draw_cycles:
-    """Draw a flow before and after the paper's finetuning, and plot its error against the cycles."""
+    """Draw a sequence's pose and flow before and after the paper's method, and each cycle's error."""
     input:
-        unpack(lambda w: example_results(choose_finetuned(study))),
+        unpack(lambda w: example_results(choose_finetuned(study), w.sequence)),
         code=code("figures/draw_cycles"),
-        settings=settings("tables"),
-        scores=all_scores,
+        settings=settings("cycles"),
+        scores=lambda w: cycles_of([w.sequence]),
+    output:
+        report(
+            f"{SEQUENCE}/cycles.png",
+            caption="../report/cycles.rst",
+            category="Cycles",
+            labels={"sequence": "{sequence}"},
+        ),
+    log:
+        f"{LOGS}/draw_cycles.log",
+    # This job is too short for the queue of a cluster.
+    localrule: True
+    conda:
+        ENVIRONMENT
+    message:
+        announce("{sequence}: drawing cycles.png")
+    script:
+        "../scripts/stages/draw_cycles.py"
+
+
+use rule draw_cycles as draw_mean_cycles with:
+    input:
+        unpack(lambda w: example_results(choose_finetuned(study), choose_sequence(dataset))),
+        code=code("figures/draw_cycles"),
+        settings=settings("cycles"),
+        # This file changes with the list of sequences.
+        sequences=settings("tables"),
+        scores=lambda w: cycles_of(dataset.sequences),
     output:
         report(
             f"{DATASET}/cycles.png",
@@ -91,13 +126,5 @@ rule draw_cycles:
         ),
     log:
         f"{DATASET_LOGS}/draw_cycles.log",
-    localrule: True
-    conda:
-        ENVIRONMENT
-    params:
-        contents=lambda w: dataset.describe_tables(),
-        examples=lambda w: [method.name for method in choose_finetuned(study)],
     message:
         announce("Drawing the figure of the cycles")
-    script:
-        "../scripts/stages/draw_cycles.py"

@@ -4,7 +4,8 @@ from flowpose.errors import check
 from flowpose.paper.cycles import continues_flow, finetuning_reads_flow
 from planning.networks import locate_weights
 from planning.resources import name_flow, rank_sequences, share_cores
-from planning.rows import choose_examples, find_exported, list_scored
+from planning.rows import choose_examples, choose_finetuned, choose_sequence, describe_cycles
+from planning.rows import find_exported, list_linked, list_scored
 
 # --- The files that the config names ---
 
@@ -199,9 +200,15 @@ def evaluation(w):
     }
 
 
-def example_results(methods):
-    """Return the inputs of a figure of some methods: their results on the first sequence."""
-    sequence = next(iter(dataset.sequences))
+def linked_exports(w):
+    """List the files that a page links. The config's exports are not made for further methods."""
+    return (
+        [] if w.row else [f"{dataset[w.sequence].folder}/{name}" for name in list_linked(dataset)]
+    )
+
+
+def example_results(methods, sequence):
+    """Return the inputs of a figure of some methods: their results on one sequence."""
     return {
         "frames": FRAMES.format(sequence=sequence),
         "truth": TRUTH.format(sequence=sequence),
@@ -210,9 +217,15 @@ def example_results(methods):
     }
 
 
+def cycles_of(sequences):
+    """List the scores after each cycle of the paper's method, for the curves of cycles.png."""
+    ids = dict.fromkeys(id for curve in describe_cycles(study)["curves"] for id in curve["ids"])
+    return [SCORES.format(sequence=name, method=id) for name in sequences for id in ids]
+
+
 def losses_and_true_flow(w):
-    """Return the losses and the true flow of the first sequence, for figure.png."""
-    sequence, methods = next(iter(dataset.sequences)), choose_examples(study)
+    """Return the losses and the true flow of the example's sequence, for figure.png."""
+    sequence, methods = choose_sequence(dataset), choose_examples(study)
     # The panel has room for the finetunings of one method.
     losses = next(filter(None, (study.locate(item, "losses", sequence) for item in methods)), [])
     return {"losses": losses, **true_flow_for(methods[0], sequence)}

@@ -7,11 +7,13 @@ from urllib.parse import quote
 from running.records import RUNS, Recorder
 from running.end_of_run import (
     describe_results,
+    is_calm,
     list_log_folders,
     report_failures,
     tidy_openpose_folders,
 )
 from planning.changes import format_changes
+from planning.duration import describe_duration
 from planning.resources import has_gpu
 from running.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
@@ -27,6 +29,18 @@ def print_changes():
     """End a dry run with what has changed. Snakemake calls none of the handlers below in it."""
     if changes:
         print(format_changes(changes), file=sys.stderr)
+    if IS_DRY_RUN:
+        print_duration()
+
+
+def print_duration():
+    """Say roughly how long a run of all methods takes, unless the user has called Snakemake."""
+    if is_calm() and "tables" in needed_settings:
+        changed = [key for key, old_date in needed_settings.items() if old_date]
+        gpu = has_gpu(CONFIG.device, uses_conda=USES_CONDA)
+        cores = workflow.cores if workflow.local_exec or IS_DRY_RUN else None
+        if text := describe_duration(dataset, changed, cores=cores, gpu=gpu):
+            print(text, file=sys.stderr)
 
 
 def record_run():
@@ -79,6 +93,7 @@ onstart:
             ]
             with exit_on_input_error():
                 check_exact_finetunings(dataset, needed)
+    print_duration()
     if "code/tables/score" in needed_settings:
         record_run()
 
@@ -86,8 +101,8 @@ onstart:
 onsuccess:
     tidy_openpose_folders(dataset)
     if needed_settings:
-        is_make_table = os.getenv("FLOWPOSE_COMMAND") == "make" and "tables" in needed_settings
-        summary = describe_results(dataset, STARTED, needs_table=is_make_table)
+        needs_table = is_calm() and "tables" in needed_settings
+        summary = describe_results(dataset, STARTED, needs_table=needs_table)
         # At the exit, so that it comes after Snakemake's own last lines.
         atexit.register(print, f"\n{summary}")
 

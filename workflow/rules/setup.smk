@@ -7,7 +7,9 @@ from pathlib import Path
 
 # The folder of flowpose. Snakemake may run in another one, or have this workflow as a module.
 HOME = Path(str(workflow.current_basedir)).resolve().parents[1]
-IS_MODULE = Path(workflow.basedir).resolve() not in (HOME, HOME / "workflow")
+# The Snakefile that `flowpose study` writes has this name. A module does not see its user's names.
+IS_STUDY = "FLOWPOSE_SNAKEFILE" in globals()
+IS_MODULE = not IS_STUDY and Path(workflow.basedir).resolve() not in (HOME, HOME / "workflow")
 sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 # Otherwise, the jobs would prefer an installed flowpose, which may have other code.
 os.environ.update(PYTHONPATH=os.pathsep.join(filter(None, [sys.path[0], os.getenv("PYTHONPATH")])))
@@ -24,7 +26,7 @@ gc.set_threshold(100_000)
 os.environ.update(choose_thread_variables(os.environ))
 # Pydantic would search all installed packages for plugins.
 os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")
-# Messages give advice for the command that the user has typed. The Makefile sets this, too.
+# Messages give advice for the command that the user has typed. launching/calm.py has two more.
 os.environ.setdefault("FLOWPOSE_COMMAND", "workflow")
 # Many containers set this. Then every job would compile the library anew, in up to 0.3 s.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)

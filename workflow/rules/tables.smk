@@ -17,7 +17,7 @@ rule score:
     log:
         f"{LOGS}/score.{{method}}.log",
     wildcard_constraints:
-        method=any_of(method.id for method in study.methods),
+        method=any_of(study.by_id),
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT

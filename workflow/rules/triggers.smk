@@ -79,7 +79,9 @@ def run_if_settings_differ(w):
 def run_if_source_differs(package):
     """Return a dummy input that repeats a download if its origin in the config has changed."""
     if package not in PACKAGES:
-        sys.exit(f"downloads.{package}: not in this config (add --configfile config/h36m.yaml)")
+        sys.exit(
+            f"downloads.{package}: not in this config (the experiment h36m has it: flowpose study h36m)"
+        )
     return run_if(has_other_source(Path(MANIFEST.format(package=package)), PACKAGES[package]))
 
 

@@ -51,7 +51,7 @@ def test_a_rule_that_is_used_again_with_other_inputs_keeps_its_settings():
     copies = re.findall(r"use rule (\w+) as \w+ with:\n    input:\n((?: .*\n)*)", text)
     assert copies
     for rule, inputs in (copy for copy in copies if copy[0] in RULES):
-        assert settings.findall(inputs) == settings.findall(RULES[rule]), rule
+        assert set(settings.findall(inputs)) >= set(settings.findall(RULES[rule])), rule
 
 
 def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():

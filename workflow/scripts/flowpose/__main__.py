@@ -2,7 +2,7 @@
 
 This module turns the options into settings, and errors into one-line messages. The work is done by
 `extract_video` and `extract_videos` in `flowpose.command`. docs/how-to/own-video.md is the user's
-guide.
+guide. The subcommand `flowpose study` is in the workflow's package `launching`.
 """
 
 import io
@@ -12,22 +12,23 @@ import re
 import signal
 import sys
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any, get_args
 
 import click
-import yaml
 from click import option
 
 import flowpose
+from flowpose._utils.extras import require
 from flowpose.errors import (
     FlowposeError,
-    InputError,
     SettingsError,
     check,
     describe_error,
 )
+from flowpose.home import SCRIPTS
 from flowpose.settings import Export, ExtractionSettings, merge
-from flowpose.settings.repeated_keys import check_unique_keys
+from flowpose.settings.config_file import parse_config
 from flowpose.threads import choose_thread_variables
 
 # The values of these options go into the section `frames` of the settings.
@@ -37,8 +38,7 @@ _STUDY_KEYS = {"dataset", "methods", "videos", "sequences", "human36m", "threedp
 # Users guess such options to select the paper's method.
 _METHOD_OPTIONS = ("--method", "--algorithm", "--paper")
 _OTHER_METHOD = (
-    "This command runs only the guided method. The paper's method needs a study with snakemake: "
-    'see "Your own clip" in docs/tutorials/extend.md'
+    "This command runs only the guided method. For the paper's method, see flowpose study --help"
 )
 
 
@@ -157,6 +157,8 @@ def main() -> None:
     status.setLevel(logging.INFO)
     status.propagate = False
     try:
+        if sys.argv[1:2] == ["study"]:
+            _run_study(sys.argv[2:])
         sys.exit(command.main(prog_name="flowpose", standalone_mode=False))
     except click.Abort:
         but = ", but without --overwrite," if "--overwrite" in sys.argv else ""
@@ -167,6 +169,13 @@ def main() -> None:
     except (FlowposeError, OSError) as error:
         _print_error(str(error))
     sys.exit(2)
+
+
+def _run_study(arguments: list[str]) -> None:
+    """Hand the command `flowpose study` to the workflow's launcher, which ends the process."""
+    require("snakemake", "workflow", "flowpose study")
+    sys.path.insert(0, str(SCRIPTS))
+    resolve_name("launching.study:main")(arguments)
 
 
 def _describe_wrong_option(error: click.ClickException) -> str:
@@ -202,15 +211,9 @@ def _parse_cuts(text: str) -> list[int] | str:
 
 def _read_config(file: Any) -> dict[str, Any]:
     """Read and validate the settings in the open YAML file of the option `--config`."""
-    text = file.read()
-    check_unique_keys(text, file.name)
-    try:
-        values = yaml.safe_load(text) or {}
-    except yaml.YAMLError as error:
-        raise InputError(f"{file.name}: not valid YAML: {' '.join(str(error).split())}") from None
-    check(isinstance(values, dict), file.name, "expected keys with values, such as flow: raft")
-    problem = "this is the config of a study, which needs snakemake"
-    remedy = f"run snakemake --cores 4 --configfile {file.name}"
+    values = parse_config(file.read(), file.name)
+    problem = "this is the config of a study"
+    remedy = f"run flowpose study --configfile {file.name}"
     check(_STUDY_KEYS.isdisjoint(values), file.name, problem, remedy)
     ExtractionSettings.parse(values, prefix=f"{file.name}: ")
     return dict(values)

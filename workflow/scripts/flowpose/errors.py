@@ -118,6 +118,8 @@ def advise_key(key: str, value: object) -> str:
             return f"add --{key}" if value is True else f"add --{key} {value}"
         case "make":
             return f"add {key}={value} to KEYS"
+        case "study":
+            return f"add {key}: {value} to config/config.yaml"
         case "workflow":
             return f"add {key}={value} to --config"
         case "extract":

@@ -5,10 +5,13 @@ from typing import Any
 
 from numpy.typing import ArrayLike
 
+from flowpose._utils.extras import require
 from flowpose.api.clip import Clip
 from flowpose.api.flows import parse_fields
-from flowpose.paper import energy
 from flowpose.settings import PaperWeights, TermSettings
+
+require("torch", "torch", "flowpose.losses")
+from flowpose.paper import energy  # noqa: E402
 
 __all__ = ["PaperEnergy"]
 

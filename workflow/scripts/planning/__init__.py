@@ -7,10 +7,11 @@ A run uses the modules in this order:
 3. `dataset` and `sequence` locate and check the input files of each video, with the help of
    `human36m`, `threedpw`, `labels`, `placeholders`, `pose_models` and `networks`.
 4. `stage_settings` writes the settings and hashes of each processing step into a small file, so
-   that a job reruns when they change. The hashes come from `code_digest` and `given_files`.
-   `changes` tells a dry run what has changed.
+   that a job reruns when they change. The hashes come from `code_digest`, which uses
+   `message_texts`, and from `given_files`. `changes` tells a dry run what has changed.
 5. `rows` chooses what is scored, drawn and exported, and `checks` what the rule `check` reads.
-6. `resources` requests what the jobs need, by the estimates of `cost`.
+6. `resources` requests what the jobs need, by the estimates of `cost`. `duration` says how long
+   the whole run takes.
 
 `shards` plans the jobs of the rule `extract`, which processes a large collection of videos. An edit
 of this package does not by itself rerun any job. Snakemake's own environment may lack NumPy, h5py

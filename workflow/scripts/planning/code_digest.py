@@ -10,6 +10,7 @@ import ast
 import hashlib
 import io
 import json
+import os
 import re
 import tokenize
 from collections.abc import Iterable, Mapping
@@ -20,6 +21,7 @@ from pathlib import Path
 from flowpose._utils import syntax
 from flowpose._utils.syntax import Code, describe_tree, find_module, follow_imports
 from flowpose.errors import check
+from flowpose.home import IS_PACKAGED, LIBRARY
 from flowpose.io.storage.hashes import digest_value
 from planning import message_texts
 
@@ -31,6 +33,8 @@ _IGNORED_FILES = (
     "flowpose/arrays.py",
     "flowpose/__init__.py",
     "flowpose/formats.py",
+    "flowpose/home.py",
+    "flowpose/_utils/extras.py",
     "flowpose/settings/*.py",
     "flowpose/io/storage/provenance.py",
     "flowpose/io/storage/atomic.py",
@@ -56,9 +60,9 @@ _NOT_PART_OF_TRAINING = {
 }
 _API = ("flowpose.steps", "flowpose.api.evaluation", "flowpose.api.video_poses")
 
-# Most scripts import the same modules.
-_find_module = cache(find_module)
 RULES = SCRIPTS.parent / "rules"
+# A study's own rules and scripts are in the same folders as flowpose's, below the study's folder.
+_OWN_RULES, _OWN_SCRIPTS = Path("workflow/rules"), Path("workflow/scripts")
 _RULE_DOCSTRING = re.compile(r'^(rule \w+:\n) +""".*?"""\n', re.MULTILINE | re.DOTALL)
 _RULE_MESSAGE = re.compile(r"\n {4}message:(?:\n {8}.*)+")
 
@@ -76,12 +80,15 @@ def digest_rule(name: str) -> dict[str, str]:
     Raises:
         InputError: The script does not exist, or the .smk file does not.
     """
-    rule_file, script = RULES / f"{Path(name).parent}.smk", f"stages/{Path(name).name}.py"
-    for path in SCRIPTS / script, rule_file:
+    rule_name, script_name = f"{Path(name).parent}.smk", f"stages/{Path(name).name}.py"
+    is_own = not (RULES / rule_name).exists()
+    rules, scripts = (_OWN_RULES, _OWN_SCRIPTS) if is_own else (RULES, SCRIPTS)
+    rule_file, script = rules / rule_name, scripts / script_name
+    for path in script, rule_file:
         remedy = '"paper/finetune" stands for paper.smk, and the script stages/finetune.py'
         check(path.is_file(), f'code("{name}")', f"{path}: no such file", remedy)
     digest = digest_value(remove_comments(rule_file.read_text("utf-8")))
-    return digest_code(script) | {rule_file.name: digest}
+    return digest_code(str(script.absolute())) | {rule_file.name: digest}
 
 
 def remove_comments(source: str) -> str:
@@ -103,7 +110,8 @@ def digest_code(script: str) -> dict[str, str]:
     Comments, docstrings, formatting and the wording of messages do not affect the hashes.
 
     Args:
-        script: The script's path relative to workflow/scripts, such as "stages/finetune.py".
+        script: The script's path relative to workflow/scripts, such as "stages/finetune.py", or
+            its absolute path.
 
     Returns:
         The hash of each file, by its path relative to workflow/scripts.
@@ -124,7 +132,7 @@ def digest_modules(*modules: str) -> dict[str, str]:
     Returns:
         The hash of each file, by its path relative to workflow/scripts.
     """
-    files = (file for module in modules for file in find_module(module, SCRIPTS))
+    files = (file for module in modules for file in _find_module(module, SCRIPTS))
     return digest_files(list_code(*files))
 
 
@@ -135,11 +143,10 @@ def digest_files(files: Iterable[Path]) -> dict[str, str]:
         files: The absolute paths of the files.
 
     Returns:
-        The hash of each file, by its path. Paths within workflow/scripts are relative to that
-        folder.
+        The hash of each file, by a name that stays the same if flowpose or the study is moved. For
+        flowpose's own files, that is the path relative to workflow/scripts.
     """
-    folder = f"{SCRIPTS.as_posix()}/"
-    return {path.as_posix().removeprefix(folder): _digest_module(path) for path in files}
+    return {_name_file(path): _digest_module(path) for path in files}
 
 
 def digest_training(network_code: Mapping[str, str]) -> dict[str, str]:
@@ -173,7 +180,7 @@ def list_edited(digests: Mapping[str, str]) -> list[str]:
     """
     _parse.cache_clear()
     _digest_module.cache_clear()
-    paths = {name: SCRIPTS / name for name in digests if name.endswith(".py")}
+    paths = {name: _locate_file(name) for name in digests if name.endswith(".py")}
     return [
         name
         for name, path in paths.items()
@@ -193,10 +200,37 @@ def list_code(*files: Path) -> list[Path]:
     Returns:
         The sorted absolute paths.
     """
-    ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}
+    ignored = {file for pattern in _IGNORED_FILES for file in _get_root(pattern).glob(pattern)}
     # A script can also import the files beside it.
     folders = [file.parent for file in files if not file.with_name("__init__.py").exists()]
     return follow_imports(files, [SCRIPTS, *folders], ignored, read=_read_code, find=_find_module)
+
+
+def _get_root(name: str) -> Path:
+    """Return the folder that contains the package with which a path or a dotted name begins."""
+    is_library = re.match(r"flowpose\b", name)
+    return LIBRARY.parent if is_library and IS_PACKAGED else SCRIPTS
+
+
+# Most scripts import the same modules.
+@cache
+def _find_module(name: str, root: Path) -> list[Path]:
+    """Find the files of an imported name. Of the installed packages, only flowpose is searched."""
+    return find_module(name, _get_root(name) if root == SCRIPTS else root)
+
+
+def _name_file(path: Path) -> str:
+    """Name a source file, such as "flowpose/errors.py", or "./workflow/mine.py" in a study."""
+    if path.is_relative_to(SCRIPTS):
+        return path.relative_to(SCRIPTS).as_posix()
+    if path.is_relative_to(LIBRARY):
+        return path.relative_to(LIBRARY.parent).as_posix()
+    return f"./{os.path.relpath(path)}"
+
+
+def _locate_file(name: str) -> Path:
+    """Return the absolute path of the source file that `_name_file` has named."""
+    return Path(name).absolute() if name.startswith("./") else _get_root(name) / name
 
 
 @cache
@@ -218,7 +252,9 @@ def _parse(path: Path) -> Code:
         return Code(hashlib.sha256(source).hexdigest(), [], [])
     # Without a cache on disk, parsing all files would delay every run by a second.
     parser = Path(syntax.__file__).read_bytes() + Path(message_texts.__file__).read_bytes()
-    cached = SCRIPTS / "stages/__pycache__" / f"{hashlib.sha256(source + parser).hexdigest()}.json"
+    # An installed package may be read-only.
+    folder = Path(".snakemake/flowpose/code") if IS_PACKAGED else SCRIPTS / "stages/__pycache__"
+    cached = folder / f"{hashlib.sha256(source + parser).hexdigest()}.json"
     with suppress(OSError, ValueError):
         return Code(*json.loads(cached.read_text()))
     code = describe_tree(message_texts.remove_messages(ast.parse(source, path)))

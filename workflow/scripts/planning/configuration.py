@@ -106,7 +106,7 @@ ExportedFile = Literal[
 ]
 MetricName = _matching(
     f"^({'|'.join(METRIC_NAMES)})$",
-    "the name of a metric in docs/reference/results.md, such as mpjpe_mm",
+    f"one of {', '.join(METRIC_NAMES)}",
 )
 
 

@@ -266,7 +266,9 @@ class Dataset:
             listing = "".join(f"    {path}\n" for path in missing)
             raise InputError(
                 f"human36m: these files are missing in {Path.cwd()}:\n{listing}"
-                "docs/how-to/reproduce.md says how to get them. To use only a part of the dataset, "
+                "The videos and labels need the licence from vision.imar.ro/human3.6m. To make the "
+                "npz files from the original labels, set human36m.raw to each subject's folder, as "
+                "in {S9: data/h36m/S9, S11: data/h36m/S11}. To use only a part of the dataset, "
                 "set human36m.subjects, human36m.actions, human36m.cameras or allow_missing."
             )
         found = [sequence.entry["action"] for sequence in self._all.values()]

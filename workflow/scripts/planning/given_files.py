@@ -14,7 +14,7 @@ from pathlib import Path
 from flowpose.errors import FlowposeError, InputError
 from flowpose.io.storage.hashes import hash_file
 from flowpose.io.storage.user_files import digest_network
-from flowpose.settings.repeated_keys import check_unique_keys
+from flowpose.settings.config_file import check_unique_keys
 
 _HASH_CACHE = Path(".snakemake/flowpose/sha256")
 

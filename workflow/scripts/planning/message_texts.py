@@ -14,7 +14,13 @@ import re
 from collections.abc import Collection
 
 # flowpose's functions that report errors, with the number of their arguments before the message.
-_REPORTERS = {"check": 1, "wrap_parse_errors": 1, "wrap_disk_full": 0, "explain_errors": 0}
+_REPORTERS = {
+    "check": 1,
+    "require": 2,
+    "wrap_parse_errors": 1,
+    "wrap_disk_full": 0,
+    "explain_errors": 0,
+}
 _LOG_CALL = re.compile(r"(_log|logging)\.(debug|info|warning|error)")
 # These functions return a piece of a message.
 _FORMATTERS = ("format_count", "advise_key")

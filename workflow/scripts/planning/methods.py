@@ -137,6 +137,7 @@ class Study:
 
     Attributes:
         methods: The unrefined baselines, followed by the config's methods in their order.
+        by_id: All that can be scored, by ID: the methods, and their results after earlier cycles.
         shown: The method whose web page and exported files are put at the top level of each video's
             output folder.
         by_folder: Maps each output subfolder, such as `methods/guided/`, to the method whose files
@@ -158,13 +159,14 @@ class Study:
         ]
         named = _name_methods(_drop_repeats([*_list_initial_estimates(listed), *listed]))
         self.methods = [_free_baseline_of_grid(method, named) for method in named]
-        self._by_id = {method.id: method for method in self.methods}
+        earlier = (row for method in self.methods for row in _list_earlier_cycles(method))
+        self.by_id = {method.id: method for method in (*earlier, *self.methods)}
         self._baselines = {method.name: self._find_baseline(method) for method in self.methods}
         self.shown = self._find_shown(config.show) if config.show else self.list_main()[-1]
         self.by_folder = {"": self.shown} | {f"methods/{row.folder}/": row for row in self.methods}
 
     def __getitem__(self, method_id: str) -> Method:
-        return self._by_id[method_id]
+        return self.by_id[method_id]
 
     def list_main(self) -> list[Method]:
         """List the configured pose and flow methods, leaving out the variants of other methods.
@@ -218,6 +220,10 @@ class Study:
             for row in (method, *self.methods)
             if row.algorithm == INITIAL and all(row.parts[p] == method.parts[p] for p in parts)
         )
+
+    def list_cycles(self, method: Method) -> list[Method]:
+        """List a method's results after 0, 1, ... cycles, each as a method that can be scored."""
+        return [self.get_initial_estimate(method), *_list_earlier_cycles(method), method]
 
     def locate(self, method: Method, result: str, sequence: str) -> Any:
         """Return the path of the final pose, flow or training losses of one method on one video.
@@ -451,6 +457,12 @@ def _offer(rows: Iterable[Method]) -> str:
 def _check_name(name: str, known: Iterable[str], where: str) -> None:
     """Raise an InputError for the config key `where` if `name` is not among the `known` names."""
     check(name in known, where, f"expected one of {', '.join(known)}, found {name!r}")
+
+
+def _list_earlier_cycles(method: Method) -> list[Method]:
+    """List the same method with fewer cycles, whose files it makes on its way."""
+    cycles = range(1, method.parts.get("cycles", 0))
+    return [replace(method, parts={**method.parts, "cycles": cycle}) for cycle in cycles]
 
 
 def _list_initial_estimates(methods: list[Method]) -> list[Method]:

@@ -10,7 +10,7 @@ from functools import cache
 from importlib.metadata import version
 from importlib.util import find_spec
 
-from flowpose.errors import check
+from flowpose._utils.extras import require
 from flowpose.io.storage.user_files import check_user_code
 from flowpose.settings import DOWNLOADS, FlowSettings
 from planning.code_digest import SCRIPTS, digest_modules
@@ -35,11 +35,10 @@ def check_networks(flows: Mapping[str, FlowSettings], uses_conda: bool) -> None:
         if not network.is_network:
             continue
         where = f"flows.{name}.model: {network.model}"
-        if package := network.kind.package:
-            is_there = uses_conda or find_spec(package)
-            check(is_there, where, f"needs the package {package}", f"run make {package}")
-        remedy = "run make .venv/workflow; the guided method also runs with flow: dis"
-        check(uses_conda or find_spec("torch"), where, "needs PyTorch", remedy)
+        if not uses_conda:
+            require("torch", "workflow", where)
+            if package := network.kind.package:
+                require(package, package, where)
         if network.file:
             check_user_code(f"flows.{name}", network.model, network.files)
 

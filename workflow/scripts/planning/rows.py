@@ -1,6 +1,10 @@
 """The choice of the rows that are scored, drawn and exported, and of a run's default targets."""
 
+import re
+from typing import Any
+
 from flowpose.errors import check
+from planning.configuration import TRUTH_KEYS
 from planning.dataset import Dataset
 from planning.given_files import exit_on_input_error
 from planning.methods import INITIAL, Method, Study
@@ -13,8 +17,9 @@ def list_targets(dataset: Dataset) -> list[str]:
         return targets
     if any(method.has("flow") for method in study.list_main() + study.list_own()):
         targets.append(f"{dataset.folder}/figure.png")
-    if _list_finetuned(study):
-        targets.append(f"{dataset.folder}/cycles.png")
+    if list_finetuned(study):
+        folders = [dataset.folder, *(item.folder for item in dataset.sequences.values())]
+        targets += [f"{folder}/cycles.png" for folder in folders]
     return [f"{config.results}/table.csv", *targets]
 
 
@@ -22,6 +27,13 @@ def list_scored(dataset: Dataset, sequence: str) -> list[str]:
     """List the IDs of all methods, and "truth" if the sequence has a ground-truth flow."""
     ids = list(dict.fromkeys(method.id for method in dataset.study.methods))
     return [*ids, "truth"] if dataset[sequence].true_flow else ids
+
+
+def choose_sequence(dataset: Dataset) -> str:
+    """Choose the sequence that the study's figures show: the first with labels, or the first."""
+    sequences = dataset.sequences
+    labelled = (name for name, item in sequences.items() if any(map(item.has_labels, TRUTH_KEYS)))
+    return next(labelled, next(iter(sequences), ""))
 
 
 @exit_on_input_error()
@@ -38,9 +50,36 @@ def choose_examples(study: Study) -> list[Method]:
 @exit_on_input_error()
 def choose_finetuned(study: Study) -> list[Method]:
     """Choose the rows for cycles.png: an initial estimate, and the last method that finetunes."""
-    rows = _list_finetuned(study)
+    rows = list_finetuned(study)
     check(rows, "cycles.png", "no method has a finetuning", "add one with algorithm: paper")
     return [study.get_initial_estimate(rows[-1]), rows[-1]]
+
+
+def describe_cycles(study: Study) -> dict[str, Any]:
+    """Collect what cycles.png shows: the method of its pictures, and the curves.
+
+    Rows that differ only in their number of cycles share a curve.
+    """
+    _, shown = choose_finetuned(study)
+    rows = [row for row in study.methods if row.algorithm == "paper" and row.has("finetuning")]
+    # Within a curve, the row with the most cycles comes last, and replaces the others.
+    rows.sort(key=lambda row: row.parts["cycles"])
+    longest = {str({**row.parts, "cycles": 0}): row for row in rows}
+    curves = [
+        {
+            "label": re.sub(r", \d+ cycles?$", "", row.name),
+            "ids": [step.id for step in study.list_cycles(row)],
+            "is_control": study.list_settings(row)["finetuning"]["max_steps"] == 0,
+        }
+        for row in longest.values()
+    ]
+    limb_width = study.list_settings(shown)["finetuning"]["limb_width"]
+    return {"name": shown.name, "id": shown.id, "limb_width": limb_width, "curves": curves}
+
+
+def list_linked(dataset: Dataset) -> list[str]:
+    """List the exports that the page of a sequence links, relative to that page."""
+    return sorted(set(dataset.config.exports) - {"table.csv", "page.html"})
 
 
 @exit_on_input_error()
@@ -56,7 +95,7 @@ def find_exported(study: Study, folder: str, *, needs_flow: bool = False) -> Met
     return method
 
 
-def _list_finetuned(study: Study) -> list[Method]:
+def list_finetuned(study: Study) -> list[Method]:
     """List the rows of the paper's method that finetune a network, and are not controls."""
     rows = study.list_own() + study.list_main()
     return [row for row in rows if row.algorithm == "paper" and row.has("finetuning")]

@@ -44,7 +44,7 @@ class Shards:
             self._section,
             "config",
             "the section `extract` is missing",
-            "see docs/how-to/data-set.md",
+            "add it to the config, such as extract: {videos: clips, out: poses}",
         )
         return ShardSettings.parse(self._section, "extract.")
 

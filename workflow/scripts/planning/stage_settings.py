@@ -27,6 +27,7 @@ from planning.given_files import digest_file, digest_user_code
 from planning.methods import Method, Study
 from planning.named_videos import check_same_video
 from planning.networks import digest_library_code, locate_weights
+from planning.rows import describe_cycles, list_linked
 from planning.sequence import SourceFiles, VideoSequence
 
 # The video's settings on which the initial pose depends, and those on which the frames depend. Only
@@ -129,8 +130,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
     match key.split("/"):
         case ["code", "figures", "draw_page"]:
             # Only the page and the overlay read this file, so new links repeat no other export.
-            links = sorted(set(config.exports) - {"table.csv", "page.html"})
-            return Content({"links": links}, code=digest_rule("figures/draw_page"))
+            return Content({"links": list_linked(dataset)}, code=digest_rule("figures/draw_page"))
         case ["code", *name]:
             return Content(code=digest_rule("/".join(name)))
         case ["results", method_id]:
@@ -166,6 +166,8 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             return Content(
                 {"method": method.id, "name": method.name, **_locate_results(study, method)}
             )
+        case ["cycles"]:
+            return Content(describe_cycles(study))
         case ["custom"]:
             return Content(config.custom)
     raise InputError(f"{key}: no such settings (does any entry of methods select this preset?)")

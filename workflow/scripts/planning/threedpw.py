@@ -31,7 +31,7 @@ def threedpw_sequences(threedpw: Mapping[str, Any], *, results: str) -> dict[str
     # List the videos by their label files, because `imageFiles` has one folder without labels.
     folder = Path(threedpw["folder"], "sequenceFiles", threedpw["split"])
     files = {path.stem: path for path in sorted(folder.glob("[!.]*.pkl"))}
-    remedy = "docs/explanations/benchmarks.md says how to get 3DPW's labels"
+    remedy = "get 3DPW from virtualhumans.mpi-inf.mpg.de/3DPW, and unzip it in threedpw.folder"
     problem = f"no .pkl files in this folder; the working directory is {Path.cwd()}"
     check(files, f"threedpw: {folder}", problem, remedy)
     unknown = [name for name in threedpw["videos"] or () if name not in files]
@@ -65,7 +65,8 @@ def _read_outline(labels: Path) -> tuple[int, tuple[float, ...] | None]:
         from flowpose.labels.datasets.threedpw import read_recording
     except ModuleNotFoundError as error:
         problem = f"Snakemake needs the package {error.name} to list the people of 3DPW"
-        raise InputError(f"threedpw: {problem} (run make pose, and use .venv)") from error
+        remedy = "install flowpose and Snakemake in one environment, with flowpose's extra workflow"
+        raise InputError(f"threedpw: {problem} ({remedy})") from error
     try:
         recording = read_recording(labels)
     except InputError:

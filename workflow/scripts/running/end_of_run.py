@@ -7,7 +7,13 @@ from pathlib import Path
 from flowpose.errors import advise_key
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
+from planning.rows import choose_sequence, list_finetuned
 from running.records import read_records
+
+
+def is_calm() -> bool:
+    """Tell whether make or `flowpose study` has started this run, by `launching.calm`."""
+    return os.environ.get("FLOWPOSE_COMMAND") in ("make", "study")
 
 
 def describe_results(dataset: Dataset, since: float, needs_table: bool = False) -> str:
@@ -29,11 +35,8 @@ def describe_results(dataset: Dataset, since: float, needs_table: bool = False) 
     def is_new(path: Path) -> bool:
         return path.exists() and path.stat().st_mtime >= since
 
-    folder, results = Path(dataset.folder, next(iter(dataset.sequences), "")), Path(dataset.folder)
-    lines = [
-        *dataset.describe_labels(),
-        f"Results: {_show(results)} (see docs/reference/results.md)",
-    ]
+    sequence, results = choose_sequence(dataset), Path(dataset.folder)
+    folder, lines = results / sequence, [*dataset.describe_labels(), f"Results: {_show(results)}"]
     exports, study = list(map(Path, dataset.list_exports())), dataset.study
     if len(study.list_main() + study.list_own()) > 2 and any(map(is_new, exports)):
         advice = advise_key("show", "NAME")
@@ -46,22 +49,37 @@ def describe_results(dataset: Dataset, since: float, needs_table: bool = False) 
         lines = [table.read_text("utf-8"), whole, *lines]
     if is_new(actions := results / "by_action.md"):
         lines.append(f"The errors of each action: {_show(actions)}")
-    if is_new(cycles := results / "cycles.png"):
-        lines.append(f"Figure of the flow before and after the finetuning: {_show(cycles)}")
+    if (cycles := folder / "cycles.png").exists() and (needs_table or is_new(cycles)):
+        lines += _name_finetuned(dataset, sequence)
     if is_new(figure := results / "figure.png"):
         lines.append(f"Figure: {_show(figure)}")
-    pages = [path for path in exports if path.name == "page.html" and path.exists()]
-    if page := next(filter(is_new, pages or [folder / "page.html"]), None):
+    pages = [folder / "page.html", *(path for path in exports if path.name == "page.html")]
+    if page := next(filter(is_new, pages), None):
         lines.append(f"Open in a browser: {page.resolve().as_uri()}")
     if needs_table and not any(map(is_new, [table, cycles, figure, *exports])):
         lines.append("Nothing to be done: these results were up to date.")
     return "\n".join(lines)
 
 
+def _name_finetuned(dataset: Dataset, sequence: str) -> list[str]:
+    """Name the picture and the results of the paper's method for one sequence, if it has run."""
+    if not (rows := list_finetuned(study := dataset.study)):
+        return []
+    files = {
+        "picture": Path(dataset[sequence].folder, "cycles.png"),
+        "finetuned flow": Path(study.locate(rows[-1], "flow", sequence)),
+        # The weights are beside the file of their training's losses.
+        "weights": Path(study.locate(rows[-1], "losses", sequence)[-1]).with_suffix(".pt"),
+        "refined pose": Path(study.locate(rows[-1], "pose", sequence)),
+    }
+    heading = f"Each sequence has these results of {rows[-1].name!r}, here {sequence}:"
+    return [heading, *(f"  {f'{name}:':<16}{_show(path)}" for name, path in files.items())]
+
+
 def _show(path: Path) -> Path:
-    """Make a path of the workflow valid in the folder in which the user has called make."""
+    """Make a path of the workflow valid in the folder in which the user has started the run."""
     # Snakemake's option --directory changes the working directory, but not the variable PWD.
-    if path.is_absolute() or os.environ.get("FLOWPOSE_COMMAND") != "make":
+    if path.is_absolute() or not is_calm():
         return path
     return Path(os.path.relpath(path, Path(os.environ.get("PWD", ".")).resolve()))
 

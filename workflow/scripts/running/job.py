@@ -157,7 +157,9 @@ def check_terms(snakemake) -> None:
     """
     if any(terms := snakemake.config["terms"]):
         command = [sys.executable, "-m", "running.terms", json.dumps(terms)]
-        done = subprocess.run(command, capture_output=True, text=True)
+        # In a conda environment, only Snakemake's additions to the path find an installed flowpose.
+        environment = os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)}
+        done = subprocess.run(command, env=environment, capture_output=True, text=True)
         if done.returncode:
             raise InputError(done.stderr.strip())
 

@@ -2,8 +2,8 @@
 
     python -m running.status [FOLDER]
 
-FOLDER is the directory in which Snakemake works, by default the current one. If several data sets
-are running there, all are shown.
+`flowpose study --status` and `make status` call this module. FOLDER is the directory in which
+Snakemake works, by default the current one. If several data sets are running there, all are shown.
 """
 
 import math
@@ -23,6 +23,7 @@ from flowpose.evaluation.tables.csv_tables import build_summary
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import format_main_table
 from planning.cost import read_extent
+from planning.duration import format_duration
 from running.records import RUNS, Record, map_makers, read_records, read_warnings, trace_jobs
 
 FINISHED, RUNNING, FAILED, WAITING = STATES = "finished", "running", "failed", "waiting"
@@ -135,7 +136,7 @@ def describe_run(state: RunState) -> str:
     lines = [_describe_snakemake(state), f"{format_count(counts.total(), 'sequence')}: {in_states}"]
     if state.is_running and counts[FINISHED] < counts.total():
         seconds = state.estimate_remaining_s()
-        estimate = f"about {_format_duration(seconds)}" if seconds else "not known yet"
+        estimate = f"about {format_duration(seconds)}" if seconds else "not known yet"
         lines.append(f"Remaining time, by this run's finished sequences: {estimate}")
     if running := [_describe_job(job, state.measure_s(job)) for job in state.running]:
         lines += ["", "Running jobs:", *running]
@@ -151,9 +152,9 @@ def _describe_snakemake(state: RunState) -> str:
     start = time.strftime("%Y-%m-%d %H:%M", time.localtime(run.started))
     if state.is_running:
         host = run.host.partition(" ")[0]
-        what = f"has been running for {_format_duration(time.time() - run.started)} on {host}"
+        what = f"has been running for {format_duration(time.time() - run.started)} on {host}"
     elif run.has_ended:
-        what = f"ended after {_format_duration(run.last_seen - run.started)}"
+        what = f"ended after {format_duration(run.last_seen - run.started)}"
         if set(state.states.values()) != {FINISHED}:
             what += ", unfinished (Snakemake's own log is in .snakemake/log)"
     else:
@@ -162,7 +163,7 @@ def _describe_snakemake(state: RunState) -> str:
 
 
 def _describe_job(job: Record, seconds: float) -> str:
-    line, csv = f"  {job.facts['name']}: {_format_duration(seconds)}", job.facts["loss"]
+    line, csv = f"  {job.facts['name']}: {format_duration(seconds)}", job.facts["loss"]
     return f"{line}, {loss}" if csv and (loss := _describe_loss(csv)) else line
 
 
@@ -197,20 +198,12 @@ def _tabulate_finished(state: RunState) -> str:
     return table
 
 
-def _format_duration(seconds: float) -> str:
-    """Write a duration as "40 s", "25 min", "3.5 h" or "4.2 days"."""
-    for unit, unit_s, digits in ("days", 86400, 1), ("h", 3600, 1), ("min", 60, 0):
-        if seconds >= 2 * unit_s:
-            return f"{seconds / unit_s:.{digits}f} {unit}"
-    return f"{seconds:.0f} s"
-
-
 def main(folder: str = ".") -> None:
     """Print the state of the runs that are going on in a working directory, or of the latest."""
     runs = read_records([Path(folder, RUNS)])
     if not runs:
         problem = "no run that makes a table has started here"
-        sys.exit(f"{Path(folder).resolve()}: {problem} (for another folder, add DIRECTORY=...)")
+        sys.exit(f"{Path(folder).resolve()}: {problem} (ask for the status in the study's folder)")
     # The paths in the records are relative to Snakemake's directory.
     os.chdir(folder)
     shown = [run for run in runs if run.is_running()] or runs[-1:]

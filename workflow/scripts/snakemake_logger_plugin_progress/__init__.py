@@ -1,8 +1,7 @@
 """A Snakemake logger plugin that replaces the job-by-job output with a single progress bar.
 
-The reasons for any failures are printed below the bar. `make` links this package into .venv, so
-that `snakemake --logger progress` finds it. Snakemake's own output is still written to
-`.snakemake/log/`.
+The reasons for any failures are printed below the bar. `launching.calm` starts Snakemake with this
+plugin. Snakemake's own output is still written to `.snakemake/log/`.
 """
 
 import logging

@@ -1,18 +1,23 @@
-"""Snakemake script: draw cycles.png, which shows how finetuning changes the optical flow.
+"""Snakemake script: draw cycles.png, which shows what the paper's method has done to a video.
 
-The paper's method alternates between finetuning the flow network and refining the pose. One such
-iteration is a cycle. The figure shows an example flow before and after the finetuning, and plots
-the flow's error against the number of cycles, with a point for each row of the table.
+The figure of a sequence plots that sequence's errors. The figure of a study plots the means.
 """
 
-from flowpose.evaluation.tables.study import StudyDescription, read_means
-from flowpose.viz.cycles_figure import draw_cycles
-from flowpose.viz.methods_figure import read_example
-from running.job import job
+from pathlib import Path
+
+from flowpose.viz.cycles_figure import Curve, draw_cycles, read_errors
+from flowpose.viz.example import read_example, read_target
+from running.job import job, read_settings
 
 with job(snakemake):
-    inputs, names = snakemake.input, snakemake.params.examples
-    study = StudyDescription.from_dict(snakemake.params.contents)
-    files = zip(inputs.example_poses, inputs.example_flows, strict=True)
-    example = read_example(inputs.frames, inputs.truth, None, dict(zip(names, files, strict=True)))
-    draw_cycles(example, study, read_means(study, list(inputs.scores)), snakemake.output[0])
+    inputs, values = snakemake.input, read_settings(snakemake.input.settings)
+    before, after = zip(inputs.example_poses, inputs.example_flows, strict=True)
+    example = read_example(inputs.frames, inputs.truth, None, {"": before, values["name"]: after})
+    draw_cycles(
+        example,
+        read_target(inputs.frames, before[0], before[1], example.pair, values["limb_width"]),
+        [Curve(**curve) for curve in values["curves"]],
+        read_errors(inputs.scores),
+        snakemake.output[0],
+        sequence=Path(inputs.frames).parent.name,
+    )

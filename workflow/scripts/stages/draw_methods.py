@@ -1,8 +1,11 @@
 """Draw figure.png: example poses and flows of a few methods, and the mean errors of all."""
 
+from pathlib import Path
+
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.io.storage.loss_file import read_loss
-from flowpose.viz.methods_figure import draw_methods, read_example
+from flowpose.viz.example import read_example
+from flowpose.viz.methods_figure import draw_methods
 from running.job import job
 
 with job(snakemake):
@@ -12,4 +15,5 @@ with job(snakemake):
     methods = dict(zip(names, files, strict=True))
     example = read_example(inputs.frames, inputs.truth, inputs.get("true_flow") or None, methods)
     losses = [read_loss(path) for path in inputs.get("losses") or []]
-    draw_methods(example, study, read_means(study, list(inputs.scores)), losses, *snakemake.output)
+    means, sequence = read_means(study, list(inputs.scores)), Path(inputs.frames).parent.name
+    draw_methods(example, study, means, losses, *snakemake.output, sequence=sequence)

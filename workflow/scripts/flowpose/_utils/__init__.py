@@ -2,6 +2,7 @@
 
 * `batches`, `streams`: process long videos in batches, lazily, or in background threads.
 * `devices`: reserve a GPU, and set PyTorch's threads and precision.
+* `extras`: check that optional packages are installed.
 * `loading`: cache loaded networks in a worker process.
 * `memory`, `resources`: estimate the memory that RAFT needs, and measure the available cores and
   memory.

@@ -26,7 +26,7 @@ Device = Literal["auto", "cpu", "cuda"]
 # bfloat16 is mixed precision with float32.
 Precision = Literal["float32", "tf32", "bfloat16"]
 
-_OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, as docs/how-to/cluster.md describes"
+_OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, with the command from pytorch.org"
 # How often a waiting job asks for a free GPU.
 _POLL_INTERVAL_S = 5
 

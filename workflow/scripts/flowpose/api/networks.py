@@ -10,12 +10,12 @@ import shutil
 import tempfile
 from contextlib import AbstractContextManager
 from functools import cache
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, get_args
 
 import pooch
 
+from flowpose._utils.extras import require
 from flowpose._utils.loading import open_once
 from flowpose._utils.resources import count_cores
 from flowpose.arrays import File, Frames
@@ -206,8 +206,7 @@ def list_network_files(flow: FlowSettings) -> list[str]:
     """
     if not flow.is_network:
         return []
-    remedy = 'run make .venv/workflow, or pip install ".[torch]"'
-    check(find_spec("torch"), "flow", f"{flow.model} needs PyTorch", remedy)
+    require("torch", "torch", f"flow: {flow.model}")
     is_own = flow.weights_file and flow.weights != FlowSettings().weights
     return list_user_files("flow", flow.model, [*flow.files, flow.weights if is_own else None])
 
@@ -219,6 +218,8 @@ def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module
     checkpoint that the settings `flow` specify; the default one, or one of torchvision's, is
     downloaded if necessary. The result is None for a flow estimator without a checkpoint.
     """
+    if flow.is_network:
+        require("torch", "torch", f"flow: {flow.model}")
     if network is None and flow.weights in flow.kind.checkpoint_names:
         from flowpose.flow.networks.raft.weights import download_raft
 

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from numpy.typing import ArrayLike
 
+from flowpose._utils.extras import require
 from flowpose.api.clip import Clip, make_progress_bar
 from flowpose.api.flows import (
     OpticalFlow,
@@ -96,7 +97,8 @@ def bootstrap(
         network.
 
     Raises:
-        InputError: A setting is not valid, or the network does not return a flow.
+        InputError: PyTorch is not installed, a setting is not valid, or the network does not
+            return a flow.
         FlowposeError: The training has diverged.
 
     Examples:
@@ -106,6 +108,7 @@ def bootstrap(
         >>> len(flows), len(poses), type(finetuned).__name__
         (2, 2, 'RAFT')
     """
+    _check_clip("bootstrap", clip)
     # All settings are validated now, so that an error does not appear only after a long training.
     check(cycles >= 1, "cycles", f"expected an integer of at least 1, found {cycles}")
     finetuning = parse_part("finetuning", finetuning, FinetuningSettings)
@@ -169,11 +172,13 @@ def finetune(
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
-        The finetuned network. To use it later, write its `state_dict()` to a file with
-        `torch.save`, and pass `flow={"weights": path, ...}`.
+        The finetuned network, for `estimate_finetuned_flow`. The fast mode only teaches the network
+        to correct this clip's flow near the person. So do not use such a network to estimate a flow
+        from scratch: its background may be much worse than the pretrained network's.
 
     Raises:
-        InputError: A setting is not valid, or the pose is empty or belongs to another clip.
+        InputError: PyTorch is not installed, `clip` is not a single `Clip`, a setting is not valid,
+            or the pose is empty or belongs to another clip.
         FlowposeError: The training has diverged.
 
     Examples:
@@ -182,6 +187,7 @@ def finetune(
         >>> type(raft).__name__
         'RAFT'
     """
+    _check_clip("finetune", clip)
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
     clip.check_owns(pose)
@@ -244,6 +250,7 @@ def estimate_finetuned_flow(
         >>> after.shape == before.shape
         True
     """
+    _check_clip("estimate_finetuned_flow", clip)
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
     earlier = parse_fields(clip, flows)
@@ -288,6 +295,7 @@ def refine_pose_paper(
         >>> flowpose.steps.refine_pose_paper(clip, flows, refinement={"steps": 20}).joints_3d.shape
         (5, 14, 3)
     """
+    _check_clip("refine_pose_paper", clip)
     settings = parse_part("refinement", refinement, PaperSettings)
     from flowpose.paper.refine_pose_paper import refine_pose_paper as stage
 
@@ -314,9 +322,18 @@ def load_raft(path: File, model: str = "raft_large") -> Module:
         >>> type(raft).__name__, raft.training
         ('RAFT', False)
     """
+    require("torch", "torch", "load_raft")
     from flowpose.flow.networks.raft.weights import load_raft as load
 
     return load(path, model)
+
+
+def _check_clip(function: str, clip: object) -> None:
+    """Check what each step of the paper's method needs: PyTorch, and a single clip."""
+    require("torch", "torch", function)
+    problem = f"expected one Clip, found {type(clip).__name__}"
+    remedy = f"the paper's method works on one video at a time, so call {function} for each clip"
+    check(isinstance(clip, Clip), "clip", problem, remedy)
 
 
 def _parse_network(value: FlowLike, network: Module | None) -> FlowSettings:

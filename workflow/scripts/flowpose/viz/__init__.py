@@ -11,8 +11,8 @@ For one video:
 
 For an experiment with several methods:
 
-* `methods_figure` draws figure.png, and `cycles_figure` draws cycles.png. Both are built from the
-  Matplotlib panels in `panels`.
+* `methods_figure` draws figure.png, and `cycles_figure` draws cycles.png. Both show the pair of
+  frames that `example` reads, in the Matplotlib panels of `panels`.
 
 `palette` has the colours and the drawing functions that all of these share.
 """

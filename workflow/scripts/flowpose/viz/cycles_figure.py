@@ -1,95 +1,123 @@
-"""The figure cycles.png, which shows how the paper's method changes the flow.
+"""The figure cycles.png, which shows what the paper's method has done to one video.
 
 That method alternates between finetuning the flow network and refining the pose; one such round is
-a *cycle*. The figure shows one flow field before the first cycle and after the last. It also plots
-the mean flow error against the number of cycles.
+a *cycle*. The figure shows one pair of frames before the first cycle and after the last, and plots
+the flow's error after each cycle.
 """
 
-import re
 from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
 
+import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
+from matplotlib.lines import Line2D
+from matplotlib.ticker import MaxNLocator
 
-from flowpose.arrays import File
+from flowpose.arrays import File, Flow, Pixels
 from flowpose.errors import format_count
-from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
-from flowpose.evaluation.tables.study import INITIAL, MethodRow, StudyDescription, average_sequences
-from flowpose.geometry.vectors import norm
-from flowpose.settings.parts import NONE
-from flowpose.viz.methods_figure import Example
-from flowpose.viz.panels import create_figure, draw_flows, draw_image, draw_maps, find_person_crop
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
+from flowpose.geometry.vectors import is_finite, norm
+from flowpose.viz.example import Example
+from flowpose.viz.palette import COLOURS
+from flowpose.viz.panels import create_figure, draw_flows, draw_maps, draw_pose, find_person_crop
 
 # The curves show the first of these metrics that has values. The last one is the fallback without
 # ground truth: it measures only how well the flow agrees with the pose, and not its accuracy.
 _METRICS = "epe_px", "epe_person_px", "pose_flow_px"
+_POSES = {"truth": "labels", "before": "before", "after": "after"}
 
 
-def draw_cycles(example: Example, study: StudyDescription, means: pd.DataFrame, path: File) -> None:
-    """Draw an optical flow field before and after finetuning, and plot its error over the cycles.
+class Curve(NamedTuple):
+    """One method's way through its cycles.
 
-    One cycle consists of finetuning the flow network and then refining the pose. The five panels
-    show a video frame, its initial flow, its final flow, the magnitude of the change, and the mean
-    flow error against the number of cycles.
+    Attributes:
+        label: The method's name in the legend.
+        ids: The IDs under which its results after 0, 1, ... cycles are scored.
+        is_control: Whether its cycles have no training step.
+    """
+
+    label: str
+    ids: Sequence[str]
+    is_control: bool
+
+
+def read_errors(files: Iterable[File]) -> pd.DataFrame:
+    """Read the mean flow errors from files of scores.
+
+    Returns:
+        A column for each metric that the curves can show, with NaN where it has no value. The index
+        has the `method`'s ID and the `sequence`.
+    """
+    errors: dict[str, dict[tuple[str, str], float]] = defaultdict(dict)
+    for scores in map(read_scores, files):
+        for name in _METRICS:
+            mean = scores.metrics[name].mean() if scores.has_values(name) else np.nan
+            errors[name][scores.method, scores.sequence] = mean
+    return pd.DataFrame(errors).rename_axis(["method", "sequence"])
+
+
+def draw_cycles(
+    example: Example,
+    target: Flow,
+    curves: Sequence[Curve],
+    errors: pd.DataFrame,
+    path: File,
+    *,
+    sequence: str,
+) -> None:
+    """Draw the pose and the flow before and after the paper's method, and the error of each cycle.
+
+    The six panels show the frame with the poses and the labels, the initial flow, the target of the
+    first finetuning, the final flow, the magnitude of the change, and the curves.
 
     Args:
-        example: The video frame to show, with exactly two estimates of its flow and pose: first the
-            initial one, then the one after the finetuning.
-        study: The methods that the experiment compares. Each method with finetuning is plotted as
-            one point, at its number of cycles.
-        means: The mean of each metric for each method and sequence, from `read_means`.
+        example: The pair of frames to show, with exactly two estimates of its flow and pose: first
+            the initial one, then the one after the last cycle.
+        target: The first finetuning's target for this pair, shape (H, W, 2), in px of the video.
+        curves: The methods to plot.
+        errors: Their errors in one or more sequences, from `read_errors`.
         path: The image file to write.
+        sequence: The name of the example's sequence.
     """
     (_, before), (name, after) = example.methods.items()
     assert before.flow is not None and after.flow is not None
-    crop = find_person_crop(example.image, [before.joints_2d, after.joints_2d])
-    title = f"{study.dataset}: {name}. The images show {means.index[0][1]} at {example.time:.2f} s."
-    with create_figure([path], title, (16, 4.6)) as figure:
-        frame, *flows, change, errors = figure.subplots(1, 5, width_ratios=[1, 1, 1, 1, 1.6])
-        draw_image(frame, "frame", example.image[crop])
-        draw_flows(flows, [before.flow[crop], after.flow[crop]])
-        flows[0].set_title("flow before")
-        flows[1].set_title("flow after")
+    estimates = {"truth": example.truth, "before": before, "after": after}
+    poses = {series: item.joints_2d for series, item in estimates.items()}
+    crop = find_person_crop(example.image, list(poses.values()))
+    title = f"{sequence} at {example.time:.2f} s: {name}"
+    with create_figure([path], title, (14, 11)) as figure:
+        frame, *panels, change, plot = figure.subplots(2, 3).flat
+        draw_pose(frame, example.image, poses, crop)
+        _label_poses(frame, poses)
+        flows = {"flow before": before.flow, "target of cycle 1": target, "flow after": after.flow}
+        draw_flows(panels, [flow[crop] for flow in flows.values()])
+        for panel, heading in zip(panels, flows, strict=True):
+            panel.set_title(heading)
         draw_maps([change], "change of the flow", [norm(after.flow - before.flow)[crop]])
-        _draw_errors(errors, study, means)
-        figure.legend(loc="outside lower right", ncols=2)
+        _draw_curves(plot, curves, errors)
 
 
-def _draw_errors(axes: Axes, study: StudyDescription, means: pd.DataFrame) -> None:
-    """Plot the mean optical flow error against the number of cycles of finetuning.
-
-    One cycle finetunes the flow network and then refines the pose. Runs that differ only in their
-    number of cycles form one curve, which begins with the initial flow at cycle 0. Dashed curves
-    are control runs with zero training steps. `study` describes the runs, and `means` has their
-    errors for each video.
-    """
-    metric = METRICS_BY_NAME[next(name for name in _METRICS if name in means)]
-    errors = average_sequences(means, metric.name)
-    curves: dict[tuple[str | int, ...], list[MethodRow]] = defaultdict(list)
-    for row in study.methods.values():
-        if row.algorithm == "paper" and row.parts["finetuning"] != NONE:
-            curves[tuple(name for part, name in row.parts.items() if part != "cycles")].append(row)
-    for rows in curves.values():
-        rows.sort(key=lambda row: row.parts["cycles"])
-        cycles = [0, *(row.parts["cycles"] for row in rows)]
-        names = [_find_initial_estimate(study, rows[0]).name, *(row.name for row in rows)]
-        is_control = rows[0].settings.get("finetuning.max_steps") == 0
-        label = re.sub(r", \d+ cycles?$", "", rows[-1].name)
-        axes.plot(cycles, errors["mean"][names], "o--" if is_control else "o-", label=label)
-    sequences = format_count(int(errors["n_sequences"].max()), "sequence")
-    axes.set(title=f"{metric.title}, {sequences}", xlabel="cycle", ylabel=metric.unit)
-    # Only the cycles that are rows of the table have been scored.
-    axes.set_xticks(sorted({0, *(row.parts["cycles"] for rows in curves.values() for row in rows)}))
+def _label_poses(axes: Axes, poses: Mapping[str, Pixels]) -> None:
+    """Give the panel of the poses its title, and a legend of those that it has."""
+    shown = (series for series, joints in poses.items() if is_finite(joints).any())
+    lines = [Line2D([], [], color=COLOURS[series], label=_POSES[series]) for series in shown]
+    axes.set_title("pose")
+    axes.legend(handles=lines, ncols=3, loc="upper center", bbox_to_anchor=(0.5, 0), handlelength=1)
 
 
-def _find_initial_estimate(study: StudyDescription, method: MethodRow) -> MethodRow:
-    """Find the evaluation entry for the unrefined pose and flow from which `method` starts.
-
-    `study` lists all methods that an experiment compares, and the unrefined estimates are listed
-    there like methods. The result is the one with the same pose and flow estimators as `method`.
-    """
-    return next(
-        row
-        for row in study.methods.values()
-        if row.algorithm == INITIAL and row.parts.items() <= method.parts.items()
-    )
+def _draw_curves(axes: Axes, curves: Sequence[Curve], errors: pd.DataFrame) -> None:
+    """Plot the mean flow error against the cycles. A control's curve is dashed."""
+    name = next((name for name in _METRICS if errors[name].count()), _METRICS[-1])
+    metric, values = METRICS_BY_NAME[name], errors[name].unstack("sequence")
+    for curve in curves:
+        means = values.loc[list(curve.ids)].mean(axis=1)
+        axes.plot(range(len(means)), means, "o--" if curve.is_control else "o-", label=curve.label)
+    n_sequences = values.notna().any().sum()
+    title = metric.title + f", {format_count(n_sequences, 'sequence')}" * (values.shape[1] > 1)
+    if name == _METRICS[-1]:
+        title += "\n(no labels: this is not an error)"
+    axes.set(title=title, xlabel="cycle", ylabel=metric.unit)
+    axes.xaxis.set_major_locator(MaxNLocator(integer=True))
+    axes.legend(loc="upper center", bbox_to_anchor=(0.5, -0.14))

@@ -6,7 +6,6 @@ the mean errors of all methods as bar charts, and the loss of any finetuning.
 
 import textwrap
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -16,21 +15,15 @@ from matplotlib.figure import SubFigure
 from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
-from flowpose.arrays import File, Flow, Frame, Losses, Pixels
+from flowpose.arrays import File, Losses
 from flowpose.errors import format_count
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.evaluation.tables.columns import ABOUT_PARTIAL_MEANS, PARTIAL, mark_mean
 from flowpose.evaluation.tables.study import INITIAL, TRUTH, StudyDescription, average_sequences
-from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.vectors import norm
-from flowpose.io.storage.flow_file import read_pairs
-from flowpose.io.storage.frames_file import open_frames, read_header
-from flowpose.io.storage.pose_file import read_pose
-from flowpose.io.storage.true_flow_file import open_true_flow
-from flowpose.io.storage.truth_file import read_truth
+from flowpose.viz.example import Example
 from flowpose.viz.palette import COLOURS, WHITE
 from flowpose.viz.panels import (
-    Joints,
     create_figure,
     draw_flows,
     draw_losses,
@@ -59,79 +52,13 @@ _DOTS: dict[str, Any] = {"marker": "o", "linestyle": "", "color": "0.3", "marker
 _TITLE_WIDTH = 20
 
 
-@dataclass(frozen=True)
-class Estimate:
-    """The pose and the flow of one method, or of the ground truth, in one pair of frames.
-
-    Attributes:
-        joints_2d: The joints in the pair's first frame, in pixels of that frame, shape (14, 2); NaN
-            where unknown.
-        joints_3d: The joints in the first frame in camera coordinates, m, shape (14, 3).
-        flow: The optical flow to the second frame, shape (H, W, 2), or None if it is unknown. The
-            vectors are in pixels of the original video. If the frames are a moving crop of the
-            video, the apparent motion that the crop causes has been removed.
-    """
-
-    joints_2d: Pixels
-    joints_3d: Joints
-    flow: Flow | None
-
-
-@dataclass(frozen=True)
-class Example:
-    """One pair of frames with the results of several methods, to be shown in a figure.
-
-    Attributes:
-        time: The timestamp of the pair's first frame, s.
-        image: The first frame as an RGB image, shape (H, W, 3).
-        truth: The ground-truth pose and flow, as far as the dataset has them.
-        methods: The results by method name: first the initial estimate, and then up to three
-            methods. Each of them has a flow.
-    """
-
-    time: float
-    image: Frame
-    truth: Estimate
-    methods: Mapping[str, Estimate]
-
-
-def read_example(
-    frames: File, truth: File, true_flow: File | None, methods: Mapping[str, tuple[File, File]]
-) -> Example:
-    """Read the middle frame pair of a sequence, with each method's pose and flow, for a figure.
-
-    The pair is always the middle one, so that its choice favours no method.
-
-    Args:
-        frames: The HDF5 file of the sequence's frames.
-        truth: The HDF5 file of its ground-truth joints.
-        true_flow: The HDF5 file of its ground-truth flow, or None.
-        methods: The pose file and the flow file of each method, by the method's name.
-
-    Returns:
-        The pair's first frame, with the ground truth and the result of each method.
-    """
-    header, true = read_header(frames), read_truth(truth)
-    t = (len(header.time) - 1) // 2
-    scale, estimates, field = header.scales[t + 1], {}, None
-    for name, (pose_file, flow_file) in methods.items():
-        pose = read_pose(pose_file).in_moving_camera()
-        flow = compensate_crop_motion(read_pairs(flow_file, [t])[t], header.crop, t)
-        estimates[name] = Estimate(pose.joints_2d[t], pose.joints_3d[t], flow / scale)
-    if true_flow:
-        with open_true_flow(true_flow) as fields:
-            field = fields[t].flow / scale if np.isfinite(fields[t].flow).any() else None
-    with open_frames(frames) as images:
-        labels = Estimate(true.metro_joints_2d()[t], true.joints_3d[t], field)
-        return Example(float(header.time[t]), images[t], labels, estimates)
-
-
 def draw_methods(
     example: Example,
     study: StudyDescription,
     means: pd.DataFrame,
     losses: Sequence[Losses],
     *paths: File,
+    sequence: str,
 ) -> None:
     """Draw the figure that compares methods: example poses and flows, and charts of the errors.
 
@@ -144,8 +71,9 @@ def draw_methods(
             shape (epochs, steps) for each time that the network was finetuned. If the list is
             empty, the figure has no loss panel.
         *paths: The files to write. Their suffixes choose the formats, such as PNG and PDF.
+        sequence: The name of the example's sequence.
     """
-    title = f"{study.dataset}: {means.index[0][1]} at {example.time:.2f} s"
+    title = f"{study.dataset}: {sequence} at {example.time:.2f} s"
     kinds = {name: _classify(study, name) for name in means.index.unique("method")}
     heights = 1.6 + 16 / max(3, len(example.methods)), max(4.5, 0.3 * len(kinds))
     with create_figure(paths, title, (16, sum(heights))) as figure:

@@ -36,7 +36,10 @@ _MIN_DCPOSE_CONFIDENCE = 1e-6
 # The joints are the largest array that is read from a record of METRO.
 _MAX_ARRAY_SIZE = 3 * len(METRO_14)
 
-_REMEDY = "save METRO's output in the format that docs/reference/authors-code.md describes"
+_REMEDY = (
+    "save METRO's output as results={frame: {0: record}}, where a record has "
+    "pred_3d_joints_from_smpl, pred_camera, and proc_param with scale and start_pt"
+)
 
 _log = logging.getLogger(__name__)
 

@@ -31,7 +31,7 @@ from flowpose.types.people import People
 _MARGIN_FRAMES = 30
 _REMEDY_FOR_NOBODY: Message = (
     "the default detector misses people who are small, in the dark, or seen from behind. Try the "
-    "key detector with facebook/detr-resnet-50 (docs/how-to/detectors.md), or set crop"
+    "key detector with facebook/detr-resnet-50, or set crop"
 )
 
 _log = logging.getLogger(__name__)

@@ -1,11 +1,11 @@
 """Use an object detection model from Hugging Face as a person detector, through `transformers`."""
 
 import logging
-from importlib.util import find_spec
 
 import numpy as np
 from jaxtyping import Float
 
+from flowpose._utils.extras import require
 from flowpose.arrays import RgbImage
 from flowpose.errors import InputError, check
 
@@ -31,9 +31,8 @@ class HuggingFaceDetector:
 
     def __init__(self, name: str, device: str) -> None:
         where = f"detector: {name}"
-        remedy = 'run `make detectors`, or `pip install ".[detectors]"`'
         for package in ("transformers", "timm"):
-            check(find_spec(package), where, f"the package {package} is not installed", remedy)
+            require(package, "detectors", where)
         try:
             import torch
             from transformers import AutoImageProcessor, AutoModelForObjectDetection

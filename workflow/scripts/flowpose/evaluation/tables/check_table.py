@@ -26,8 +26,8 @@ _TOLERANCE_MM = 0.5
 _METRICS = (*METRO_PUBLISHED, "error_2d_px")
 _SEQUENCES_HEADING = "# Sequences"
 _SHIFTED = (
-    "Keypoints seem shifted in time, which would harm the refined poses. Correct `frames` beside "
-    "the keypoints' format, as docs/how-to/reproduce.md shows."
+    "Keypoints seem shifted in time, which would harm the refined poses. Beside the keypoints' "
+    "format, set `frames`, such as {first: 1, step: 5}, and lower `first` if they fit earlier."
 )
 # The names of the first two rows. The parentheses keep them from clashing with a sequence's name.
 POOLED = "(all frames)"

@@ -6,16 +6,17 @@ frames or joints that another method has.
 """
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import pandas as pd
 
 from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
-from flowpose.evaluation.tables.study import TRUTH
 
 # Marks a mean that lacks sequences, frames or joints of another row.
 PARTIAL = "†"
+# These mark a mean that differs from its baseline beyond the confidence interval.
+LOWER, HIGHER = "↓", "↑"
 ABOUT_PARTIAL_MEANS = (
     f"{PARTIAL} This mean lacks sequences, frames or joints that another row has, so the two "
     "cannot be compared."
@@ -32,7 +33,7 @@ class Column:
 
     Attributes:
         heading: The lines of the column's heading, such as ("MPJPE", "(mm)").
-        cells: The text of each row. Bold text is enclosed in `**`.
+        cells: The text of each row.
         n_sequences: For each cell, the number of videos that its mean is taken over. It is 0 if the
             cell does not show a mean.
     """
@@ -43,30 +44,40 @@ class Column:
 
 
 def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
-    """Format each method's mean of one metric as a table column, with the best value in bold.
+    """Format each method's mean of one metric as a table column.
 
     A mean gets a dagger (†) if it covers fewer videos, frames or joints than another method's mean.
-    If any method has a dagger, the means are not comparable, and no value is bold. A row that
-    scores the ground-truth flow itself is only a reference, and is never bold.
 
     Args:
         summary: A table with one row per method, as `build_summary` returns it.
-        metric: The metric, which gives the heading, the decimals, and whether lower is better.
+        metric: The metric, which gives the heading and the decimals.
         column: The column of `summary` with the means, such as "mpjpe_mm" or "mpjpe_mm_pooled".
 
     Returns:
         The formatted column, with one cell for each row of `summary`.
     """
     means, is_partial = summary[column], summary[f"{metric.name}_partial"]
-    is_rival = (summary["algorithm"] != TRUTH) & means.notna()
     cells = means.map(metric.format)
-    if is_rival.sum() > 1 and not is_partial[is_rival].any():
-        rivals = means[is_rival]
-        best = metric.format(rivals.min() if metric.better == "lower" else rivals.max())
-        cells = cells.mask(is_rival & (cells == best), f"**{best}**")
     cells = cells.mask(is_partial, cells + PARTIAL)
     heading = metric.title, f"({metric.unit})"
     return Column(heading, list(cells), list(summary[f"{metric.name}_n_sequences"]))
+
+
+def mark_differences(means: Column, summary: pd.DataFrame, metric: Metric) -> Column:
+    """Mark each mean whose paired difference has a confidence interval that excludes zero.
+
+    Args:
+        means: A column from `format_means`.
+        summary: The table from which that column was formatted.
+        metric: The column's metric.
+
+    Returns:
+        The column with ↓ or ↑ after each mean that is clearly below or above that of its baseline.
+    """
+    lows, highs = (summary[f"{metric.name}_difference_{end}"] for end in ("low", "high"))
+    rows = zip(means.cells, lows, highs, strict=True)
+    cells = [cell + LOWER * (high < 0) + HIGHER * (low > 0) for cell, low, high in rows]
+    return replace(means, cells=cells)
 
 
 def state_counts(columns: Sequence[Column]) -> dict[tuple[str, ...], list[str]]:

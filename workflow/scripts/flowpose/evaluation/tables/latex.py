@@ -1,12 +1,11 @@
 """Format a result table as LaTeX, which needs the packages booktabs and graphicx."""
 
-import re
-
 import pandas as pd
 from tabulate import LATEX_ESCAPE_RULES
 
 # pandas escapes neither a caption, nor characters such as < and †.
 _SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--", "−": "$-$", "†": r"$^\dagger$"}
+_SYMBOLS |= {"↓": r"$^\downarrow$", "↑": r"$^\uparrow$", "“": "``", "”": "''"}
 _ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | _SYMBOLS | {"|": r"\textbar{}", "[": "{[}"})
 # \resizebox shrinks a table that is wider than the text, and leaves any other table as it is.
 _FLOAT = r"""\begin{table*}[t]
@@ -26,8 +25,8 @@ def format_latex_table(texts: pd.DataFrame, numbers: pd.DataFrame, caption: str,
 
     Args:
         texts: The left-aligned columns that name each row.
-        numbers: The right-aligned columns, as text with `**` around bold values. The column index
-            is a MultiIndex with one level for each line of the headings, such as title and unit.
+        numbers: The right-aligned columns, as text. The column index is a MultiIndex with one level
+            for each line of the headings, such as title and unit.
         caption: The caption as plain text. Special characters are escaped.
         label: The label with which `\ref` refers to the table.
 
@@ -36,16 +35,11 @@ def format_latex_table(texts: pd.DataFrame, numbers: pd.DataFrame, caption: str,
     """
     blank_lines = [""] * (numbers.columns.nlevels - 1)
     names = {(*blank_lines, name): list(map(_escape, column)) for name, column in texts.items()}
-    cells = pd.DataFrame(names).join(numbers.map(_format_number))
+    cells = pd.DataFrame(names).join(numbers.map(_escape))
     style = cells.style.hide(axis="index").format_index(_escape, axis="columns")
     alignment = "l" * texts.shape[1] + "r" * numbers.shape[1]
     tabular = style.to_latex(column_format=alignment, hrules=True, sparse_columns=False)
     return _FLOAT % (_escape(caption), label, tabular.rstrip())
-
-
-def _format_number(cell: str) -> str:
-    """Escape a cell with a number, and turn `**x**` into bold type."""
-    return re.sub(r"\*\*(.+)\*\*", r"\\textbf{\1}", _escape(cell))
 
 
 def _escape(text: str) -> str:

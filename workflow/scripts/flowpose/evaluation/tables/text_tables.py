@@ -21,11 +21,14 @@ from flowpose.evaluation.metrics.sequence import WITHOUT_TRUTH, select_main_metr
 from flowpose.evaluation.tables.columns import (
     ABOUT_PARTIAL_DIFFERENCES,
     ABOUT_PARTIAL_MEANS,
+    HIGHER,
+    LOWER,
     PARTIAL,
     Column,
     explain_partial,
     format_means,
     list_counts,
+    mark_differences,
     name_sequences,
     state_counts,
 )
@@ -97,7 +100,7 @@ class TextTable:
 
         The units get a row of their own, which keeps the columns narrow.
         """
-        numbers = self.cells.iloc[:, columns].map(lambda x: x.replace("**", ""))
+        numbers = self.cells.iloc[:, columns]
         titles, *units = zip(*numbers.columns, strict=True)
         rows = [[""] * self.texts.shape[1] + list(line) for line in units]
         rows += np.hstack([self.texts, numbers]).tolist()
@@ -144,7 +147,8 @@ def format_main_table(study: StudyDescription, means: pd.DataFrame, summary: pd.
 def format_main_latex(study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame) -> str:
     """Format the mean errors of `format_main_table` as LaTeX, for table.tex.
 
-    The caption warns if some videos have no results, or if the experiment has logged a warning.
+    A mean is marked only if the interval of its paired difference in table.md excludes zero. The
+    caption warns if some videos have no results, or if the experiment has logged a warning.
 
     Args:
         study: The description of the experiment, with its methods and videos.
@@ -152,16 +156,39 @@ def format_main_latex(study: StudyDescription, means: pd.DataFrame, summary: pd.
         summary: Each method's statistics over the videos, from `build_summary`.
     """
     metrics = select_main_metrics(list(means), study.metrics)
-    tables = _tabulate_means(study, means, _select_main_rows(study, summary), metrics)
+    rows = _select_main_rows(study, summary)
+    main, *pooled = _tabulate_means(study, means, rows, metrics)
+    columns = zip(main.numbers, metrics, strict=True)
+    numbers = [mark_differences(column, rows, metric) for column, metric in columns]
+    caption = " ".join([main.caption, *_explain_marks(study, rows, metrics)])
+    tables = [replace(main, numbers=numbers, caption=caption), *pooled]
     notice = f"{name_missing(study.missing)}. " if study.missing else ""
     if study.warnings:
         notice += "WARNING: some results may be invalid; see table.md. "
     floats = [f"% {notice}Written by flowpose {__version__}. It needs booktabs and graphicx."]
     for kind, table in zip(("means", "pooled"), tables, strict=False):
         label = f"tab:{study.dataset}-{kind}".lower().replace(" ", "-")
-        caption = f"{notice}{table.caption} The best result is bold."
-        floats.append(format_latex_table(table.texts, table.cells, caption, label))
+        floats.append(format_latex_table(table.texts, table.cells, notice + table.caption, label))
     return "\n".join(floats)
+
+
+def _explain_marks(
+    study: StudyDescription, summary: pd.DataFrame, metrics: Sequence[Metric]
+) -> Iterator[str]:
+    """Yield sentences for table.tex that say what its arrows mean, or why it can have none."""
+    rows = [row for row in study.compared if row.name in set(summary["method"])]
+    if not rows:
+        return
+    if not summary[[f"{metric.name}_difference_low" for metric in metrics]].count().any():
+        yield f"No difference is marked, as a confidence interval needs {MIN_SEQUENCES} sequences."
+        return
+    yield (
+        f"{LOWER} and {HIGHER} mark a result that is below or above its baseline, with a 95 % "
+        "confidence interval of the paired difference that excludes zero."
+    )
+    variants = (row for row in rows if row in study.variants)
+    others = [f"that of “{row.name}” is “{study.name_baseline(row)}”" for row in variants]
+    yield "; ".join(["A method's baseline is its initial estimate", *others]) + "."
 
 
 def _list_own_variants(study: StudyDescription) -> list[MethodRow]:

@@ -16,6 +16,7 @@ import torch
 from jaxtyping import Float
 from torch import Tensor
 
+from flowpose._utils.extras import advise_installing
 from flowpose._utils.stderr import silence_stderr
 from flowpose.errors import InputError, check
 from flowpose.flow.networks.weight_files import download_weights
@@ -99,8 +100,8 @@ def _import_ptlflow(model: str) -> ModuleType:
         with silence_stderr(), redirect_stdout(io.StringIO()), warnings.catch_warnings():
             import ptlflow
     except ModuleNotFoundError as error:
-        problem = f"ptlflow:{model} needs the missing package {error.name} (run make ptlflow)"
-        raise InputError(f"flow.model: {problem}") from error
+        problem = f"ptlflow:{model} needs the missing package {error.name}"
+        raise InputError(f"flow.model: {problem} ({advise_installing('ptlflow')})") from error
     names = ptlflow.get_model_names()
     similar = ", ".join(get_close_matches(model, names, n=4) or names)
     check(model in names, f"flow.model: ptlflow:{model}", "no such model", f"ptlflow has {similar}")

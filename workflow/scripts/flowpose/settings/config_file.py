@@ -1,11 +1,31 @@
-"""Find a key that is written twice in a YAML config. A YAML parser would keep only the second."""
+"""Parse a YAML config, and refuse a key that is written twice, which YAML would let override."""
 
 from collections.abc import Iterator
 from contextlib import suppress
+from typing import Any
 
 import yaml
 
-from flowpose.errors import InputError
+from flowpose.errors import InputError, check
+
+
+def parse_config(text: str | bytes, file: object) -> dict[str, Any]:
+    """Parse the text of a YAML config.
+
+    Args:
+        text: The content of the config.
+        file: The name of the config, for the messages.
+
+    Raises:
+        InputError: The text is not YAML, has a key twice, or has no keys at its top level.
+    """
+    check_unique_keys(text, file)
+    try:
+        values = yaml.safe_load(text) or {}
+    except yaml.YAMLError as error:
+        raise InputError(f"{file}: not valid YAML: {' '.join(str(error).split())}") from None
+    check(isinstance(values, dict), file, "expected keys with values, such as fps: 30")
+    return dict(values)
 
 
 def check_unique_keys(text: str | bytes, file: object) -> None:

@@ -1,0 +1,46 @@
+"""Start Snakemake with a single progress bar, in place of its job-by-job output.
+
+    python -m launching.calm [TARGET ...] [OPTION ...]
+
+Without targets, the run makes the config's `exports`, and prints the table.
+"""
+
+import os
+import sys
+from argparse import ArgumentParser
+from collections.abc import Sequence
+from typing import Literal, NoReturn
+
+from flowpose.home import SCRIPTS
+
+# With one of these, the user or a profile says how many cores there are.
+_CORE_OPTIONS = ("-c", "--cores", "-j", "--jobs", "--profile", "--workflow-profile")
+
+
+def run_snakemake(arguments: Sequence[str], command: Literal["make", "study"]) -> NoReturn:
+    """Replace this process by Snakemake, so that signals and the exit status are Snakemake's.
+
+    Args:
+        arguments: Snakemake's targets, if any, and then its options. By default, it uses all cores.
+        command: What the user has typed. The messages of the run give advice for that command.
+    """
+    parser = ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("-n", "--dry-run", "--dryrun", action="store_true")
+    parser.add_argument(*_CORE_OPTIONS, dest="cores", nargs="?", const="all")
+    given, _ = parser.parse_known_args(arguments)
+    if not arguments or arguments[0].startswith("-"):
+        # The rule `table` computes nothing. Forcing it prints the table even if it is up to date.
+        forced = [] if given.dry_run else ["--forcerun", "table"]
+        arguments = ["all", "table", *forced, *arguments]
+    cores = [] if given.cores else ["--cores", "all"]
+    # Snakemake finds the plugin with the progress bar on Python's path.
+    path = os.pathsep.join(filter(None, [str(SCRIPTS), os.getenv("PYTHONPATH")]))
+    environment = os.environ | {"PYTHONPATH": path, "FLOWPOSE_COMMAND": command}
+    # With -P, a file in the user's folder cannot replace a module.
+    snakemake = [sys.executable, "-P", "-m", "snakemake", *arguments]
+    sys.stdout.flush()
+    os.execve(sys.executable, [*snakemake, *cores, "--logger", "progress"], environment)
+
+
+if __name__ == "__main__":
+    run_snakemake(sys.argv[1:], "make")
