@@ -20,6 +20,7 @@ nav:
       - flowpose in Python: docs/tutorials/example.md
   - How-to guides:
       - Install: docs/how-to/install.md
+      - The paper's method on your videos: docs/how-to/study.md
       - Reproduce the paper: docs/how-to/reproduce.md
       - Your own video: docs/how-to/own-video.md
       - A whole data set: docs/how-to/data-set.md

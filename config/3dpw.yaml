@@ -1,4 +1,5 @@
-# Compares the paper's method and the guided method on the test set of 3DPW. Unzip the data set in data/3dpw, and run
+# Compares the paper's method and the guided method on the test set of 3DPW. Unzip the data set in data/3dpw.
+# `flowpose study 3dpw` sets it up in the current folder. In a clone, run
 #     snakemake --cores 2 results/table.csv --configfile config/3dpw.yaml
 # No GPU is needed. This config has run only on synthetic files, and never on the real 3DPW. Its errors are measured at
 # the joints of the body model SMPL. Published tables use other joints, so the numbers cannot be compared.

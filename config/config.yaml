@@ -1,4 +1,4 @@
-# The demo, which `make table` runs: it compares the methods on 0.6 s of one man, filmed by two cameras.
+# The demo, which `make table` and `flowpose study --demo` run: it compares the methods on 0.6 s of one man, filmed by two cameras.
 # docs/tutorials/tutorial.md walks through its results, and config/README.md explains all keys.
 
 # The results go to results/demo.

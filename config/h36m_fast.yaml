@@ -1,5 +1,6 @@
 # Human3.6M without a GPU: compares the fast mode of the paper's method, the guided method, and their controls.
 # It needs the licensed files that docs/how-to/reproduce.md lists.
+# `flowpose study h36m_fast` sets it up in the current folder. In a clone, run
 #     snakemake --cores 4 results/table.csv --configfile config/h36m_fast.yaml
 # Before this long run, use the target `check` in place of results/table.csv. That only scores the initial estimates, to
 # test your files, and prints how much disk space the run will need.

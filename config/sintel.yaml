@@ -1,5 +1,6 @@
 # Measures the guided method's flow at every pixel, in the four scenes of MPI-Sintel with people that the paper uses.
-# Unzip MPI-Sintel-complete.zip (http://sintel.is.tue.mpg.de) in data/sintel, and run
+# Unzip MPI-Sintel-complete.zip (http://sintel.is.tue.mpg.de) in data/sintel.
+# `flowpose study sintel` sets it up in the current folder. In a clone, run
 #     snakemake --cores 2 --configfile config/sintel.yaml
 # To run the paper's method on these scenes, see sintel_paper.yaml.
 # config/README.md explains all keys, and docs/reference/results.md defines the errors.

@@ -44,6 +44,7 @@ settings.load_profile("flowpose")
 
 # The slowest test files, the slowest first. If they ran last, the other workers would be idle.
 _LONGEST = [
+    "installed",
     "h36m_demo",
     "paper",
     "extend",

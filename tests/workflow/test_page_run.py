@@ -28,6 +28,8 @@ def test_the_page_has_the_flow_and_with_a_truth_the_errors(project):
     project.set("exports", ["table.csv", "page.html", "pose.bvh", "flow/flo"])
     draw()
     assert read_data(folder / "page.html")["links"] == ["flow/flo", "pose.bvh"]
+    # Only the page was asked for.
+    assert (folder / "pose.bvh").is_file() and any((folder / "flow/flo").glob("*.flo"))
 
 
 def test_a_study_of_one_video_has_its_page_and_a_new_height_repeats_little(project):

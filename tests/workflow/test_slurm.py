@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from installed import SHORT, Installed, prepare_folder
 from spot_clips import make_project, take_events
 from toy import (
     CONFIG,
@@ -163,6 +164,22 @@ def test_a_run_groups_its_short_jobs_and_gives_the_table_of_a_local_one(local, t
     assert b"1 finished, 0 running, 0 failed" in subprocess.check_output(status)
     # No job asks for a GPU.
     assert set(re.findall(r"Auto-selected partition '(\w+)'", done.text)) == {"cpu"}
+
+
+@pytest.mark.release
+def test_an_installed_package_runs_a_study_with_the_profile_that_it_writes(
+    slurm, downloads, tmp_path
+):
+    installed, folder = (
+        Installed.install(tmp_path, "git"),
+        prepare_folder(tmp_path / "a", downloads),
+    )
+    paper = "methods=[{algorithm: paper, flow: raft-int8, cycles: 1}]"
+    options = *SHORT, paper, "--profile", "profiles/slurm", *STATUS
+    run = installed.run(folder, "flowpose", "study", "clips", *options)
+    assert run.ok and "\npaper," in (folder / TABLE).read_text(), run.text
+    assert (folder / "results/study/my/cycles.png").exists()
+    assert (folder / ".snakemake/slurm_logs/rule_finetune").is_dir()
 
 
 @pytest.fixture(scope="module")

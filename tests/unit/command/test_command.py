@@ -358,9 +358,9 @@ def test_a_wrong_setting_is_one_line_before_any_work(options, config, message):
         ("two.mkv --height 1.6 1.8", r"1\.8: .*--height 1\.6 --height 1\.8"),
         ("two.mkv tow.mkv", r"tow\.mkv: .*path"),
         ("two.mkv -o mine.py", r"mine\.py: .*--out"),
-        ("two.mkv --config study.yaml", "study.yaml: .*snakemake .*--configfile study.yaml"),
+        ("two.mkv --config study.yaml", "study.yaml: .*flowpose study --configfile study.yaml"),
         ("two.mkv --config odd.yaml", "odd.yaml: a: .*odd.yaml: b: .*max_side"),
-        ("two.mkv --method=paper", r"--method: .*snakemake.*extend\.md"),
+        ("two.mkv --method=paper", r"--method: .*flowpose study"),
     ],
 )
 def test_a_wrong_command_line_gets_its_remedy_before_any_work(arguments, message):
@@ -373,7 +373,7 @@ def test_a_wrong_command_line_gets_its_remedy_before_any_work(arguments, message
 
 
 def test_the_help_says_where_the_papers_method_is():
-    assert "docs/tutorials/extend.md" in CliRunner().invoke(command, ["--help"]).output
+    assert "study --help" in CliRunner().invoke(command, ["--help"]).output
 
 
 @pytest.mark.parametrize(

@@ -84,7 +84,7 @@ def test_missing_and_broken_code_is_found_before_the_first_job(tmp_path, monkeyp
     for model, message in (
         ("mien.py:build", ".*mine.py"),
         ("mine.py:build", "mine.py, line 2: "),
-        ("ptlflow:gma", ".*make ptlflow"),
+        ("ptlflow:gma", ".*pip install .*requirements-ptlflow.txt"),
     ):
         flow = parse({"model": model, "weights": "things"})
         with pytest.raises(InputError, match=f"^flows.own.model: {model}: {message}"):

@@ -42,12 +42,12 @@ def test_a_command_is_neither_a_docstring_nor_a_comment():
     assert code_digest.remove_comments(rule) == rule
 
 
-def test_a_rule_and_its_script_must_be_where_the_digest_looks(tmp_path, monkeypatch):
+def test_a_rule_and_its_script_must_be_where_the_digest_looks(monkeypatch):
+    monkeypatch.chdir(RULES.parents[1])
     with pytest.raises(InputError, match=r'"paper/mine".*scripts/stages/mine\.py'):
         code_digest.digest_rule("paper/mine")
-    monkeypatch.setattr(code_digest, "RULES", tmp_path)
-    with pytest.raises(InputError, match=r'"paper/finetune".*/paper\.smk: '):
-        code_digest.digest_rule("paper/finetune")
+    with pytest.raises(InputError, match=r'"mine/finetune".*/mine\.smk: '):
+        code_digest.digest_rule("mine/finetune")
 
 
 def test_a_module_beside_a_script_counts(tmp_path):

@@ -63,6 +63,10 @@ def test_the_library_declares_the_same_packages_as_the_workflow():
     lines = project["dependencies"] + project["optional-dependencies"]["torch"]
     names = {Requirement(line).name for line in lines}
     assert names - {"pip"} == set(REQUIRED) - SNAKEMAKE - BUILD
+    workflow = list(map(Requirement, project["optional-dependencies"]["workflow"]))
+    assert {item.name for item in workflow} == {"flowpose", *SNAKEMAKE}
+    for item in [*map(Requirement, lines), *workflow]:
+        assert all(version in item.specifier for name, version in ALL if name == item.name), item
 
 
 @pytest.mark.parametrize("status", [0, 3])

@@ -61,7 +61,8 @@ def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
         # The interface for plugins is public.
         r"\bimport snakemake",
         r"\bfrom snakemake(?!\.utils |_interface_logger_plugins|_logger_plugin_progress)",
-        r"['\"]snakemake[.'\"]",
+        # The launcher checks that it is installed, and starts it as a program.
+        r"(?<!require\()(?<!\"-m\", )['\"]snakemake[.'\"]",
         r"\b(?:workflow|snakemake|logger)\.[\w.]+ = ",
         r"\b(?:setattr|type)\((?:workflow|snakemake)",
     ]

@@ -2,15 +2,20 @@
 
 import re
 from collections import defaultdict
+from unittest.mock import Mock
 
 import numpy as np
 import pandas as pd
 import pytest
+from far_poses import far_pose
 from matplotlib.figure import Figure
 
 from flowpose.evaluation.tables.study import INITIAL, MethodRow, StudyDescription
-from flowpose.viz.cycles_figure import draw_cycles
-from flowpose.viz.methods_figure import Estimate, Example, draw_methods
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.types.ground_truth import GroundTruth
+from flowpose.viz.cycles_figure import Curve, draw_cycles
+from flowpose.viz.example import Estimate, Example, choose_pair
+from flowpose.viz.methods_figure import draw_methods
 from flowpose.viz.palette import COLOURS
 from flowpose.viz.panels import _save_figure, draw_losses
 
@@ -28,39 +33,56 @@ def test_the_same_figure_gives_the_same_file(tmp_path):
         assert (tmp_path / f"a.{kind}").read_bytes() == (tmp_path / f"b.{kind}").read_bytes()
 
 
-def test_the_curves_of_the_cycles_begin_at_their_own_initial_flow(walk, monkeypatch):
-    def paper(label, cycles, finetuning):
-        parts = {"flow": "raft", "finetuning": finetuning, "cycles": cycles}
-        settings = {"finetuning.max_steps": 0 if finetuning == "no-steps" else 9}
-        return MethodRow("", f"{label}, {cycles} cycles", label, "paper", parts, None, settings)
-
-    errors = [
-        (MethodRow("", "dis", "", INITIAL, {"flow": "dis"}), 9),
-        (MethodRow("", "raft", "", INITIAL, {"flow": "raft"}), 5),
-        (paper("fast", 3, "fast"), 3),
-        (paper("fast", 2, "fast"), 4),
-        (paper("control", 2, "no-steps"), 6),
-        (paper("pose only", 1, "none"), 5),
-    ]
-    study = StudyDescription("mine", {row.name: row for row, _ in errors}, ["a", "b"])
-    index = pd.MultiIndex.from_product(
-        [study.methods, study.sequences], names=["method", "sequence"]
-    )
-    means = pd.DataFrame({"epe_px": [x + step for _, x in errors for step in (-1.0, 1.0)]}, index)
+@pytest.mark.parametrize("metric", ["epe_px", "pose_flow_px"])
+def test_the_figure_of_the_cycles_has_its_panels_and_each_curve(walk, monkeypatch, metric):
+    means = {"raft": 5, "fast.1": 4.5, "fast.2": 4, "control.1": 5.5, "control.2": 6}
+    index = pd.MultiIndex.from_product([means, ["a", "b"]], names=["method", "sequence"])
+    errors = pd.DataFrame(np.nan, index, ["epe_px", "epe_person_px", "pose_flow_px"])
+    errors[metric] = [x + step for x in means.values() for step in (-1.0, 1.0)]
+    names = "fast", "control"
+    curves = [Curve(name, ["raft", f"{name}.1", f"{name}.2"], name == "control") for name in names]
     before, after = (
         Estimate(10 + 5 * walk[0, :, :2], walk[0], np.full((24, 32, 2), [x, 0.0])) for x in (1, 5)
     )
-    example = Example(0, np.zeros((24, 32, 3), np.uint8), before, {"raft": before, "fast": after})
+    truth = before if metric == "epe_px" else Estimate(np.full((14, 2), np.nan), walk[0], None)
+    image, figures = np.zeros((24, 32, 3), np.uint8), []
+    example = Example(0, 0, image, truth, {"raft": before, "fast": after})
     monkeypatch.setattr("flowpose.viz.panels._save_figure", lambda x, _: figures.append(x))
-    figures = []
-    draw_cycles(example, study, means, "cycles.png")
-    *_, change, curves = figures[0].axes
+    draw_cycles(example, np.full((24, 32, 2), [10, 0.0]), curves, errors, "a.png", sequence="a")
+    pose, *flows, change, plot = figures[0].axes
+    assert legend(pose) == ["labels"] * (metric == "epe_px") + ["before", "after"]
+    # Red fades with a shorter vector, so the green channel shows the length.
+    greens = [panel.images[0].get_array()[0, 0, 1] / 255 for panel in flows]
+    np.testing.assert_allclose(greens, [0.9, 0, 0.5], atol=0.01)
     assert (change.images[0].get_array() == 4).all()
-    assert {line.get_label(): line.get_xydata().tolist() for line in curves.lines} == {
-        "fast": [[0, 5], [2, 4], [3, 3]],
-        "control": [[0, 5], [2, 6]],
+    assert {line.get_label(): line.get_xydata().tolist() for line in plot.lines} == {
+        "fast": [[0, 5], [1, 4.5], [2, 4]],
+        "control": [[0, 5], [1, 5.5], [2, 6]],
     }
-    assert [line.get_linestyle() for line in curves.lines] == ["-", "--"]
+    assert [line.get_linestyle() for line in plot.lines] == ["-", "--"]
+    assert ("no labels" in plot.get_title(loc="left")) == (metric != "epe_px")
+
+
+@pytest.mark.parametrize(
+    ("labelled", "missing", "cuts", "pair"),
+    [
+        (np.s_[:0], (), [], 6),
+        (np.s_[:4], (), [], 3),
+        (np.s_[:0], (5, 6, 7, 8), [], 3),
+        (np.s_[6:7], (), [7], 5),
+    ],
+    ids=["no labels", "few labels", "a gap", "a cut"],
+)
+def test_the_example_is_at_the_upper_quartile_of_speed(body, labelled, missing, cuts, pair):
+    """The speed rises from pair to pair, and the last pair is a jump."""
+    shifts = np.cumsum([0, 1, 2, 3, 4, 5, 6, 7, 90]) / 100
+    pose = far_pose(body + shifts[:, None, None] * [1, 0, 0], 100, [160, 120], missing)
+    video, crop = VideoInfo((320, 240), 10.0, 9), CropTransform((0, 0, 320, 240))
+    header = FramesHeader(np.arange(9), np.arange(9) / 10, video, crop).with_cuts(cuts)
+    joints_2d = np.full((9, 14, 2), np.nan)
+    joints_2d[labelled] = 1
+    truth = Mock(GroundTruth, joints_2d=joints_2d, joints_3d=np.full((9, 14, 3), np.nan))
+    assert choose_pair(pose, truth, header) == pair
 
 
 def test_the_loss_says_whether_each_training_has_converged():
@@ -94,9 +116,11 @@ def test_each_method_has_its_panels_and_controls_have_their_bars(
     study, figures = StudyDescription("mine", {row.name: row for row in rows}, ["walk"]), []
     index = pd.MultiIndex.from_product([study.methods, ["walk"]], names=["method", "sequence"])
     methods = {"initial": estimate(1), "guided": estimate(5)}
-    example = Example(0, np.zeros((24, 32, 3), np.uint8), estimate(true_flow), methods)
+    example = Example(0, 0, np.zeros((24, 32, 3), np.uint8), estimate(true_flow), methods)
     monkeypatch.setattr("flowpose.viz.panels._save_figure", figures.append)
-    draw_methods(example, study, pd.DataFrame({"mpjpe_mm": [50.0, 30, 40]}, index), [])
+    draw_methods(
+        example, study, pd.DataFrame({"mpjpe_mm": [50.0, 30, 40]}, index), [], sequence="walk"
+    )
     panels = defaultdict(list)
     for axes in figures[0].axes:
         panels[axes.get_title(loc="left")].append(axes)

@@ -81,7 +81,7 @@ def digest_rule(name: str) -> dict[str, str]:
         InputError: The script does not exist, or the .smk file does not.
     """
     rule_name, script_name = f"{Path(name).parent}.smk", f"stages/{Path(name).name}.py"
-    is_own = not (RULES / rule_name).exists()
+    is_own = not ((RULES / rule_name).exists() and (SCRIPTS / script_name).exists())
     rules, scripts = (_OWN_RULES, _OWN_SCRIPTS) if is_own else (RULES, SCRIPTS)
     rule_file, script = rules / rule_name, scripts / script_name
     for path in script, rule_file:

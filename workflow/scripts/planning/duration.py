@@ -17,16 +17,16 @@ from planning.methods import Method
 from planning.sequence import VideoSequence
 
 # The start of a job, with the smaller jobs around it. Most of this is the import of PyTorch.
-_JOB_S = 4
+_JOB_S = 7
 # The following times are for one pair of frames, or one step, at a million pixels.
 _DIS_S = 0.3
 # One iteration of RAFT in both directions. Its encoders take as long as some further iterations.
 _ITERATION_S, _ENCODER_ITERATIONS, _DEFAULT_ITERATIONS = 0.7, 8, 20
 _INT8_FRACTION = 0.5
 # The fast mode works only in a box around the person.
-_FAST_STEP_S, _CONTINUED_FLOW_S = 3.0, 1.5
+_FAST_STEP_S, _CONTINUED_FLOW_S = 2.0, 1.2
 # The guided method's crops have a limited size, so this is for a pair of any size.
-_CROP_FLOW_S = 0.8
+_CROP_FLOW_S = 0.6
 # Opening a video takes time, so a few of them stand for a large data set.
 _MAX_MEASURED = 8
 

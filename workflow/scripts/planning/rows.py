@@ -69,7 +69,7 @@ def describe_cycles(study: Study) -> dict[str, Any]:
         {
             "label": re.sub(r", \d+ cycles?$", "", row.name),
             "ids": [step.id for step in study.list_cycles(row)],
-            "is_control": study.list_settings(row)["finetuning"]["max_steps"] == 0,
+            "is_control": not _trains(study, row),
         }
         for row in longest.values()
     ]
@@ -96,6 +96,11 @@ def find_exported(study: Study, folder: str, *, needs_flow: bool = False) -> Met
 
 
 def list_finetuned(study: Study) -> list[Method]:
-    """List the rows of the paper's method that finetune a network, and are not controls."""
+    """List the rows of the paper's method that finetune a network. Any that train come last."""
     rows = study.list_own() + study.list_main()
-    return [row for row in rows if row.algorithm == "paper" and row.has("finetuning")]
+    rows = [row for row in rows if row.algorithm == "paper" and row.has("finetuning")]
+    return sorted(rows, key=lambda row: _trains(study, row))
+
+
+def _trains(study: Study, row: Method) -> bool:
+    return bool(study.list_settings(row)["finetuning"]["max_steps"] != 0)

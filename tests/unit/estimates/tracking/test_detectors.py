@@ -68,7 +68,7 @@ def test_a_wrong_result_is_explained(result, message):
 
 def test_a_missing_package_and_a_wrong_value_are_explained(monkeypatch):
     monkeypatch.setattr(hugging_face, "find_spec", lambda name: None)
-    with pytest.raises(InputError, match=r"transformers.*make detectors"):
+    with pytest.raises(InputError, match=r"transformers.*pip install .flowpose\[detectors]"):
         track(draw_spot(3), FakeMediaPipe(), detector=DETR)
     with pytest.raises(InputError, match=r"detector: .*mediapipe, FILE\.py:FUNCTION"):
         track(draw_spot(3), FakeMediaPipe(), detector="yolo")

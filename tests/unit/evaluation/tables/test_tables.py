@@ -71,7 +71,7 @@ def test_the_main_table_has_controls_only_in_an_ablation(write_study, tabulate, 
     result = tabulate(*write_study([*compare(-6, ["mpjpe_mm"]), *unchanged]))
     (table,) = parse_tables(result.main)
     assert table[1:] == [[INITIAL, "40.0"], ["guided", "34.0"], [last, "40.0"]]
-    in_latex = re.findall(r"(?m)^(.+) & [^\d\n]*([\d.]+)}? \\\\$", result.tex)
+    in_latex = re.findall(r"(?m)^(.+) & ([\d.]+)\S* \\\\$", result.tex)
     assert list(map(list, in_latex)) == table[1:]
 
 
@@ -163,7 +163,7 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
     assert differences[5] == ["guided, lifter, close", "its initial estimate", "−4.0 [−9.0, +1.0]"]
     assert re.search(r"\bflow\b.{1,4}\bdis\b", result.prose)
     assert result.tex.count(f"\n{INITIAL} &") == 2
-    assert r"guided & mine & loose & 0.1 & \textbf{60.0} \\" in result.tex
+    assert r"guided & mine & loose & 0.1 & 60.0" in result.tex
     labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
     assert list(result.table) == [*labels, "precision", *COUNTS, "mpjpe_mm", "partial", "missing"]
     assert pd.read_csv(result.means)["refinement.sigma_flow_m"][2:5].tolist() == [0.03, 0.01, 0.1]
@@ -222,11 +222,28 @@ def test_a_difference_has_its_sign_and_its_interval(write_study, tabulate, chang
     assert parse_tables(md.replace("−", "-"))[1][1] == ["guided", "its initial estimate", cell]
 
 
-def test_the_best_mean_is_bold_even_if_it_is_the_initial_estimate(write_study, tabulate):
-    metrics = ["mpjpe_mm", "pck_150_percent"]
-    tex = tabulate(*write_study(compare(4, [*metrics, "epe_px"]), metrics=metrics)).tex
-    assert r"estimate & \textbf{40.0} & 40.0 \\" in tex and r"guided & 44.0 & \textbf{44.0}" in tex
+@pytest.mark.parametrize(
+    ("change", "cell"),
+    [
+        ([-5, -6, -7], r"34.0$^\downarrow$"),
+        ([5, 6, 7], r"46.0$^\uparrow$"),
+        # The best mean, but its interval includes zero.
+        ([-9, -12, 3], "34.0"),
+        ([0, 0, 0], "40.0"),
+    ],
+)
+def test_latex_marks_only_a_difference_whose_interval_excludes_zero(
+    write_study, tabulate, change, cell
+):
+    tex = tabulate(*write_study(compare(change, ["mpjpe_mm"]))).tex
+    assert r"estimate & 40.0 \\" in tex and rf"guided & {cell} \\" in tex and "textbf" not in tex
+    assert re.search(r"\\caption{.*downarrow.* 95 .*excludes zero", tex)
     assert re.findall(r"\\label{(.*)}", tex) == ["tab:my-set-means"]
+
+
+def test_latex_marks_nothing_without_an_interval(write_study, tabulate):
+    tex = tabulate(*write_study(compare(-6, ["mpjpe_mm"], ERRORS[:2]))).tex
+    assert "arrow" not in tex and "needs 3 sequences" in tex
 
 
 def test_a_control_without_flow_is_compared_with_the_row_that_it_names(write_study, tabulate):
@@ -282,7 +299,7 @@ def test_columns_over_different_sequences_state_their_numbers(write_study, tabul
     result = tabulate(*write_study(label_three_of_five(), metrics=["mpjpe_mm", "bone_sd_mm"]))
     assert len(re.findall(r"n = 3 \| +n = 5 \|", result.md)) == 2
     assert result.tex.count("n = 3 & n = 5") == 1 and result.prose.count(" n sequences") == 2
-    assert r"guided & \textbf{38.0} & \textbf{7.0}" in result.tex
+    assert re.search(r"guided & 38.0\S* & 7.0", result.tex)
     assert pd.read_csv(result.means)["n_sequences"].tolist() == [3, 3]
 
 
@@ -293,7 +310,10 @@ def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate):
     main, _ = parse_tables(result.main)
     assert means[-1][:2] == main[-1][:2] == ["guided", "16.0† (n = 2)"]
     assert pooled[-1][1] == "16.00† (n = 2)" and differences[-1][2] == "+1.0"
-    assert "textbf" not in result.tex and r"16.0$^\dagger$ (n = 2)" in result.tex
+    assert (
+        "arrow$ " not in result.tex.partition("toprule")[2]
+        and r"16.0$^\dagger$ (n = 2)" in result.tex
+    )
     assert " 2 sequences" in result.prose and result.prose.count("95 %") == 1
 
 
@@ -304,7 +324,9 @@ def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
     ]
     result = tabulate(*write_study(results))
     assert parse_tables(result.md)[0][1:] == [[INITIAL, "55.0†"], ["guided", "15.5†"]]
-    assert "textbf" not in result.tex and re.search(r"\b1 sequence\b", result.prose)
+    assert "arrow$ " not in result.tex.partition("toprule")[2] and re.search(
+        r"\b1 sequence\b", result.prose
+    )
 
 
 @pytest.mark.parametrize("hard", [np.s_[:, -1], np.s_[:5]], ids=["head", "frames"])
@@ -321,7 +343,7 @@ def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, 
     assert means[-1] == parse_tables(result.main)[0][-1]
     assert means[-1] == ["guided", "9.0†", "39.000"]
     assert differences[-1][2] == "−1.0† [−1.0, −1.0]"
-    assert re.findall(r"textbf{(.*?)}", result.tex) == ["39.000"]
+    assert r"9.0$^\dagger$$^\downarrow$ & 39.000$^\downarrow$" in result.tex
     assert result.prose.count("†") == 2
     assert result.table["partial"].fillna("").tolist() == [""] * 3 + ["mpjpe_mm"] * 3
     partial = pd.read_csv(result.means)["partial"].fillna("")
@@ -403,7 +425,7 @@ def test_the_true_flow_is_a_row_that_does_not_compete(write_study, tabulate):
     results = [*compare(-6, ["mpjpe_mm", "epe_px", "epe_person_px"]), true]
     result = tabulate(*write_study(results))
     assert parse_tables(result.md)[0][-1] == ["true flow", "0.000† (n = 2)", "", "0.500† (n = 2)"]
-    assert r"\textbf{34.000}" in result.tex and r"\textbf{0.500}" not in result.tex
+    assert r"34.000$^\downarrow$" in result.tex and r"0.500$^\dagger$ (" in result.tex
 
 
 def test_one_sequence_without_ground_truth(write_study, tabulate):

@@ -117,7 +117,7 @@ def _draw_curves(axes: Axes, curves: Sequence[Curve], errors: pd.DataFrame) -> N
     n_sequences = values.notna().any().sum()
     title = metric.title + f", {format_count(n_sequences, 'sequence')}" * (values.shape[1] > 1)
     if name == _METRICS[-1]:
-        title += "\n(no labels: this is not an error)"
+        title += "\n(no labels, so no true error)"
     axes.set(title=title, xlabel="cycle", ylabel=metric.unit)
     axes.xaxis.set_major_locator(MaxNLocator(integer=True))
     axes.legend(loc="upper center", bbox_to_anchor=(0.5, -0.14))

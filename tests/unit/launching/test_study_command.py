@@ -1,0 +1,177 @@
+"""What `flowpose study` writes, refuses and passes on. tests/workflow/test_installed.py runs it."""
+
+import os
+import sys
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+import yaml
+from plans import read_dataset, touch
+
+from flowpose.__main__ import main as flowpose_main
+from flowpose.errors import InputError
+from flowpose.home import HOME
+from launching.config_text import set_keys
+from launching.study import EXPERIMENTS, main
+
+CONFIG = Path("config/config.yaml")
+
+
+@pytest.fixture
+def study(tmp_path, monkeypatch):
+    """Calls the command in a folder with two videos, and returns the arguments for Snakemake."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PWD", str(tmp_path))
+    touch("clips/jump.mp4", "clips/walk.mp4", "labels/walk.npz", "labels/walk.json", "other/a.mp4")
+    started = []
+    monkeypatch.setattr(os, "execve", lambda _, arguments, __: started.append(arguments))
+
+    def study(*arguments):
+        main(list(arguments))
+        return " ".join(started.pop()).partition(" snakemake ")[2]
+
+    return study
+
+
+def read_config(folder="."):
+    return yaml.safe_load((folder / CONFIG).read_text())
+
+
+def read_files():
+    return {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
+
+
+def test_the_first_call_writes_a_project_that_can_be_moved(study):
+    before = read_files()
+    command = study("clips", "--truth", "labels/{sequence}.npz")
+    assert command == "all table --forcerun table --cores all --logger progress"
+    written = {path: text for path, text in read_files().items() if path not in before}
+    profiles = {path.relative_to(HOME) for path in HOME.glob("profiles/*/*") if path.is_file()}
+    assert written.keys() == {Path("Snakefile"), CONFIG, *profiles}
+    assert not [text for text in written.values() if str(HOME).encode() in text]
+    assert os.access("profiles/generic/submit.py", os.X_OK)
+    dataset = read_dataset(read_config())
+    rows = [
+        (row.algorithm, row.parts.get("finetuning"), row.parts.get("cycles"))
+        for row in dataset.study.methods
+    ]
+    assert rows == [
+        *(("initial", None, None), ("filter", None, None), ("paper", "fast", 1)),
+        *(("paper", "fast", 2), ("paper", "no-steps", 2), ("guided", None, None)),
+    ]
+    assert [item.has_labels("truth") for item in dataset.sequences.values()] == [False, True]
+    assert dataset["walk"].settings.frames.rate == 10
+
+
+def test_keys_are_written_at_first_and_later_hold_for_one_run(study):
+    Path("mine.yaml").write_text("frames: {step: 3, count: 9}\nheight: 1.7\n")
+    options = "--configfile", "mine.yaml", "--config", "frames={count: 5}", "note=a: b: c"
+    assert "config" not in study("--truth", "labels/{sequence}.json", "clips", *options, "-n")
+    config = read_config()
+    assert config["frames"] == {"max_side": 640, "step": 3, "count": 5}
+    assert (config["height"], config["note"], config["truth"]["format"]) == (1.7, "a: b: c", "coco")
+    assert "# A folder of videos" in CONFIG.read_text()
+    before = read_files()
+    command = study("./clips/", "--configfile", "mine.yaml", "--config", "fps=50", "--dry-run")
+    assert f"--dry-run --configfile {Path.cwd()}/mine.yaml --config fps=50" in command
+    assert "--forcerun" not in command and read_files() == before
+
+
+@pytest.mark.parametrize("option", ["-c2", "--cores=2", "-j 9", "--profile profiles/slurm"])
+def test_the_users_cores_and_profile_rule(study, option):
+    assert (
+        study("clips", *option.split()) == f"all table --forcerun table {option} --logger progress"
+    )
+
+
+def test_a_config_that_names_videos_is_the_whole_study(study):
+    Path("mine.yaml").write_text(text := "# Mine.\ndataset: mine\nvideos: clips\n")
+    study("--configfile", "mine.yaml")
+    assert CONFIG.read_text() == text
+
+
+def test_the_demo_has_a_folder_of_its_own(study):
+    touch("Snakefile")
+    study("--demo", "--config", "device=cpu")
+    assert read_config("flowpose-demo") == read_config(HOME) | {"device": "cpu"}
+    assert study("--demo") and not CONFIG.exists()
+
+
+@pytest.mark.parametrize("name", EXPERIMENTS)
+def test_an_experiment_is_set_up_by_its_name(study, name):
+    study(name)
+    last = yaml.safe_load((HOME / f"config/{EXPERIMENTS[name][-1]}.yaml").read_text())
+    assert read_config()["methods"] == last["methods"] and study(name)
+
+
+@pytest.mark.parametrize(
+    ("existing", "arguments", "message"),
+    [
+        (None, "", "flowpose study clips"),
+        (None, "clip", r"clip: .*did you mean clips"),
+        (None, "clips/jump.mp4 clips/walk.mp4", "walk.mp4: .*one folder"),
+        (None, "clips --truth lables/{sequence}.npz", "truth: .*did you mean labels"),
+        (None, "clips --config frmes=3", "frmes: .*frames"),
+        (None, "--config fps=3 clips", "clips: .*before --config"),
+        (None, "clips --configfile no.yaml", "no.yaml: no such file"),
+        (None, "clips --directory other", "--directory"),
+        (None, "clips --demo", "--demo"),
+        ("h36m/a.mp4", "h36m", r"\./h36m"),
+        ("Snakefile", "clips", "Snakefile: .*another"),
+        ("workflow/Snakefile", "clips", "workflow/Snakefile: .*another"),
+        ("config/config.yaml", "clips", "config.yaml: .*--configfile"),
+        ("profiles/default/config.yaml", "clips", "profiles/default"),
+        ("results/table.csv", "clips", "results/table.csv: .*replace"),
+    ],
+)
+def test_a_refused_call_writes_nothing(study, existing, arguments, message):
+    touch(*filter(None, [existing]))
+    before = read_files()
+    with pytest.raises(InputError, match=message):
+        study(*arguments.split())
+    assert read_files() == before
+
+
+def test_a_users_cluster_profile_stays(study):
+    touch("profiles/slurm/partitions.yaml")
+    study("clips")
+    assert Path("profiles/slurm/partitions.yaml").read_text() == ""
+
+
+@pytest.mark.parametrize(
+    ("arguments", "key"),
+    [("other", "videos"), ("clips --truth labels/walk.npz", "truth"), ("h36m", "dataset")],
+)
+def test_another_study_is_refused_with_the_key_to_edit(study, arguments, key):
+    study("clips")
+    with pytest.raises(InputError, match=f"key {key} in config/config.yaml"):
+        study(*arguments.split())
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "a:\n  x: 1\n  y:\n    - 2\n\n# Kept.\nb: 2  # kept\n",
+        "# Kept.\nb: 2\na: {x: 1, y: [2]}",
+        "a:\n  y: [2]\n  x: >-\n    one\n    two\n# Kept.\nb: 2\n",
+        '{"a": {"x": 1, "y": [2]}, "b": 2}',
+        "a: {x: &one 2, y: [2]}\nb: *one\n",
+    ],
+    ids=["blocks", "braces", "folded text", "JSON", "an alias"],
+)
+def test_keys_are_merged_into_any_style_of_yaml(text):
+    result = set_keys(text, {"a": {"x": "no"}, "c": "#1"})
+    assert yaml.safe_load(result) == {"a": {"x": "no", "y": [2]}, "b": 2, "c": "#1"}
+    assert result.lower().count("# kept") == text.lower().count("# kept")
+
+
+def test_without_the_extra_the_command_names_it(monkeypatch, capsys):
+    monkeypatch.setattr(os, "environ", dict(os.environ))
+    monkeypatch.setitem(sys.modules, "snakemake", None)
+    monkeypatch.setattr(sys, "argv", ["flowpose", "study", "clips"])
+    monkeypatch.setattr("flowpose.__main__.signal.signal", lambda *_: None)
+    monkeypatch.setattr("flowpose.__main__.logging", Mock())
+    with pytest.raises(SystemExit, match="2"):
+        flowpose_main()
+    assert 'pip install "flowpose[workflow]"' in capsys.readouterr().err
