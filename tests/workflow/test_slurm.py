@@ -179,7 +179,8 @@ def test_an_installed_package_runs_a_study_with_the_profile_that_it_writes(
     run = installed.run(folder, "flowpose", "study", "clips", *options)
     assert run.ok and "\npaper," in (folder / TABLE).read_text(), run.text
     assert (folder / "results/study/my/cycles.png").exists()
-    assert (folder / ".snakemake/slurm_logs/rule_finetune").is_dir()
+    logs = "".join(path.read_text() for path in folder.glob(".snakemake/log/*"))
+    assert re.search("submitted.*/rule_finetune/", logs)
 
 
 @pytest.fixture(scope="module")
