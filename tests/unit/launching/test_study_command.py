@@ -22,7 +22,6 @@ CONFIG = Path("config/config.yaml")
 def study(tmp_path, monkeypatch):
     """Calls the command in a folder with two videos, and returns the arguments for Snakemake."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("PWD", str(tmp_path))
     touch("clips/jump.mp4", "clips/walk.mp4", "labels/walk.npz", "labels/walk.json", "other/a.mp4")
     started = []
     monkeypatch.setattr(os, "execve", lambda _, arguments, __: started.append(arguments))

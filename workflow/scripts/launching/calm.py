@@ -9,6 +9,8 @@ import os
 import sys
 from argparse import ArgumentParser
 from collections.abc import Sequence
+from contextlib import chdir
+from pathlib import Path
 from typing import Literal, NoReturn
 
 from flowpose.home import SCRIPTS
@@ -17,12 +19,15 @@ from flowpose.home import SCRIPTS
 _CORE_OPTIONS = ("-c", "--cores", "-j", "--jobs", "--profile", "--workflow-profile")
 
 
-def run_snakemake(arguments: Sequence[str], command: Literal["make", "study"]) -> NoReturn:
+def run_snakemake(
+    arguments: Sequence[str], command: Literal["make", "study"], folder: Path = Path()
+) -> NoReturn:
     """Replace this process by Snakemake, so that signals and the exit status are Snakemake's.
 
     Args:
         arguments: Snakemake's targets, if any, and then its options. By default, it uses all cores.
         command: What the user has typed. The messages of the run give advice for that command.
+        folder: The folder with the Snakefile.
     """
     parser = ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("-n", "--dry-run", "--dryrun", action="store_true")
@@ -36,10 +41,13 @@ def run_snakemake(arguments: Sequence[str], command: Literal["make", "study"]) -
     # Snakemake finds the plugin with the progress bar on Python's path.
     path = os.pathsep.join(filter(None, [str(SCRIPTS), os.getenv("PYTHONPATH")]))
     environment = os.environ | {"PYTHONPATH": path, "FLOWPOSE_COMMAND": command}
+    # The run names its results relative to the user's folder. `make -C` leaves PWD outdated.
+    environment["PWD"] = str(Path.cwd())
     # With -P, a file in the user's folder cannot replace a module.
     snakemake = [sys.executable, "-P", "-m", "snakemake", *arguments]
     sys.stdout.flush()
-    os.execve(sys.executable, [*snakemake, *cores, "--logger", "progress"], environment)
+    with chdir(folder):
+        os.execve(sys.executable, [*snakemake, *cores, "--logger", "progress"], environment)
 
 
 if __name__ == "__main__":

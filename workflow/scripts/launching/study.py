@@ -1,10 +1,8 @@
 """The command line of `flowpose study`, and the config that follows from it."""
 
-import os
 import signal
 import sys
 from argparse import SUPPRESS, ArgumentParser, Namespace, RawDescriptionHelpFormatter
-from contextlib import chdir
 from functools import reduce
 from pathlib import Path
 from typing import Any, NoReturn
@@ -67,10 +65,7 @@ def main(arguments: list[str]) -> NoReturn:
         _validate(config)
         set_up(folder, config)
         print(f"This study's settings are in {folder / CONFIG}.")
-    # The run names its results relative to this folder.
-    os.environ["PWD"] = str(Path.cwd())
-    with chdir(folder):
-        run_snakemake(options, "study")
+    run_snakemake(options, "study", folder)
 
 
 def _parse(arguments: list[str]) -> tuple[Namespace, list[str]]:
