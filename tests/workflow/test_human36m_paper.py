@@ -141,7 +141,7 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder):
         "data/h36m/data_3d_h36m.npz",
         "data/h36m/data_2d_h36m_gt.npz",
     }
-    assert "docs/how-to/reproduce.md" in failed.text
+    assert "human36m.subjects" in failed.text
     # Downloads alone need no licensed files.
     assert run(folder, FETCH, "-n").jobs().keys() >= {
         "fetch_download",
@@ -153,7 +153,7 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder):
 def test_the_demo_lists_the_rules_of_the_paper_and_says_what_they_need(folder):
     listed = run(folder, "--list-rules").text.split()
     assert {"prepare_videopose3d_npz", "fetch_metro", "fetch_dcpose"} <= set(listed)
-    assert "--configfile config/h36m.yaml" in run(folder, "fetch_metro").text
+    assert "flowpose study h36m" in run(folder, "fetch_metro").text
     assert "human36m.raw: " in run(folder, "prepare_videopose3d_npz").text
 
 

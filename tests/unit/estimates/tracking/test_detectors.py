@@ -12,7 +12,6 @@ import flowpose
 from flowpose.api.clip import find_tracks
 from flowpose.api.settings import parse_video
 from flowpose.errors import InputError
-from flowpose.estimates.tracking import hugging_face
 from flowpose.estimates.tracking.detectors import detect_people, open_detector
 from flowpose.estimates.tracking.find_people import find_people
 from flowpose.frames.video.image_array import ImageArray
@@ -67,7 +66,7 @@ def test_a_wrong_result_is_explained(result, message):
 
 
 def test_a_missing_package_and_a_wrong_value_are_explained(monkeypatch):
-    monkeypatch.setattr(hugging_face, "find_spec", lambda name: None)
+    monkeypatch.setattr("flowpose._utils.extras.find_spec", lambda name: None)
     with pytest.raises(InputError, match=r"transformers.*pip install .flowpose\[detectors]"):
         track(draw_spot(3), FakeMediaPipe(), detector=DETR)
     with pytest.raises(InputError, match=r"detector: .*mediapipe, FILE\.py:FUNCTION"):
