@@ -85,6 +85,13 @@ def test_results_can_be_adopted_by_a_module(finished, tmp_path):
 
 
 @pytest.mark.slow
+def test_a_module_without_the_profile_is_refused(finished, tmp_path):
+    project = deploy(without_sources(finished, tmp_path / "user"), repr(str(SNAKEFILE)), CONFIG)
+    run = project.snakemake("--dry-run")
+    assert not run.ok and f"{ROOT}/profiles/default" in run.text, run.text
+
+
+@pytest.mark.slow
 def test_the_table_of_a_module_follows_a_failed_job_and_a_video_that_is_made_again(history):
     """The video does not exist yet when the first run is planned."""
     rule = "rule film:\n  input: 'raw.avi'\n  output: 'inputs/right.avi'\n"

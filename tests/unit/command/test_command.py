@@ -118,7 +118,7 @@ def test_the_page_links_the_exports_that_are_in_its_folder_after_any_run():
     # The runs without a page keep the earlier one.
     assert {"kitti/", "people/2/pose.trc"} < list_links("--export kitti --export trc")
     (OUT / "people/2/pose.trc").unlink()
-    assert "kitti/" not in list_links("--export flo --max-side 64")
+    assert "kitti/" not in list_links("--export flo --max-side 64 --overwrite --page")
     assert (OUT / "page.html.mp4").exists()
 
 
@@ -144,10 +144,16 @@ def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(search
     before = list_dates()
     run("--export trc --export kitti")
     assert before.items() < list_dates().items()
+    before = list_dates()
+    assert re.search("flo.*--export kitti.*--overwrite", run("--height 1.5 --people 1", status=1))
+    assert list_dates() == before
+    for name in "flow.h5", *(name for name in before if re.match(r"(flo|kitti)/(?!my)", name)):
+        (OUT / name).unlink()
+    (OUT / "kitti").rmdir()
     run("--height 1.5 --people 1")
     ours = {"shots.csv", "tracks.h5", "people.png", "people/1/pose.npz", "people/1/pose.csv"}
     ours |= {"people/1/angles.csv", "people/1/peaks.csv"}
-    assert list_dates().keys() == mine | ours and not (OUT / "kitti").exists()
+    assert list_dates().keys() == mine | ours
     assert len(searches) == 1 and "bvh, flo, flow.h5, kitti, trc" in caplog.text
     assert "--people 2" in caplog.text and re.search(r"WARNING.*people/2/pose.bvh", caplog.text)
     run("--height 1.5 --people 1 --overwrite")
@@ -165,10 +171,10 @@ def test_a_file_in_the_way_is_an_error_also_with_overwrite(name):
 def test_a_run_that_must_fail_does_not_cost_the_flow():
     run("--end 0.2 --export flo")
     dates = list_dates()
-    run("--end 0.3 --page", status=1, flow={"model": "mine.py:missing"})
+    run("--end 0.3 --page --export flo", status=1, flow={"model": "mine.py:missing"})
     assert list_dates() == dates
     (OUT / "people/1/pose.csv").write_text("mine")
-    run("--end 0.3", status=1)
+    run("--end 0.3 --export flo", status=1)
     assert list_dates().keys() == dates.keys()
 
 
@@ -182,7 +188,9 @@ def test_a_flow_stays_until_a_run_has_another_value_of_one_of_its_inputs(searche
     # Neither of these runs could be given the earlier value of --bound.
     assert not list_changed("--export bvh") | list_changed("--export kitti --max-side 64")
     assert list_changed("--export denseflow --max-side 64") == {"denseflow"}
-    assert list_changed("--export flo") == {"flow.h5", "flo", "kitti", "denseflow"}
+    assert "--export denseflow" in run("--end 0.2 --export flo --export kitti", status=1)
+    changed = list_changed("--export flo --export kitti --export denseflow")
+    assert changed == {"flow.h5", "flo", "kitti", "denseflow"}
     assert len(searches) == 1
 
 

@@ -56,7 +56,8 @@ def test_a_rule_that_is_used_again_with_other_inputs_keeps_its_settings():
 
 def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
     forbidden = [
-        r"\bworkflow\.(?:dag|rules|get_rule|persistence|scheduler|globals|_)",
+        # The settings, such as dag_settings, are classes of Snakemake's public API.
+        r"\bworkflow\.(?:dag\b|rules|get_rule|persistence|scheduler|globals|_)",
         # A class or a module can only be patched if it is imported.
         # The interface for plugins is public.
         r"\bimport snakemake",

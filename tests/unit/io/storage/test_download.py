@@ -1,14 +1,32 @@
 import hashlib
+import re
 import zipfile
+from pathlib import Path
 
 import pytest
 from web import cut, page
 
 from flowpose.errors import FlowposeError
-from flowpose.io.storage.download import fetch
+from flowpose.io.storage.download import fetch, fetch_download
 
 CONTENT = bytes(range(256)) * 4096
 SHA256 = hashlib.sha256(CONTENT).hexdigest()
+
+
+def test_changed_files_of_an_earlier_download_are_refused_until_they_are_accepted(server, tmp_path):
+    server.files["/a.npz"] = CONTENT
+    manifest, download = tmp_path / "metro/SHA256SUMS", {"url": server.url("/a.npz")}
+    for _ in range(2):
+        fetch_download(manifest, download)
+    (tmp_path / "metro/a.npz").unlink()
+    server.files["/a.npz"] = b"other bytes"
+    for _ in range(2):
+        with pytest.raises(FlowposeError, match="changed since the first download") as error:
+            fetch_download(manifest, download)
+        assert not manifest.exists()
+    Path(re.search(r"delete (\S+) to accept", str(error.value))[1]).unlink()
+    fetch_download(manifest, download)
+    assert hashlib.sha256(b"other bytes").hexdigest() in manifest.read_text()
 
 
 def test_a_file_is_downloaded_once(server, tmp_path, files_under):

@@ -115,6 +115,8 @@ class ClipFolder(ResultFolder):
         remedy = f"delete these results, use another folder, or {advise_key('overwrite', True)}"
         problem = f"holds the results of another video, {video}"
         check(is_same or self._overwrites, self.path, problem, remedy)
+        if not self._overwrites:
+            self._check_keeps_flows()
         if is_same:
             self._save_video_path()
 
@@ -233,6 +235,28 @@ class ClipFolder(ResultFolder):
             return f"Inputs that have changed since the last run: {', '.join(sorted(changes))}."
         return ""
 
+    def _check_keeps_flows(self) -> None:
+        """Raise an InputError if this run would delete an exported flow, and not make it again."""
+        unasked = set(FLOW_EXPORTS).intersection(self._list_outdated()) - set(self.asked)
+        # The result of an interrupted run has no stamp.
+        lost = sorted(
+            name for name in unasked if self.entries[name].stamp and self._has_files(name)
+        )
+        changes = sorted(set[str]().union(*map(self._list_changes, lost)))
+        problem = (
+            f"this run would delete {', '.join(lost)}, as inputs have changed: {', '.join(changes)}"
+        )
+        exports = [name for name in lost if name != "flow.h5"] or ["flo"]
+        again = " and ".join(advise_key("export", name) for name in exports)
+        remedy = (
+            f"to compute the flow again, {again}; to delete it, {advise_key('overwrite', True)}"
+        )
+        check(not lost, self.path, problem, remedy)
+
+    def _has_files(self, name: str) -> bool:
+        """Tell whether any file of the result `name` is still in the folder."""
+        return any((self.path / file).exists() for file in self.entries[name].files)
+
     def _list_stored(self) -> set[str]:
         """List this video's results. The folder of a video can also be that of a data set."""
         return self.entries.keys() - {TABLE}
@@ -250,8 +274,7 @@ class ClipFolder(ResultFolder):
 
     def _is_outdated(self, name: str) -> bool:
         """Tell whether a result has other inputs, is to be overwritten, or has no file left."""
-        files = self.entries[name].files
-        is_deleted = bool(files) and not any((self.path / file).exists() for file in files)
+        is_deleted = bool(self.entries[name].files) and not self._has_files(name)
         return self._overwrites or is_deleted or bool(self._list_changes(name))
 
     def _list_outdated(self) -> list[str]:

@@ -17,7 +17,7 @@ from urllib.parse import unquote, urlsplit
 import gdown
 import pooch
 
-from flowpose.errors import FlowposeError, check
+from flowpose.errors import FlowposeError, InputError, check
 from flowpose.io.storage import atomic, hashes
 from flowpose.io.storage.hashes import list_files_below
 from flowpose.io.storage.manifest import (
@@ -46,8 +46,7 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     """Download files, such as network weights, and write a list of their checksums.
 
     The download address is saved for the next call. If that call has another address, it first
-    deletes the old files. If it has the same address but finds different file contents, it logs a
-    warning.
+    deletes the old files. If it has the same address, the files must have the same contents.
 
     Args:
         manifest: The path of the checksum list. The downloaded files are saved in the same folder.
@@ -55,7 +54,8 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
             "sha256": ...}`.
 
     Raises:
-        FlowposeError: The download failed, or its SHA-256 hash is not the expected one.
+        FlowposeError: The download failed, or its SHA-256 hash is not the expected one. Also if the
+            files have changed since the first download.
     """
     source = locate_source(manifest)
     earlier = json.loads(source.read_bytes()) if source.exists() else None
@@ -73,8 +73,10 @@ def fetch_download(manifest: Path, download: Mapping[str, str]) -> None:
     write_manifest(manifest, fetch(manifest.parent, **download))
     digest = hashes.sha256(manifest)
     if earlier and digest != earlier["manifest"]:
-        problem = "the files have changed since the first download. The changed files are used"
-        _log.warning("%s: %s, so results may differ from earlier ones", manifest.parent, problem)
+        manifest.unlink()
+        problem = "the files have changed since the first download, so results would change, too"
+        remedy = f"restore the earlier files, or delete {source} to accept these"
+        raise InputError(f"{manifest.parent}: {problem} ({remedy})")
     atomic.write_text(source, json.dumps({"download": download, "manifest": digest}))
 
 
