@@ -43,6 +43,7 @@ nav:
       - The config: config/README.md
       - The files of a run: results/README.md
       - Tables and metrics: docs/reference/results.md
+      - Doubts and refusals: docs/reference/doubts.md
       - Exports: docs/reference/exports.md
       - The rules: workflow/rules/README.md
       - The Python API: docs/reference/api.md

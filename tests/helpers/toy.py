@@ -45,6 +45,8 @@ PAPER = {"algorithm": "paper", "estimator": "toy", "flow": "small"}
 CONFIG = {
     "dataset": "toy",
     "device": "cpu",
+    # The toy's joints are random, and form no human body.
+    "trust_inputs": True,
     "frames": {"first": FIRST, "step": STEP},
     "sequences": {
         name: {

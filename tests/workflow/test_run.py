@@ -45,6 +45,7 @@ STAGES = [
     "guided/toy.small.guided/small/flow_1",
     "scores/initial.toy.small",
     "scores/filter.toy.gaussian",
+    "scores/paper.toy.small.fast.paper.1",
     "scores/paper.toy.small.fast.paper.2",
     "scores/guided.toy.small.guided.small",
 ]
@@ -71,7 +72,7 @@ def test_table(finished):
     table = finished.read_table()
     parts = ["algorithm", "estimator", "flow", "crop_flow", "finetuning", "refinement", "cycles"]
     counts = ["n_frames", "n_scored", "n_interpolated", "n_repaired", "n_masked"]
-    results = [*counts, *NAMES, "partial", "missing"]
+    results = [*counts, *NAMES, "partial", "missing", "doubts"]
     assert list(table) == ["dataset", "method", *parts, "sequence", "precision", *results]
     assert list(table["sequence"]) == ["Walking 1", "right"] * 4
     assert table[["method", *parts]][::2].astype(object).fillna("").to_numpy().tolist() == [

@@ -1,6 +1,5 @@
 """A study of several methods: its rows, their differences, and the files of each."""
 
-import json
 import re
 
 import cv2
@@ -9,7 +8,6 @@ import pytest
 from toy import ESTIMATES, GUIDED, N_FRAMES, PAPER, SIDE, STEP, TABLE
 from toy_jobs import TABLES, without_settings
 
-from flowpose.errors import DOES_NOT_FIT
 from flowpose.evaluation.metrics.flow import end_point_errors
 from flowpose.evaluation.metrics.pose import mpjpe
 from flowpose.geometry.skeletons import METRO_14
@@ -196,18 +194,3 @@ def test_the_profile_for_slurm_keeps_its_time_limits(project, option):
     resources = dict(re.findall(r"rule (\w+):\n(?:    .*\n)*?    resources: (.*)", run.text))
     assert "runtime=95" in resources["finetune"], run.text
     assert "runtime=30" in resources["refine_pose_paper"]
-
-
-@pytest.mark.slow
-def test_the_table_repeats_the_warnings_about_its_own_inputs(project):
-    logs = project.folder / "results/toy/right/logs"
-    used = "extract_frames", "assemble_truth", "assemble_estimates.toy", "finetune.toy.small.fast"
-    # This job has made the estimates of an estimator that the config no longer has.
-    former = (logs / ".assemble_estimates.toy.jsonl").read_text().replace("/toy/", "/former/")
-    (logs / ".assemble_estimates.former.jsonl").write_text(former)
-    for job in *used, "assemble_estimates.former":
-        with (logs / f".{job}.jsonl").open("a") as record:
-            record.write(json.dumps({"warnings": [f"{job}: {DOES_NOT_FIT}"]}))
-    assert project.snakemake("--forcerun", "make_tables").ok
-    table = (project.folder / "results/table.md").read_text()
-    assert set(re.findall(rf"right: (\S+): {DOES_NOT_FIT}", table)) == set(used)

@@ -8,7 +8,6 @@ import pytest
 from toy import N_FRAMES, SIDE, STEP
 from toy_jobs import TABLES, without_settings
 
-from flowpose.errors import DOES_NOT_FIT
 from flowpose.io.storage.truth_file import read_truth
 
 pytestmark = pytest.mark.slow
@@ -49,7 +48,7 @@ def test_adding_a_true_flow_only_repeats_the_scores(project):
     assert true["epe_px"] == pytest.approx(np.linalg.norm(motion - [3, -2], axis=-1).mean(), 1e-4)
     page = (project.folder / "results/table.md").read_text()
     # The toy's video moves by (3, -2) px in each pair.
-    assert not re.search(f"inputs/dense/flow: .*{DOES_NOT_FIT}", run.text)
+    assert not re.search("inputs/dense/flow: .*does not fit the video", run.text)
     assert page.index("EPE on the person") < page.index("MPJPE") and "| true flow" in page
     share = 60 * 20 / SIDE**2
     for row in table.loc["right"].itertuples():

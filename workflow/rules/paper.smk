@@ -70,6 +70,8 @@ rule estimate_finetuned_flow:
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
         weights=f"{PAPER_1}/weights_1.pt",
+        # This file has the doubts about the weights, such as a risen loss.
+        loss=f"{PAPER_1}/weights_1.h5",
         flow=branch(is_continued, then=INITIAL_FLOW),
         estimate=branch(is_continued, then=INITIAL_POSE),
         keypoints=branch(is_continued, then=KEYPOINTS),
@@ -153,6 +155,7 @@ use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
         weights=PAPER_WEIGHTS.current,
+        loss=PAPER_LOSS.current,
         flow=branch(is_continued, then=PAPER_FLOW.previous),
         estimate=branch(is_continued, then=INITIAL_POSE),
         keypoints=branch(is_continued, then=KEYPOINTS),

@@ -11,6 +11,7 @@ rule score:
         code=code("tables/score"),
         has_true_flow=settings("sequences/{sequence}/has_true_flow"),
         truth=TRUTH,
+        trust=settings("sequences/{sequence}/truth"),
         trigger=run_if_missing(SCORES),
     output:
         SCORES,
@@ -35,6 +36,7 @@ rule score_true_flow:
         true_flow=TRUE_FLOW,
         frames=FRAMES,
         truth=TRUTH,
+        trust=settings("sequences/{sequence}/truth"),
         trigger=run_if_missing(f"{SEQUENCE}/scores/truth.h5"),
     output:
         f"{SEQUENCE}/scores/truth.h5",

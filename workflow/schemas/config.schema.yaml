@@ -1590,6 +1590,14 @@ $defs:
 
           not, and the guided method always does.'
         type: boolean
+      trust_inputs:
+        default: false
+        description: 'Whether to use labels, keypoints and poses that [a
+
+          heuristic](../docs/reference/doubts.md#override-a-verdict) refuses. The results then have the
+
+          doubt `overridden`.'
+        type: boolean
       frames:
         $ref: '#/$defs/FrameSettings'
       estimators:
@@ -2058,6 +2066,14 @@ properties:
       poses](../docs/explanations/paper.md#impossible-poses) by interpolation. The paper''s authors do
 
       not, and the guided method always does.'
+    type: boolean
+  trust_inputs:
+    default: false
+    description: 'Whether to use labels, keypoints and poses that [a
+
+      heuristic](../docs/reference/doubts.md#override-a-verdict) refuses. The results then have the
+
+      doubt `overridden`.'
     type: boolean
   frames:
     $ref: '#/$defs/FrameSettings'

@@ -15,7 +15,6 @@ from scipy.spatial.transform import Rotation
 from textured_man import ALL_JOINTS, FOCAL_PX, JOINTS, SIZE, draw_frames, project
 
 import flowpose
-from flowpose.errors import DOES_NOT_FIT
 from flowpose.geometry.camera import look_at_rotation
 from flowpose.geometry.skeletons import COCO_17, HIPS, HUMAN36M_17, METRO_14, convert_joints
 from flowpose.geometry.vectors import norm, root_relative
@@ -216,7 +215,7 @@ def test_the_table_has_the_flow_from_before_the_method(flows):
 def test_true_flows_that_point_backward_get_a_warning(clip, pose, flows, caplog):
     for sign in (1, -1):
         flowpose.evaluate(clip, pose, flows=flows, true_flows=sign * flows)
-        assert bool(re.search(f"true_flows: .*{DOES_NOT_FIT}", caplog.text)) == (sign < 0)
+        assert bool(re.search("true_flows: .*does not fit the video", caplog.text)) == (sign < 0)
 
 
 class Shift(torch.nn.Module):
@@ -340,7 +339,7 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
         ),
         r"truth: .*\bmm\b": lambda: flowpose.evaluate(clip, pose, 1000 * TRUE),
         "truth: .*behind": lambda: flowpose.evaluate(clip, pose, NOISY - [0, 1, 0]),
-        "truth: .*person.*y down": lambda: flowpose.evaluate(clip, pose, TRUE * [1, -1, 1]),
+        "truth: .*y down": lambda: flowpose.evaluate(clip, pose, TRUE * [1, -1, 1]),
         "network: .*torch.nn.Module": lambda: flowpose.bootstrap(clip, "raft"),
         r"flow: .*\bdis\b": lambda: flowpose.bootstrap(clip, flow="dis"),
     }

@@ -8,7 +8,6 @@ from torchvision.models.optical_flow import raft_small
 
 import flowpose
 from flowpose import steps
-from flowpose.errors import DOES_NOT_FIT
 from flowpose.losses import PaperEnergy
 
 T = 6
@@ -81,7 +80,7 @@ def test_the_flows_of_another_video_get_a_warning(clip, caplog, name):
     backward = steps.estimate_flow(make_clip(FRAMES[::-1]))
     caplog.clear()
     TAKERS[name](clip, backward)
-    assert any(f"flows: the flow {DOES_NOT_FIT}" in message for message in caplog.messages)
+    assert any("flows: the flow does not fit the video" in message for message in caplog.messages)
 
 
 def test_the_energy_takes_tensors_and_flows_of_the_videos_size(clip):

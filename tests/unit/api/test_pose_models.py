@@ -11,7 +11,6 @@ import torch
 from textured_man import FOCAL_PX, JOINTS, draw_frames, project
 
 import flowpose
-from flowpose.errors import DOES_NOT_FIT
 from flowpose.estimates.sources.model import run_pose_model
 from flowpose.formats import SkeletonName
 from flowpose.frames.video.image_array import ImageArray
@@ -157,10 +156,10 @@ UNSURE = np.insert(KEYPOINTS[0] + NOISE / 2, 2, 0.3, axis=-1)
             draw_frames()[:36:3],
             POSES[[5] * T],
             project(JOINTS[:36:3]),
-            f"pose: .*{DOES_NOT_FIT}.*keypoints",
+            "pose: .*does not fit the video.*keypoints",
         ),
-        (FRAMES, POSES[[0] * T], UNSURE, f"keypoints: .*{DOES_NOT_FIT}.*never"),
-        (FRAMES, None, SCATTERED, f"keypoints: .*{DOES_NOT_FIT}.*jump"),
+        (FRAMES, POSES[[0] * T], UNSURE, "keypoints: .*does not fit the video.*never"),
+        (FRAMES, None, SCATTERED, "keypoints: .*does not fit the video.*jump"),
         (FRAMES, None, KEYPOINTS[[0] * T] + [200, 0], "<lambda>: .*same keypoints"),
     ],
     ids=["right", "still video", "frozen pose", "both frozen", "random", "constant"],

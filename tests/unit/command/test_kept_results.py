@@ -65,6 +65,7 @@ POSE = {"model": "mine.py:pose", "skeleton": "mediapipe33", "axes": "camera"}
 BASE = {"exports": ["denseflow", "coco"], "max_side": 96}
 # Another value of each key that can change a result.
 OTHER_VALUES = {
+    "trust_inputs": True,
     "fps": 20,
     "rotate": 180,
     "frames": {"first": 1},

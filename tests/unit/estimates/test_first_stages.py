@@ -1,7 +1,6 @@
 """The stages from a video and its estimates to the frames and the initial estimate."""
 
 import json
-import re
 from pathlib import Path
 
 import cv2
@@ -95,12 +94,16 @@ def test_the_initial_estimate_has_a_sparse_flow_and_is_not_rounded(tracks):
     assert 0 < np.abs(initial.pose.round().joints_2d - initial.pose.joints_2d).max() <= 2**-8
 
 
-def test_intrinsics_are_used_only_for_a_video_of_their_size(tracks, caplog):
-    chosen = settings(intrinsics=[300, 300, 160, 120], focal_length="26 mm")
-    for size, expected in (((320, 240), (300, 300, 160, 120)), ((640, 480), None)):
+def test_intrinsics_are_scaled_to_a_video_of_the_same_aspect_ratio(tracks):
+    chosen = settings(intrinsics=[300, 300, 159.5, 119.5])
+    for size, expected in (
+        ((320, 240), (300, 300, 159.5, 119.5)),
+        ((640, 480), (150, 150, 79.5, 59.5)),
+    ):
         video = assemble_tracks(tracks, chosen, calibrated_size=size).header.video
-        assert (video.intrinsics, video.focal_length) == (expected, "26 mm")
-    assert re.search(r"intrinsics.*\(640, 480\)", caplog.text)
+        assert video.intrinsics == expected
+    with pytest.raises(InputError, match=r"intrinsics.*\(640, 360\)"):
+        assemble_tracks(tracks, chosen, calibrated_size=(640, 360))
 
 
 def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_path):

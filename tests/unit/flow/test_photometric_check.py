@@ -4,7 +4,6 @@ import numpy as np
 import pytest
 from textured_man import make_texture
 
-from flowpose.errors import DOES_NOT_FIT
 from flowpose.flow.photometric_check import check_flows
 from flowpose.geometry.inverse_search import search_flow
 
@@ -64,13 +63,13 @@ def test_exact_and_estimated_flows_get_no_message(scene, caplog):
 def test_a_wrong_flow_gets_a_warning(scene, spoil, caplog):
     frames, flows = scene
     check_flows(spoil(flows), frames, "folder")
-    assert "folder: " in caplog.text and DOES_NOT_FIT in caplog.text
+    assert "folder: " in caplog.text and "does not fit the video" in caplog.text
 
 
 def test_a_backward_flow_gets_a_warning(scene, caplog):
     frames, _ = scene
     check_flows(list(map(search_flow, frames[1:], frames)), frames, "flows")
-    assert DOES_NOT_FIT in caplog.text
+    assert "does not fit the video" in caplog.text
 
 
 def test_a_late_flow_is_noticed_although_it_explains_most_of_the_motion(caplog):
@@ -78,7 +77,7 @@ def test_a_late_flow_is_noticed_although_it_explains_most_of_the_motion(caplog):
     frames = [np.roll(make_texture(0, SHAPE), shift, axis=1) for shift in shifts]
     flows = [np.full((*SHAPE, 2), [step - 1, 0], np.float32) for step in np.diff(shifts)]
     check_flows(flows, frames, "flows")
-    assert DOES_NOT_FIT in caplog.text
+    assert "does not fit the video" in caplog.text
 
 
 @pytest.mark.parametrize("sign", [1, -1])
@@ -86,7 +85,7 @@ def test_a_true_flow_may_have_unknown_pixels(scene, sign, rng, caplog):
     frames, flows = scene
     flows[rng.random(flows.shape[:3]) < 0.3] = flows[0] = np.nan
     check_flows(sign * flows, frames, "true_flows")
-    assert (DOES_NOT_FIT in caplog.text) == (sign < 0)
+    assert ("does not fit the video" in caplog.text) == (sign < 0)
 
 
 def test_a_change_of_the_light_needs_no_flow(caplog):
@@ -103,7 +102,7 @@ def test_the_motion_of_the_crop_does_not_hide_a_wrong_flow(sign, caplog):
         [np.roll(x, 3 * t, axis=1) for t, x in enumerate(xs)] for xs in (frames, flows)
     )
     check_flows(crop_motion + sign * np.array(flows), frames, "flows", crop_motion)
-    assert (DOES_NOT_FIT in caplog.text) == (sign < 0)
+    assert ("does not fit the video" in caplog.text) == (sign < 0)
 
 
 def test_flows_that_are_wrong_in_a_part_of_the_video_get_a_warning(scene, caplog):
@@ -114,4 +113,4 @@ def test_flows_that_are_wrong_in_a_part_of_the_video_get_a_warning(scene, caplog
     assert not caplog.text
     flows[15:] *= -1
     check_flows(flows, frames, "flows")
-    assert DOES_NOT_FIT in caplog.text
+    assert "does not fit the video" in caplog.text

@@ -76,7 +76,10 @@ def test_gaps_are_interpolated_and_logged(
     header = make_header()
     pose, _ = assemble_checked(*estimates(estimator, header, pose=missing))
     assert pose.missing == tuple(missing)
-    assert re.search(rf"p.npz: \D*{len(missing)}\D+61\b.*interpolated", caplog.text)
+    n_after_end = int(estimator == "metro" and 60 in missing)
+    assert pose.traits.n_after_end == n_after_end
+    counts = rf"{len(missing) - n_after_end}\D+{61 - n_after_end}"
+    assert re.search(rf"p.npz: \D*{counts}\b.*interpolated", caplog.text)
     write_pose(tmp_path / "pose_0.h5", pose, provenance)
     assert read_pose(tmp_path / "pose_0.h5").missing == tuple(missing)
     with hdf5.open_file(tmp_path / "pose_0.h5") as h5:

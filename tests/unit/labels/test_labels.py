@@ -3,6 +3,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from flowpose.doubts import override_verdicts
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, Skeleton
@@ -13,6 +14,13 @@ from flowpose.types.ground_truth import Labels
 F = 6
 OTHER = Skeleton((*reversed(METRO_14.joints), "tail"))
 LIMBS = Skeleton(("l_wrist", "r_ankle"))
+
+
+@pytest.fixture(autouse=True)
+def _trust_labels():
+    """These labels are random numbers, which form no human body."""
+    with override_verdicts(True):
+        yield
 
 
 def header(*index, n_frames=F):

@@ -8,7 +8,6 @@ from scipy.spatial.transform import Rotation
 from textured_man import FOCAL_PX, JOINTS, SIZE, draw_frames, project
 
 import flowpose
-from flowpose.errors import DOES_NOT_FIT
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import root_relative
 from flowpose.labels.assemble_truth import assemble_truth, read_labels
@@ -50,23 +49,20 @@ def test_relative_labels_give_all_errors_but_that_of_the_path(clip, caplog, trut
         (turn("x", 180), "y down"),
         (turn("x", 90), r"\b90 degrees"),
         (turn("y", 70), r"\b70 degrees"),
+        (RELATIVE * [1, 1, -1], "knees"),
     ],
-    ids=["mm", "cm", "y up", "x left", "OpenGL", "z up", "another camera"],
+    ids=["mm", "cm", "y up", "x left", "OpenGL", "z up", "another camera", "z to the camera"],
 )
 def test_relative_labels_in_a_wrong_unit_or_wrong_axes_are_refused(clip, truth, truth_2d, message):
     with pytest.raises(flowpose.InputError, match=f"^truth: .*{message}"):
         flowpose.evaluate(clip, clip.pose, truth, truth_2d=truth_2d)
 
 
-@with_and_without_2d
-@pytest.mark.parametrize(
-    ("truth", "problem"),
-    [(turn("x", 25), "25 degrees"), (RELATIVE * [1, 1, -1], "knees")],
-    ids=["level with the ground", "z toward the camera"],
-)
-def test_doubtful_relative_labels_get_a_warning(clip, caplog, truth, truth_2d, problem):
-    flowpose.evaluate(clip, clip.pose, truth, truth_2d=truth_2d)
-    assert any(DOES_NOT_FIT in text and problem in text for text in caplog.messages)
+def test_labels_that_are_level_with_the_ground_get_a_doubt(clip, caplog):
+    with pytest.raises(flowpose.InputError, match="3D and 2D labels disagree"):
+        flowpose.evaluate(clip, clip.pose, turn("x", 25), truth_2d=PIXELS)
+    table = flowpose.evaluate(clip, clip.pose, turn("x", 25))
+    assert (table["doubts"] == "labels").all() and "25 degrees" in caplog.text
 
 
 def keep(points, index):

@@ -125,10 +125,12 @@ def test_confident_bones_are_drawn_as_blocks_of_6_px():
     for column in (*range(14, 35), *range(35, WIDTH, 8)):
         drawn[37:43, column - 3 : column + 3] = True
     flow = np.ones((HEIGHT, WIDTH, 2), np.float32)
-    target = _draw_keypoint_target(flow, joints, joints + [5, -2, 0], 3)
+    target = _draw_keypoint_target(flow, joints, joints + [5, -2, 0], 3, clips=False)
     np.testing.assert_allclose(target, np.where(drawn[..., None], [5, -2], 1), atol=1e-5)
     less_confident = joints - [0, 0, 0.02]
-    np.testing.assert_array_equal(_draw_keypoint_target(flow, joints, less_confident, 3), flow)
+    np.testing.assert_array_equal(
+        _draw_keypoint_target(flow, joints, less_confident, 3, clips=False), flow
+    )
 
 
 @pytest.fixture

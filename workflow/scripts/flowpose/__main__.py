@@ -70,6 +70,7 @@ _OTHER_METHOD = (
 @option("--bound", type=float, metavar="PX", help="Clip flow JPEGs at this value (default 20).")
 @option("--jobs", type=int, metavar="N", help="Process N videos, or N frame pairs, in parallel.")
 @option("--config", type=click.File("rb"), metavar="FILE", help="YAML file with further settings.")
+@option("--trust-inputs", is_flag=True, default=None, help="Use estimates that look wrong.")
 @option("--overwrite", is_flag=True, help="Compute everything again, and reuse no earlier result.")
 @click.version_option(flowpose.__version__)
 def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **options: Any) -> int:

@@ -10,13 +10,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import SupportsInt
 
-# Every warning that the ground truth, a given flow or a given pose seems wrong contains these
-# words. Such a fault spoils a whole table of results, so the workflow searches the jobs' logs for
-# the words, and repeats those warnings in the table.
-DOES_NOT_FIT = "does not fit the video"
-# The same holds for the warning of a finetuning that has damaged the network.
-LOSS_HAS_RISEN = "the finetuning has raised the loss"
-
 # The type of a text for a warning or an error. Rewording such a text repeats no job of the
 # workflow, so code may test whether the text is empty, but must not depend on its words.
 Message = str
@@ -113,9 +106,13 @@ def advise_key(key: str, value: object) -> str:
     Returns:
         A phrase in the imperative, for the remedy of an error or a warning.
     """
-    match os.environ.get("FLOWPOSE_COMMAND"):
+    interface = os.environ.get("FLOWPOSE_COMMAND")
+    if key == "export" and interface != "flowpose":
+        return f"add {value} to exports"
+    match interface:
         case "flowpose":
-            return f"add --{key}" if value is True else f"add --{key} {value}"
+            option = f"--{key.replace('_', '-')}"
+            return f"add {option}" if value is True else f"add {option} {value}"
         case "make":
             return f"add {key}={value} to KEYS"
         case "study":

@@ -16,6 +16,8 @@ from collections.abc import Collection
 # flowpose's functions that report errors, with the number of their arguments before the message.
 _REPORTERS = {
     "check": 1,
+    "judge": 1,
+    "report_doubt": 1,
     "require": 2,
     "wrap_parse_errors": 1,
     "wrap_disk_full": 0,

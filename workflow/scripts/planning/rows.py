@@ -73,8 +73,9 @@ def describe_cycles(study: Study) -> dict[str, Any]:
         }
         for row in longest.values()
     ]
-    limb_width = study.list_settings(shown)["finetuning"]["limb_width"]
-    return {"name": shown.name, "id": shown.id, "limb_width": limb_width, "curves": curves}
+    finetuning = study.list_settings(shown)["finetuning"]
+    target = {key: finetuning[key] for key in ("limb_width", "mode")}
+    return {"name": shown.name, "id": shown.id, "target": target, "curves": curves}
 
 
 def list_linked(dataset: Dataset) -> list[str]:

@@ -33,7 +33,7 @@ from planning.sequence import SourceFiles, VideoSequence
 # The video's settings on which the initial pose depends, and those on which the frames depend. Only
 # the exceptions are named, so that a new setting repeats too much rather than too little.
 ESTIMATE_KEYS = VideoSettings.model_fields.keys() - {"height", "detector", "landmarks"}
-FRAME_KEYS = ESTIMATE_KEYS - {"focal_length", "intrinsics", "interpolate_bad_poses"}
+FRAME_KEYS = ESTIMATE_KEYS - {"focal_length", "intrinsics", "interpolate_bad_poses", "trust_inputs"}
 _UNSCALED = {"width": None, "max_side": None, "jpeg": False}
 
 
@@ -235,7 +235,9 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             folder = sequence.locate_flows(name, dataset.config.flows[name])
             return Content(paths={"folder": folder})
         case ["truth"]:
-            return _describe_sources(sequence.truth, **sequence.select("intrinsics"))
+            return _describe_sources(
+                sequence.truth, **sequence.select("intrinsics", "trust_inputs")
+            )
         case ["true_flow"]:
             return _describe_sources(sequence.true_flow)
         case ["has_true_flow"]:

@@ -22,13 +22,14 @@ import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from dataclasses import replace
 from functools import partial
 from itertools import product
 from pathlib import Path
 from typing import Any
 
-from flowpose._utils.messages import collect_warnings
 from flowpose._utils.user_code import list_imported_files
+from flowpose.doubts import Doubt, collect_doubts
 from flowpose.errors import FlowposeError, InputError, check
 from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.locks import exclusive
@@ -73,15 +74,19 @@ def job(snakemake) -> Iterator[Provenance]:
 
     Yields:
         The provenance to store in the job's HDF5 outputs: the rule, the settings, the hashes of the
-        code and the inputs, and the software versions.
+        code and the inputs, the software versions, and the doubts of the job and of its inputs.
     """
     # Exclude the imported modules from garbage collection, even at the exit. This saves 0.5 s.
     gc.freeze()
     log = Path(snakemake.log[0])
     # If Snakemake was killed, an earlier run's process may still work on the same job.
     # The log itself cannot be the lock, because Snakemake deletes it before each job.
-    with exclusive(log.with_name(f".{log.stem}.lock")), logged(snakemake):
-        provenance = _collect_provenance(snakemake)
+    with (
+        exclusive(log.with_name(f".{log.stem}.lock")),
+        logged(snakemake),
+        collect_doubts(_read_input_doubts(snakemake)) as doubts,
+    ):
+        provenance = replace(_collect_provenance(snakemake), doubts=doubts)
         _check_unchanged(snakemake, provenance.inputs)
         for path in map(Path, snakemake.input):
             if path.name == FOLDER_MANIFEST:
@@ -335,10 +340,9 @@ def logged(snakemake) -> Iterator[None]:
     _start_log(snakemake, log := Path(snakemake.log[0]))
     recorder = _start_record(snakemake, log)
     try:
-        with collect_warnings() as warnings:
-            yield
+        yield
         logging.info("finished")
-        recorder.end(warnings=warnings)
+        recorder.end()
     except KeyboardInterrupt:
         logging.error("interrupted")
         recorder.end()
@@ -355,7 +359,7 @@ def logged(snakemake) -> Iterator[None]:
 
 
 def _start_record(snakemake, log: Path) -> Recorder:
-    """Write what `make status` and the tables need to know of a job."""
+    """Write what `make status` needs to know of a job."""
     return Recorder(
         locate_record(log),
         name=_describe_job(snakemake),
@@ -363,7 +367,7 @@ def _start_record(snakemake, log: Path) -> Recorder:
         sequence=snakemake.wildcards.get("sequence"),
         log=str(log),
         loss=snakemake.log.get("loss"),
-        # Relative to the record, so that the tables still find the warnings of a moved folder.
+        # Relative to the record, so that they stay true in a moved folder.
         inputs=[os.path.relpath(path, log.parent) for path in snakemake.input],
         outputs=[os.path.relpath(path, log.parent) for path in snakemake.output],
     )
@@ -426,6 +430,20 @@ def _collect_provenance(snakemake) -> Provenance:
         inputs={path: digest_file(path) for path in paths},
         software=get_software_versions(),
     )
+
+
+def _read_input_doubts(snakemake) -> list[Doubt]:
+    """Read the doubts of the earlier results from which a job computes its own results."""
+    inputs, folder = snakemake.input, f"{snakemake.config['folder']}/"
+    # The person's mask is drawn from one estimator for all rows, and is no part of a row's result.
+    paths = [path for name, path in inputs.items() if isinstance(path, str) and "mask_" not in name]
+    results = [path for path in paths if path.startswith(folder) and path.endswith(".h5")]
+    if not results:
+        return []
+    # h5py is slow to import, and downloads do not need it.
+    from flowpose.io.storage.hdf5 import read_doubts
+
+    return [doubt for path in results for doubt in read_doubts(path)]
 
 
 def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:

@@ -10,13 +10,11 @@ import os
 import platform
 import threading
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
-
-from flowpose.errors import DOES_NOT_FIT, LOSS_HAS_RISEN
 
 # The records of Snakemake's runs, one for each data set. A job's record is beside its log.
 RUNS = Path(".snakemake/flowpose/runs")
@@ -47,11 +45,11 @@ class Recorder:
         self._write("w", process | {"facts": facts})
         threading.Thread(target=self._keep_touching, daemon=True).start()
 
-    def end(self, error: str = "", warnings: Sequence[str] = ()) -> None:
+    def end(self, error: str = "") -> None:
         """Note that the process has ended by itself, with its error if it has failed."""
         self._has_ended.set()
         # A full disk has no room for a new file, but usually for one more line.
-        self._write("a", {"has_ended": True, "error": error, "warnings": warnings})
+        self._write("a", {"has_ended": True, "error": error})
 
     def _write(self, mode: str, content: dict[str, Any]) -> None:
         # A record is no result, so a full disk must not fail the job here.
@@ -75,7 +73,6 @@ class Record:
         last_seen: When the process has last written or touched its record.
         has_ended: Whether the process has ended by itself. False if it runs, or was killed.
         error: The message with which a job has failed. Ctrl-C is no failure.
-        warnings: The warnings that the library has logged in a job.
     """
 
     host: str
@@ -86,7 +83,6 @@ class Record:
     last_seen: float
     has_ended: bool = False
     error: str = ""
-    warnings: Sequence[str] = ()
 
     def is_running(self) -> bool:
         """Tell whether the process still runs. On another machine, a kill shows after 2 min."""
@@ -163,27 +159,3 @@ def trace_jobs(results: Iterable[str], makers: Mapping[str, Record]) -> Iterator
             seen.add(path)
             yield makers[path]
             paths += makers[path].list_files("inputs")
-
-
-def read_warnings(scores: Iterable[str]) -> list[str]:
-    """List the warnings that can invalidate a table, from the jobs that have led to its scores.
-
-    These warnings say that an input, such as ground truth, does not match its video, or that a
-    finetuning has raised its loss.
-
-    Args:
-        scores: The paths of the scores, such as `results/demo/cam01/scores/truth.h5`.
-
-    Returns:
-        The distinct warnings, sorted. Each begins with its sequence, as in "Warning for cam01: ".
-    """
-    paths = list(map(os.path.normpath, scores))
-    makers = map_makers(read_records({Path(path).parents[1] / "logs" for path in paths}))
-    return sorted(
-        {
-            f"Warning for {job.folder.parent.name}: {warning}"
-            for job in trace_jobs(paths, makers)
-            for warning in job.warnings
-            if DOES_NOT_FIT in warning or LOSS_HAS_RISEN in warning
-        }
-    )

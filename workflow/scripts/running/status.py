@@ -24,7 +24,7 @@ from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import format_main_table
 from planning.cost import read_extent
 from planning.duration import format_duration
-from running.records import RUNS, Record, map_makers, read_records, read_warnings, trace_jobs
+from running.records import RUNS, Record, map_makers, read_records, trace_jobs
 
 FINISHED, RUNNING, FAILED, WAITING = STATES = "finished", "running", "failed", "waiting"
 # The rule, and the file, of the one input that is marked as ancient: its date does not count.
@@ -185,12 +185,12 @@ def _tabulate_finished(state: RunState) -> str:
     """Format the main table for the finished sequences, marked as partial if there are others."""
     facts, finished = state.run.facts, state.list_sequences(FINISHED)
     scores = [path for name in finished for path in facts["scores"][name]]
-    so_far = {"sequences": finished, "warnings": read_warnings(scores)}
-    study = StudyDescription.from_dict(facts["tables"] | so_far)
+    study = StudyDescription.from_dict(facts["tables"] | {"sequences": finished})
     try:
         means = read_means(study, scores)
     except InputError as error:
         return f"No table: {error}"
+    study = study.with_doubts(means)
     table = format_main_table(study, means, build_summary(study, means))
     n_all = len(facts["tables"]["sequences"])
     if len(finished) < n_all:

@@ -17,7 +17,7 @@ with job(snakemake) as provenance:
     header, size = read_header(inputs.frames), values["calibrated_size"]
     sources = get_sources(inputs, values["formats"])
     video = rotate_video(inputs.video, values["rotate"])
-    # The workflow treats each sequence as one continuous shot, without cuts.
+    # A detected cut may be false, so the person is followed across it.
     found = read_files(sources, header.with_cuts([]), video)
     estimate = assemble_estimates(
         found["keypoints"],

@@ -2,9 +2,10 @@
 
 from dataclasses import replace
 
+from flowpose.doubts import override_verdicts
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.truth_file import write_truth
-from flowpose.labels.assemble_truth import assemble_truth, read_labels
+from flowpose.labels.assemble_truth import assemble_scored_truth, read_labels
 from running.job import get_sources, job, read_settings
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
@@ -14,5 +15,6 @@ with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames
     # Without 2D labels, the check projects the 3D ones into the frames, and needs the intrinsics.
     if intrinsics := values["intrinsics"]:
         header = replace(header, video=replace(header.video, intrinsics=tuple(intrinsics)))
-    truth = assemble_truth(labels, header, frames)
+    with override_verdicts(values["trust_inputs"]):
+        truth = assemble_scored_truth(labels, header, frames)
     write_truth(snakemake.output[0], truth, provenance)

@@ -5,6 +5,7 @@ The figure of a sequence plots that sequence's errors. The figure of a study plo
 
 from pathlib import Path
 
+from flowpose.settings import FinetuningSettings
 from flowpose.viz.cycles_figure import Curve, draw_cycles, read_errors
 from flowpose.viz.example import read_example, read_target
 from running.job import job, read_settings
@@ -12,10 +13,11 @@ from running.job import job, read_settings
 with job(snakemake):
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
     before, after = zip(inputs.example_poses, inputs.example_flows, strict=True)
+    settings = FinetuningSettings(**values["target"])
     example = read_example(inputs.frames, inputs.truth, None, {"": before, values["name"]: after})
     draw_cycles(
         example,
-        read_target(inputs.frames, before[0], before[1], example.pair, values["limb_width"]),
+        read_target(inputs.frames, before[0], before[1], example.pair, settings),
         [Curve(**curve) for curve in values["curves"]],
         read_errors(inputs.scores),
         snakemake.output[0],

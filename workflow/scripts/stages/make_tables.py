@@ -11,13 +11,12 @@ from flowpose.evaluation.tables.text_tables import (
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
 from running.job import job
-from running.records import read_warnings
 
 with job(snakemake):
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    warnings = read_warnings(inputs.scores)
-    study = StudyDescription.from_dict(params.contents | {"warnings": warnings})
+    study = StudyDescription.from_dict(params.contents)
     means = read_means(study, list(inputs.scores))
+    study = study.with_doubts(means)
     summary = build_summary(study, means)
     write_csv(build_table(study, summary), output.csv)
     write_csv(build_sequences(study, means), output.sequences)

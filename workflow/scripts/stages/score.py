@@ -3,6 +3,9 @@
 from contextlib import nullcontext
 from dataclasses import replace
 
+from flowpose.doubts import (
+    override_verdicts,
+)
 from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.evaluation.score import score
 from flowpose.io.storage.flow_file import open_flows
@@ -10,13 +13,14 @@ from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
-from running.job import job
+from running.job import job, read_settings
 
 inputs, wildcards = snakemake.input, snakemake.wildcards
 has_flow = bool(inputs.get("flow"))
 
 with (
     job(snakemake) as provenance,
+    override_verdicts(read_settings(inputs.trust)["trust_inputs"]),
     open_flows(inputs.flow) if has_flow else nullcontext() as flows,
     open_frames(inputs.frames) if has_flow else nullcontext() as frames,
     open_true_flow(inputs.true_flow) if inputs.get("true_flow") else nullcontext() as true_flows,

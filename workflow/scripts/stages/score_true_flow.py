@@ -7,6 +7,9 @@ the flow describes.
 
 from dataclasses import replace
 
+from flowpose.doubts import (
+    override_verdicts,
+)
 from flowpose.evaluation.metrics.flow import FLOW_METRICS
 from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.evaluation.score import score
@@ -15,12 +18,13 @@ from flowpose.io.storage.pose_file import read_initial_estimate
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.types.ground_truth import without_masks
-from running.job import job
+from running.job import job, read_settings
 
 inputs = snakemake.input
 
 with (
     job(snakemake) as provenance,
+    override_verdicts(read_settings(inputs.trust)["trust_inputs"]),
     open_frames(inputs.frames) as frames,
     open_true_flow(inputs.true_flow) as true,
 ):

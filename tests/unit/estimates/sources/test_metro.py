@@ -61,12 +61,11 @@ def test_a_missing_frame_is_left_out(tmp_path, results):
     np.testing.assert_allclose(pose.weak_camera.parameters[:, 1], [0, 0.2])
 
 
-@pytest.mark.parametrize(("n_frames", "warning"), [(42, ""), (43, " 3 records"), (60, " 6 rec")])
-def test_a_file_that_ends_before_the_video_gets_a_warning(caplog, n_frames, warning):
+@pytest.mark.parametrize("n_frames", [42, 60, 200])
+def test_a_file_may_end_before_the_video(caplog, n_frames):
     frames = {"first": 2, "step": 5}
     pose = read("metro", video(n_frames), "pose", file=CUDA_FILE, frames=frames)
-    assert pose.frames.tolist() == [2, 7, 12, 17, 22, 27]
-    assert len(caplog.messages) == bool(warning) and warning in caplog.text
+    assert pose.frames.tolist() == [2, 7, 12, 17, 22, 27] and not caplog.messages
 
 
 def test_a_file_of_every_fifth_frame_is_not_taken_for_a_short_one():

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from far_poses import UNSCALED, far_pose
 
-from flowpose.errors import DOES_NOT_FIT, InputError
+from flowpose.errors import InputError
 from flowpose.evaluation.metrics.pose import POSE_METRICS, score_pose
 from flowpose.evaluation.metrics.sequence import read_scores, write_scores
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
@@ -88,7 +88,11 @@ def test_a_truth_of_another_size_is_scored_with_a_warning(truth, evaluate, caplo
     truth.joints_2d[:] = scale * keypoints
     scored, _ = evaluate(truth.joints_3d, detections=keypoints)
     assert scored.all()
-    assert (DOES_NOT_FIT in caplog.text) == (f" {scale} times" in caplog.text) == (scale != 1)
+    assert (
+        ("does not fit the video" in caplog.text)
+        == (f" {scale} times" in caplog.text)
+        == (scale != 1)
+    )
 
 
 @pytest.mark.parametrize("poses", [(5,), (T, 5)])

@@ -165,7 +165,8 @@ def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
     assert result.tex.count(f"\n{INITIAL} &") == 2
     assert r"guided & mine & loose & 0.1 & 60.0" in result.tex
     labels = ["dataset", "method", "algorithm", *PARTS, "refinement.sigma_flow_m", "sequence"]
-    assert list(result.table) == [*labels, "precision", *COUNTS, "mpjpe_mm", "partial", "missing"]
+    marks = ["partial", "missing", "doubts"]
+    assert list(result.table) == [*labels, "precision", *COUNTS, "mpjpe_mm", *marks]
     assert pd.read_csv(result.means)["refinement.sigma_flow_m"][2:5].tolist() == [0.03, 0.01, 0.1]
     guided = result.table.query("algorithm == 'guided'")
     assert guided["refinement"].map(SIGMAS).equals(guided["refinement.sigma_flow_m"])
@@ -415,7 +416,7 @@ def test_the_csv_has_all_metrics_with_values_and_markdown_fits_a_terminal(write_
     for _, values in results:
         values[names[0]] = np.nan * ERRORS
     result = tabulate(*write_study(results, metrics=names))
-    assert list(result.table.loc[:, "n_masked":])[1:-2] == names[1:]
+    assert list(result.table.loc[:, "n_masked":])[1:-3] == names[1:]
     assert max(map(len, result.md.splitlines())) <= 120
     assert result.md.count("]") == len(names) - 1
 
@@ -448,7 +449,7 @@ def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabula
         == [*[""] * 3, "no labels", 'is "bad", very'] * 2
     )
     assert result.table.groupby("method", sort=False)["mpjpe_mm"].mean().tolist() == [40, 34]
-    assert list(result.table)[-1] == "missing" and ",2,run,S9,Run," in result.csv.read_text()
+    assert list(result.table)[-2] == "missing" and ",2,run,S9,Run," in result.csv.read_text()
     assert re.match(r"\*\*INCOMPLETE.* run\*\*\n", result.md)
     assert re.search(r"\bsit\b", result.prose)
     assert len(re.findall(r"\\caption{INCOMPLETE[^.]* run\b", result.tex)) == 1

@@ -1,12 +1,11 @@
 """The tags with which phones state the rate of a recording."""
 
-import re
-
 import numpy as np
 import pytest
 from video_files import write_video
 
 from flowpose.api.settings import parse_video
+from flowpose.errors import InputError
 from flowpose.frames.extract_frames import extract_frames
 
 ANDROID = "com.android.capture.fps"
@@ -28,12 +27,11 @@ def extract(folder, tags, times_ms=AT_30_HZ, fps=None):
 
 
 @pytest.mark.parametrize(("rate", "kind"), [(240, "slow"), (60, "slow"), (2, "lapse")])
-def test_the_warning_names_the_rate_that_gives_the_true_times(tmp_path, caplog, rate, kind):
+def test_another_rate_is_refused_until_fps_says_which_is_meant(tmp_path, caplog, rate, kind):
     tags = {ANDROID: f"{rate}.000000"}
-    extract(tmp_path, tags)
-    (message,) = caplog.messages
-    assert re.search(rf"jump.mp4.*{kind}.* 30(\.\d)? Hz.*fps={rate}\)", message)
-    caplog.clear()
+    with pytest.raises(InputError, match=rf"jump.mp4.*{kind}.*fps={rate};.*fps=30"):
+        extract(tmp_path, tags)
+    assert extract(tmp_path, tags, fps=30).time[-1] == pytest.approx(11 / 30)
     assert extract(tmp_path, tags, fps=rate).time[-1] == pytest.approx(11 / rate)
     assert not caplog.messages
 

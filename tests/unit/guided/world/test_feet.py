@@ -21,9 +21,9 @@ from flowpose.guided.refinement import solver
 from flowpose.guided.world.contacts import find_contacts
 from flowpose.guided.world.ground import (
     add_world_frame,
+    check_slope,
     keep_last_distance,
     lift_out_of_floor,
-    warn_of_slope,
 )
 from flowpose.guided.world.planting import plant_feet
 from flowpose.io.storage.pose_file import read_pose, write_pose
@@ -294,7 +294,7 @@ def test_a_lean_on_a_wall_is_marked(axis, view, way, lean_deg, is_marked):
 @pytest.mark.parametrize(("slope", "warns"), [(0, False), (0.15, True), (0.6, False)])
 def test_a_slope_that_is_flatter_than_stairs_gets_a_warning(caplog, slope, warns):
     pose, header = film(stepping((0.4, 0.4), way=(1, slope, 0))[0])
-    warn_of_slope(replace(pose, camera_to_world=np.diag([1.0, -1, -1, 1])), header.time)
+    check_slope(replace(pose, camera_to_world=np.diag([1.0, -1, -1, 1])), header.time)
     assert ("If the ground is level" in caplog.text) == warns
 
 

@@ -132,7 +132,6 @@ def test_any_other_file_needs_the_key_frames(locate, tool, numbers, message, fra
         # A row for every frame cannot end early.
         (NPZ, range(17), {"step": 1}, r": \D*17\D+20\D+20\b.*NaN"),
         (YOLO, range(1, N + 1), {"first": -1}, r"frames\.first"),
-        (METRO, range(4), {"step": 2}, r": \D*4\D+20\D+10\b"),
         (("openpose", "{}_rgb.json"), range(N), None, r": .*\b0_rgb"),
     ],
 )

@@ -9,6 +9,7 @@ from human36m_files import GOLDEN, POSITIONS, save
 from hypothesis import given
 from hypothesis import strategies as st
 
+from flowpose.doubts import override_verdicts
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HUMAN36M_17, METRO_14
@@ -25,6 +26,13 @@ METRO_OF_32 = [3, 2, 1, 6, 7, 8, 27, 26, 25, 17, 18, 19, 13, 15]
 JOINTS_CAMERA = GOLDEN["cam3d_32/S9/Walking/3"]
 VIEWS = [GOLDEN[f"pos2d/S9/Walking/{i}"] for i in range(4)]
 BY_CAMERA = {f"Walking.{CAMERAS[3]}": JOINTS_CAMERA}
+
+
+@pytest.fixture(autouse=True)
+def _trust_labels():
+    """These labels are random numbers, which form no human body."""
+    with override_verdicts(True):
+        yield
 
 
 @pytest.fixture

@@ -8,7 +8,6 @@ import pytest
 from guided_scene import make_scene
 from one_convolution import make_network
 
-from flowpose.errors import LOSS_HAS_RISEN
 from flowpose.paper.training.checkpoints import CheckpointFile, TrainingOptions, resumable_training
 from flowpose.paper.training.finetuning import StepPlan, train
 
@@ -33,7 +32,7 @@ def test_the_warning_has_both_losses_and_the_learning_rate(caplog):
 
 def test_a_first_pair_with_a_high_loss_does_not_hide_the_rise(caplog):
     losses = run([1000, *[0.5] * 5], rate=30)
-    assert losses[0, -1] < losses[0, 0] and LOSS_HAS_RISEN in caplog.text
+    assert losses[0, -1] < losses[0, 0] and "has raised the loss" in caplog.text
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import os
 import sys
 from collections import deque
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Any, Literal, get_args
 
@@ -29,6 +29,9 @@ from flowpose.api.array_checks import (
 from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorLike, Keys, parse_part, parse_video, select_video_keys
 from flowpose.arrays import File, Frames, Points3D
+from flowpose.doubts import (
+    collect_doubts,
+)
 from flowpose.errors import check
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.matching import match_poses
@@ -110,6 +113,7 @@ class Clip(InitialEstimate):
         landmarks: File | None = None,
         estimator: EstimatorLike = "mediapipe",
         interpolate_bad_poses: bool = True,
+        trust_inputs: bool = False,
         device: Device = "auto",
     ) -> "Clip":
         """Find one person in a video, crop the frames around them, and estimate their initial pose.
@@ -161,6 +165,8 @@ class Clip(InitialEstimate):
                 The model can be given by its name or as a callable.
             interpolate_bad_poses: Whether the filter and the paper's method first replace
                 impossible poses by interpolation. The paper's authors do not.
+            trust_inputs: Whether to use keypoints, poses and labels that a heuristic refuses
+                (docs/reference/doubts.md). The results then have the doubt "overridden".
             device: The device for a pose model or a detector that flowpose loads by its name:
                 "cpu", "cuda", or "auto" for a GPU if there is one. MediaPipe always runs on the
                 CPU.
@@ -203,6 +209,7 @@ class Clip(InitialEstimate):
         intrinsics: ArrayLike | None = None,
         estimator: EstimatorLike = "mediapipe",
         interpolate_bad_poses: bool = True,
+        trust_inputs: bool = False,
     ) -> "Clip":
         """Create a clip from frames, 3D joints and 2D keypoints that are NumPy arrays or tensors.
 
@@ -255,6 +262,8 @@ class Clip(InitialEstimate):
                 or your own pose model.
             interpolate_bad_poses: Whether the filter and the paper's method first replace
                 impossible poses by interpolation. The paper's authors do not.
+            trust_inputs: Whether to use keypoints, poses and labels that a heuristic refuses
+                (docs/reference/doubts.md). The results then have the doubt "overridden".
 
         Returns:
             The clip. Its pose is converted to flowpose's skeleton, the 14 joints of METRO.
@@ -320,20 +329,22 @@ class Clip(InitialEstimate):
         return retarget_pose(given, joints.skeleton, self.pose, pose, self.header.time)
 
     def check_owns(self, pose: Pose) -> None:
-        """Check that an argument is a `Pose` with as many frames as this clip.
+        """Check that an argument is a `Pose` of this clip's video, frames and crop.
 
         Args:
             pose: The value that the user has passed as a pose of this clip.
 
         Raises:
-            InputError: The value is not a `Pose`, or has another number of frames.
+            InputError: The value is not a `Pose`, or was made for another clip.
         """
         problem = f"expected a Pose, found {type(pose).__name__}"
         check(isinstance(pose, Pose), "pose", problem, "use the result of refine_pose")
         problem = f"the pose has {len(pose.joints_2d)} frames, but the clip has {len(self.frames)}"
         check(len(pose.joints_2d) == len(self.frames), "pose", problem, "use a pose of this clip")
+        self.check_origin(pose)
 
 
+@collect_doubts()
 def _make_clip(
     snapshot: Snapshot,
     given: dict[str, People],
@@ -371,6 +382,8 @@ def _make_clip(
     # estimate does not need them.
     deque(frames, maxlen=0)
     initial = assemble_estimates(keypoints, poses, settings, header=frames.header, video=video)
+    origin = snapshot.identify(initial.header)
+    initial = replace(initial, pose=replace(initial.pose, origin=origin))
     joints = None
     if poses and (estimator.pose or "pose" in given):
         joints = match_poses(poses, keypoints, initial.track.person or 1)

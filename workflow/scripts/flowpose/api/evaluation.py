@@ -10,6 +10,11 @@ from numpy.typing import ArrayLike
 from flowpose.api.array_checks import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
 from flowpose.api.flows import OpticalFlow, check_origin, parse_fields
+from flowpose.doubts import (
+    collect_doubts,
+    name_kinds,
+    override_verdicts,
+)
 from flowpose.errors import check
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
@@ -69,10 +74,11 @@ def evaluate(
         A table with the rows "initial estimate" and "refined", and a column for each metric that
         could be computed, such as `mpjpe_mm`. Columns such as `n_joints` give the numbers of joints
         or frames that were evaluated. (`n_mpjpe_mm` is not a count, but the scale-normalised
-        MPJPE.)
+        MPJPE.) If there are doubts (docs/reference/doubts.md), a column `doubts` names them.
 
     Raises:
-        InputError: A shape or a unit is wrong, or `truth` does not have the camera's axes.
+        InputError: A shape or a unit is wrong, or the pose is of another clip. Also if the labels
+            do not fit the video, unless the clip was made with `trust_inputs=True`.
 
     Examples:
         >>> import numpy as np
@@ -89,14 +95,18 @@ def evaluate(
     if initial_flows is None and isinstance(flows, OpticalFlow):
         initial_flows = flows.source.initial
     initial = None if initial_flows is None else parse_fields(clip, initial_flows, "initial_flows")
-    labels = _assemble_labels(clip, truth, truth_2d, skeleton)
-    true = None if true_flows is None else _parse_true_flows(clip, true_flows)
-    rows = []
-    for own_pose, fields in (clip.pose, initial), (pose, refined):
-        scores = score(own_pose, clip, labels, flows=fields, frames=clip.frames, true_flows=true)
-        rows.append(average_scores(scores))
+    with collect_doubts(clip.doubts) as doubts, override_verdicts(clip.settings.trust_inputs):
+        labels = _assemble_labels(clip, truth, truth_2d, skeleton)
+        true = None if true_flows is None else _parse_true_flows(clip, true_flows)
+        scores = [
+            score(own_pose, clip, labels, flows=fields, frames=clip.frames, true_flows=true)
+            for own_pose, fields in ((clip.pose, initial), (pose, refined))
+        ]
+    rows = [average_scores(item) for item in scores]
     methods = pd.Index(["initial estimate", "refined"], name="method")
-    return pd.DataFrame(rows, methods).filter(_COLUMNS)
+    table = pd.DataFrame(rows, methods).filter(_COLUMNS)
+    # Without that column of text, `table.diff()` and `table.mean()` work.
+    return table.assign(doubts=name_kinds(doubts)) if doubts else table
 
 
 def _assemble_labels(

@@ -14,6 +14,9 @@ from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.networks import count_threads
 from flowpose.api.pose_result import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video, select_video_keys
+from flowpose.doubts import (
+    collect_doubts,
+)
 from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.choice import choose_main_people, choose_people
@@ -30,7 +33,6 @@ from flowpose.frames.frame_selection import (
     check_crop,
     select_span,
     select_used,
-    warn_of_slow_motion,
 )
 from flowpose.frames.video.snapshot import Snapshot
 from flowpose.geometry.frames import CropTransform, FramesHeader
@@ -168,8 +170,7 @@ class PoseEstimation:
         video, plan, estimator = self.video, self.plan, self.plan.estimator
         cuts = self.find_cuts()
         header = select_used(video.source, video.header, plan.video.frames).with_cuts(cuts)
-        with collect_warnings() as warnings:
-            warn_of_slow_motion(video.source, video.header)
+        with collect_warnings() as warnings, collect_doubts():
             files = read_estimates(video.source, header, estimator)
             settings = plan.video.model_copy(update={"cuts": cuts})
             tracks = self.track(settings) if estimator.needs_tracks else None
@@ -286,7 +287,7 @@ def _refine_one(
     initial = assemble_estimates(keypoints, poses, settings, header=header, video=video.source)
     error_mm, bar = plan.estimator.error_mm, make_progress_bar("Refining a pose")
     pose = refine_pose(initial, plan.refinement, height=height, error_mm=error_mm, progress=bar)
-    return Person(initial, pose)
+    return Person(initial, replace(pose, origin=video.identify(header)))
 
 
 def _warn_of_nobody(people: People, settings: VideoSettings) -> None:

@@ -37,6 +37,7 @@ def video_poses(
     landmarks: File | None = None,
     estimator: EstimatorLike = "mediapipe",
     refinement: str | PoseSettings | Keys = "guided-sparse",
+    trust_inputs: bool = False,
     device: Device = "auto",
 ) -> VideoPoses:
     """Detect and track the people in a video, and estimate each person's 3D pose over time.
@@ -91,6 +92,8 @@ def video_poses(
             of built-in settings. "guided-sparse" uses the optical flow at the keypoints.
             "guided-without-flow" is for comparison: it ignores the flow, and does not repair errors
             such as left/right swaps.
+        trust_inputs: Whether to use keypoints and poses that a heuristic refuses
+            (docs/reference/doubts.md). The results then have the doubt "overridden".
         device: Where flowpose runs a custom pose model or detector that it loads itself: "cpu",
             "cuda", or "auto" to use a GPU if available. MediaPipe always runs on the CPU.
 

@@ -33,6 +33,7 @@ CHAIN = {
         "focal_length",
         "intrinsics",
         "refinement",
+        "trust_inputs",
     ),
     "preview.h5": ("flow",),
     "flow.h5": ("max_side",),

@@ -13,7 +13,8 @@ from jaxtyping import Bool, Float
 from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose.arrays import Joints2D, Joints3D, Values, Weights
-from flowpose.errors import DOES_NOT_FIT, Message, check
+from flowpose.doubts import judge, report_doubt
+from flowpose.errors import Message
 from flowpose.flow.image_motion import KEYPOINTS, MAX_FB_ERROR, is_mismatch, measure_following
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader
@@ -90,7 +91,7 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
     misfit = _summarise(distances) / size
     problem = f"these keypoints are {misfit:.1f} times the person's size away from the pose"
     remedy = "are they of another video or person? Choose the person with the setting `person`"
-    check(misfit < _MAX_DISTANCE, where, problem, remedy)
+    judge(misfit < _MAX_DISTANCE, where, problem, remedy)
 
 
 def check_pose_fits_keypoints(
@@ -128,14 +129,14 @@ def check_pose_fits_keypoints(
         remedy = f"are the left and right {limbs} swapped in the 3D or in the 2D joints?"
     else:
         remedy = "do both have the same order of joints, the same frames and the same person?"
-    check(misfit < _MAX_MISFIT and ratio > _MIN_SWAP_RATIO, where, problem, remedy)
+    judge(misfit < _MAX_MISFIT and ratio > _MIN_SWAP_RATIO, where, problem, remedy)
     # Missing distances count as 0, so that a rarely detected joint causes no warning.
     is_far = np.median(np.nan_to_num(distances), axis=0) > _DOUBTFUL_JOINT_MISFIT
     if misfit > _DOUBTFUL_MISFIT or ratio < _DOUBTFUL_SWAP_RATIO:
-        _log.warning("%s: %s (%s)", where, problem, remedy)
+        report_doubt("estimate", "%s: %s (%s)", where, problem, remedy)
     elif is_far.any():
         message = "%s: the 3D and the 2D joints are far apart at %s (are joint names mixed up?)"
-        _log.warning(message, where, ", ".join(compress(METRO_14.joints, is_far)))
+        report_doubt("estimate", message, where, ", ".join(compress(METRO_14.joints, is_far)))
 
 
 def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, where: str) -> None:
@@ -171,10 +172,11 @@ def check_pose_moves_with_keypoints(pose_2d: Joints2D, keypoints: Keypoints, whe
     missed = measure_change(keypoints.joints_2d - pose_2d)
     if np.median(missed[is_changed] / change[is_changed]) > _MAX_MISSED_FRACTION:
         message = (
-            "%s: the pose %s: the 2D keypoints move, but the 3D pose does not follow (check that "
-            "the pose is not frozen, and that it belongs to the same frames and the same person)"
+            "%s: the pose does not fit the video: the 2D keypoints move, but the 3D pose does not "
+            "follow (check that the pose is not frozen, and that it belongs to the same frames and "
+            "the same person)"
         )
-        _log.warning(message, where, DOES_NOT_FIT)
+        report_doubt("estimate", message, where)
 
 
 def check_keypoints(
@@ -194,8 +196,8 @@ def check_keypoints(
     """
     points, flows, fb_error = _scale_flow(keypoints, flow, header)
     if problem := _describe_frozen_or_random(points, mask_points(flows, fb_error < MAX_FB_ERROR)):
-        message = "%s: the estimate %s: the keypoints %s (did the estimator get this video?)"
-        _log.warning(message, where, DOES_NOT_FIT, problem)
+        message = "%s: the estimate does not fit the video: the keypoints %s (%s)"
+        report_doubt("estimate", message, where, problem, "did the estimator get this video?")
         return
     # Each motion consists of the steps in a sliding window.
     n_steps = min(max(1, round(KEYPOINTS.interval_s * header.fps)), len(flows))
@@ -208,7 +210,7 @@ def check_keypoints(
             "%s: the keypoints move, but the pixels under them do not follow (were they detected "
             "at another frame rate than %.4g Hz, or in a trimmed, mirrored or other video?)"
         )
-        _log.warning(message, where, header.video.fps)
+        report_doubt("estimate", message, where, header.video.fps)
 
 
 def _is_confident(keypoints: Keypoints) -> Bool[np.ndarray, "T 14"]:

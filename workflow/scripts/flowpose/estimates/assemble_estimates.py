@@ -11,8 +11,15 @@ from functools import cache
 import numpy as np
 
 from flowpose.arrays import Progress, Size
+from flowpose.doubts import (
+    collect_doubts,
+    override_verdicts,
+    report_doubt,
+)
+from flowpose.errors import check
 from flowpose.estimates.checks import check_estimates
 from flowpose.estimates.initial_pose import assemble_pose, make_empty_estimates
+from flowpose.estimates.joint_order import check_joint_order
 from flowpose.estimates.lifting.feet import add_feet
 from flowpose.estimates.matching import match_poses
 from flowpose.estimates.mirrors import warn_of_mirror_image
@@ -28,6 +35,9 @@ from flowpose.types.flow import SparseFlow
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
 from flowpose.types.people import People
 from flowpose.types.pose import Pose
+
+# Encoders round the sides of a scaled video to even numbers.
+_ASPECT_TOLERANCE = 0.01
 
 _log = logging.getLogger(__name__)
 
@@ -59,7 +69,7 @@ def assemble_estimates(
         video: The video, in which the optical flow at the keypoints is measured. It is not read if
             `keypoints` already includes that flow.
         calibrated_size: The width and height in px for which `intrinsics` were calibrated, if
-            known. If the video has another size, the intrinsics are ignored with a warning.
+            known. If the video has another size, the intrinsics are scaled to that size.
         progress: Shows the progress of measuring the optical flow.
 
     Returns:
@@ -71,12 +81,28 @@ def assemble_estimates(
             each other or the video, or they are physically implausible.
     """
     header = _add_intrinsics(header, settings, calibrated_size)
+    with collect_doubts() as doubts, override_verdicts(settings.trust_inputs):
+        estimate = _assemble(keypoints, poses, settings, header, video, progress)
+    return replace(estimate, doubts=tuple(doubts))
+
+
+def _assemble(
+    keypoints: People,
+    poses: People | None,
+    settings: VideoSettings,
+    header: FramesHeader,
+    video: VideoInput | None,
+    progress: Progress,
+) -> InitialEstimate:
+    """Do the work of `assemble_estimates`, and report each doubt about the estimate."""
     if keypoints.searched and not keypoints.count:
         problem = "nobody was found, so this sequence has no pose and keeps its initial flow"
         _log.warning("%s (check that a person is clearly visible in the selected frames)", problem)
         return InitialEstimate(header, *make_empty_estimates(len(header.index)))
     person = keypoints.select_person(settings.person)
     number = int(person.numbers[0])
+    if person.needs_checks:
+        check_joint_order(person)
     warn_of_mirror_image(keypoints, number)
     poses = poses and match_poses(poses, keypoints, number)
     assembly = assemble_pose(person, poses, header)
@@ -139,10 +165,10 @@ def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) ->
             "person %d: the shoulders seem to be outside the image. Angles that depend on them are "
             "uncertain, and other angles may be wrong too (film the whole trunk and the head)"
         )
-        _log.warning(message, track.person)
+        report_doubt("estimate", message, track.person)
     elif track.doubt:
         message = "person %d: marked as unsure, because %s. The track may be an animal or an object"
-        _log.warning(message, track.person, track.doubt)
+        report_doubt("person", message, track.person, track.doubt)
 
 
 def _describe_track(
@@ -185,7 +211,7 @@ def _add_intrinsics(
 
     The focal length or the full intrinsics come from `settings`. `calibrated_size` is the image
     size in px for which the intrinsics were calibrated, if known. If that size differs from the
-    video's size, the intrinsics are ignored with a warning.
+    video's size, the intrinsics are scaled.
     """
     video = header.video
     if any(video.bars):
@@ -194,9 +220,27 @@ def _add_intrinsics(
         )
     if settings.focal_length is not None:
         video = replace(video, focal_length=settings.focal_length)
-    if calibrated_size not in (None, video.size):
-        sizes = f"{calibrated_size} px, but this video has {video.size} px (calibrate at this size)"
-        _log.warning("the camera's intrinsics are ignored, as they were calibrated for %s", sizes)
-    elif settings.intrinsics is not None:
-        video = set_intrinsics(video, settings.intrinsics)
+    if settings.intrinsics is not None:
+        intrinsics = tuple(settings.intrinsics)
+        if calibrated_size is not None and calibrated_size != video.size:
+            intrinsics = _scale_intrinsics(intrinsics, calibrated_size, video.size)
+        video = set_intrinsics(video, intrinsics)
     return replace(header, video=video)
+
+
+def _scale_intrinsics(
+    intrinsics: tuple[float, ...], calibrated_size: Size, size: Size
+) -> tuple[float, ...]:
+    """Convert fx, fy, cx and cy from the image size of a calibration to that of a scaled video.
+
+    Raises:
+        InputError: The aspect ratios differ, so the video is cropped by an unknown amount.
+    """
+    scale = np.divide(size, calibrated_size)
+    problem = f"they were calibrated for {calibrated_size} px, but this video has {size} px"
+    remedy = "use the original video, or a scaled copy with the same aspect ratio"
+    check(
+        abs(scale[0] / scale[1] - 1) < _ASPECT_TOLERANCE, "the camera's intrinsics", problem, remedy
+    )
+    focal, centre = np.reshape(intrinsics, (2, 2))
+    return (*(focal * scale).tolist(), *((centre + 0.5) * scale - 0.5).tolist())

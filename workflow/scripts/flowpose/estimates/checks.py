@@ -10,6 +10,7 @@ from collections.abc import Callable
 import numpy as np
 
 from flowpose.arrays import FrameMask
+from flowpose.doubts import report_doubt
 from flowpose.errors import Message, check
 from flowpose.estimates import agreement
 from flowpose.estimates.initial_pose import Assembly, GivenPose, PoseFit
@@ -81,7 +82,7 @@ def check_estimates(
             "be of somebody else (add joints_2d to the file, or, if the pose comes from your "
             "own model, set `boxes: true` beside the key `model`)"
         )
-        _log.warning(message, poses.source, n_people, person.numbers[0])
+        report_doubt("person", message, poses.source, n_people, person.numbers[0])
     elif n_people > 1 and checks_keypoints and settings.person == "largest":
         message = "%s has %d people. The most prominent one is used (set person to choose another)"
         _log.warning(message, person.source, n_people)
@@ -135,10 +136,11 @@ def _check_given_joints(
     if the user has given the person's `height`.
     """
     where, missing = given.rows.source, ~fit.pose.estimated
+    missing = missing[: len(missing) - fit.pose.traits.n_after_end]
     _check_coverage(~missing, where, strict=True)
     if missing.any():
         message = "%s: the pose is missing in %d of %d frames. These frames are interpolated: %s"
-        frames = plausibility.format_frames(header.index, missing)
+        frames = plausibility.format_frames(header.index[: len(missing)], missing)
         _log.warning(message, where, missing.sum(), len(missing), frames)
     plausibility.check_size(given.joints_3d, where)
     plausibility.warn_of_flat_pose(given.joints_3d, where)
@@ -175,7 +177,7 @@ def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
     problem = f"there are estimates in only {counts}, which is fewer than half"
     if is_covered.mean() < _MIN_COVERED_FRACTION:
         check(not strict, where, problem, FEW_FRAMES_REMEDY)
-        _log.warning("%s: %s (%s)", where, problem, FEW_FRAMES_REMEDY)
+        report_doubt("estimate", "%s: %s (%s)", where, problem, FEW_FRAMES_REMEDY)
 
 
 def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:

@@ -177,7 +177,8 @@ def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> Pose
     if weak_camera:
         # The paper's method starts from METRO's own projection, so it replaces the pinhole one.
         paper = PaperVariables(weak_camera if header.video.aspect == 1 else None)
-        pose = replace(pose, joints_2d=targets.detected_joints(), paper=paper)
+        traits = replace(pose.traits, n_after_end=int((header.index > poses.frames.max()).sum()))
+        pose = replace(pose, joints_2d=targets.detected_joints(), paper=paper, traits=traits)
 
     # The checks prefer the estimator's own 2D joints. The projection reveals less, because the pose
     # can be translated onto the keypoints of any person.

@@ -7,11 +7,10 @@ by side, but there the lines join left joints to left joints. This tells a mirro
 exercise.
 """
 
-import logging
-
 import numpy as np
 
 from flowpose.arrays import Joints2D
+from flowpose.doubts import report_doubt
 from flowpose.errors import advise_key
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
@@ -27,8 +26,6 @@ _MAX_MISFIT = 0.03
 _MAX_MISFIT_RATIO = 0.8
 # A reflection is farther away than the person, so it looks smaller. This factor allows for noise.
 _MAX_SIZE_RATIO = 1.05
-
-_log = logging.getLogger(__name__)
 
 
 def warn_of_mirror_image(everybody: People, number: int) -> None:
@@ -52,7 +49,7 @@ def warn_of_mirror_image(everybody: People, number: int) -> None:
                 "person %d: this may be the mirror image of person %d. If there is a mirror, left "
                 "and right are swapped in this pose (to take only the real person, %s)"
             )
-            _log.warning(message, number, other, advise_key("person", other))
+            report_doubt("reflection", message, number, other, advise_key("person", other))
             return
 
 

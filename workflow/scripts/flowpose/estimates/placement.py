@@ -5,13 +5,13 @@ position by fitting the projected pose to the 2D joints. It also checks that the
 the coordinate system that the user has declared with the setting `axes`.
 """
 
-import logging
 from typing import NamedTuple
 
 import numpy as np
 
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Times, Vectors
-from flowpose.errors import DOES_NOT_FIT, check, format_count
+from flowpose.doubts import judge, report_doubt
+from flowpose.errors import check, format_count
 from flowpose.geometry.camera import (
     PinholeCamera,
     get_focal_length,
@@ -36,8 +36,6 @@ _MIN_KEYPOINTS_FOR_TRANSLATION = 7
 _DOUBTFUL_ROTATION_DEG = 8
 # No estimator errs by this much throughout a video.
 _MAX_ROTATION_DEG = 45
-
-_log = logging.getLogger(__name__)
 
 
 class Placement(NamedTuple):
@@ -120,16 +118,16 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
     if axes == "world":
         return
     angle_deg = np.degrees(rotation.magnitude())
-    problem = f"the pose {DOES_NOT_FIT}: it is turned by {angle_deg:.0f} degrees from its 2D joints"
+    problem = f"the pose is turned by {angle_deg:.0f} degrees from its 2D joints"
     remedy = (
         "do the 3D and the 2D joints have the same order, the same frames and the same person? "
         f"The pose was read with axes: {axes}. If it has the axes of the room, such as y along "
         "gravity, set axes: world. Otherwise, check focal_length"
     )
-    check(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
+    judge(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
         message = "%s: %s. Undoing this rotation may make a refinement look better than it is (%s)"
-        _log.warning(message, where, problem, remedy)
+        report_doubt("estimate", message, where, problem, remedy)
 
 
 def warn_of_turning_camera(
@@ -157,10 +155,10 @@ def warn_of_turning_camera(
     angle_deg = np.degrees(norm(turns).max())
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
         message = (
-            "%s: the pose %s: `axes: world` needs a camera at rest, but this one turns by %.0f "
-            "degrees (give the pose in the axes of each frame's camera)"
+            "%s: the pose does not fit the video: `axes: world` needs a camera at rest, but this "
+            "one turns by %.0f degrees (give the pose in the axes of each frame's camera)"
         )
-        _log.warning(message, where, DOES_NOT_FIT, angle_deg)
+        report_doubt("estimate", message, where, angle_deg)
 
 
 def fit_root_translation(
@@ -213,4 +211,4 @@ def report_placement(placement: Placement, header: FramesHeader, *, strict: bool
     check(is_usable, where, problem, remedy)
     if not solved.all():
         message = "%s: no 3D position fits the keypoints, so it is interpolated in frames %s"
-        _log.warning(message, where, format_frames(header.index, ~solved))
+        report_doubt("estimate", message, where, format_frames(header.index, ~solved))

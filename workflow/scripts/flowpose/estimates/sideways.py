@@ -4,12 +4,12 @@ The posture alone is not enough: in a video that is rotated by 90°, a standing 
 they were lying down. So a rotation by 90° is reported only if the person also walks or jumps.
 """
 
-import logging
 from dataclasses import replace
 
 import numpy as np
 
 from flowpose.arrays import Joints3D
+from flowpose.doubts import report_doubt
 from flowpose.errors import advise_key
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, NECK, SHOULDERS
 from flowpose.geometry.vectors import body_axes, left_to_right, normalize, root_relative
@@ -36,8 +36,6 @@ _MIN_SWING_M = 0.1
 # These quantiles replace the minimum and the maximum, so that a few wrong frames do not count.
 _ENDS = (0.05, 0.95)
 
-_log = logging.getLogger(__name__)
-
 
 def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
     """Warn if a video seems to be rotated by 90° or 180°, judging by the person in it.
@@ -55,7 +53,7 @@ def warn_of_sideways_video(estimate: InitialEstimate, rotate: int) -> None:
         )
         posture = "upside down" if missing == 180 else "sideways"
         advice = advise_key("rotate", (rotate + missing) % 360)
-        _log.warning(message, estimate.track.person, posture, advice)
+        report_doubt("sideways", message, estimate.track.person, posture, advice)
 
 
 def find_rotation(estimate: InitialEstimate) -> int:

@@ -11,6 +11,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from flowpose.arrays import File, Joints2D, Progress, Size
+from flowpose.doubts import (
+    override_verdicts,
+)
 from flowpose.errors import FlowposeError, format_count
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.sources.files import read_files
@@ -132,8 +135,9 @@ def _score_initial_estimate(files: SequenceFiles, threads: int) -> tuple[Scores,
     initial = assemble_estimates(
         keypoints, poses, settings, header=header, calibrated_size=files.calibrated_size
     )
-    truth = assemble_truth(read_labels(files.truth, header), header)
-    scores = score(initial.pose, initial, truth)
+    with override_verdicts(settings.trust_inputs):
+        truth = assemble_truth(read_labels(files.truth, header), header)
+        scores = score(initial.pose, initial, truth)
     detected, labels = initial.keypoints.detected_joints(), truth.metro_joints_2d()
     to_video = header.crop.to_video
     return scores, describe_shift(to_video(detected), to_video(labels), header)

@@ -6,16 +6,21 @@ are defined in `metrics.pose` and `metrics.flow`, and are listed in docs/referen
 
 from dataclasses import replace
 
+import numpy as np
+
 from flowpose._utils.streams import Stream
 from flowpose.arrays import Flows, Frames
+from flowpose.errors import check
 from flowpose.evaluation.metrics.flow import score_flow
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
-from flowpose.geometry.vectors import is_root_relative
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
+from flowpose.geometry.vectors import is_finite, is_root_relative
 from flowpose.labels.truth_check import can_check_axes, check_relative_axes
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
+from flowpose.types.spans import find_usable_spans
 
 
 def score(
@@ -47,20 +52,40 @@ def score(
 
     Returns:
         The values of each metric, mostly per frame and joint. Distances are in mm, or in pixels of
-        the original video.
+        the original video. Values across a cut, or after the end of METRO's file, are NaN.
 
     Raises:
         InputError: The pose, the flows and the ground truth differ in their number of frames, the
             pose lacks joints, or the ground truth has the wrong scale or axes.
     """
-    scores = score_pose(pose, initial.pose, truth, initial.keypoints, initial.header.crop)
+    header = initial.header
+    scores = score_pose(pose, initial.pose, truth, initial.keypoints, header.crop, header.shot)
+    _check_end(initial.pose, truth)
     true_3d = truth.joints_3d
     # With enough 2D labels, the axes were checked when the labels were read.
     if is_root_relative(true_3d) and not can_check_axes(true_3d, truth.metro_joints_2d()):
         keypoints = initial.keypoints.detected_joints()
         check_relative_axes(true_3d, keypoints, initial.camera, "truth")
-    if flows is None:
-        return scores
-    assert frames is not None
-    of_flow = score_flow(flows, pose, truth, frames, person or initial, true_flows=true_flows)
-    return replace(scores, metrics=scores.metrics | of_flow, width_px=initial.header.crop.size[0])
+    if flows is not None:
+        assert frames is not None
+        pairs = find_usable_spans(initial.pose, header, 2)
+        of_flow = score_flow(
+            flows, pose, truth, frames, person or initial, true_flows=true_flows, is_scored=pairs
+        )
+        scores = replace(scores, metrics=scores.metrics | of_flow, width_px=header.crop.size[0])
+    for name, item in scores.metrics.items():
+        if span := METRICS_BY_NAME[name].span:
+            item.values[~find_usable_spans(initial.pose, header, span)] = np.nan
+    return scores
+
+
+def _check_end(estimate: Pose, truth: GroundTruth) -> None:
+    """Raise an InputError if METRO's file ends before most of the labelled frames."""
+    is_labelled = is_finite(truth.joints_3d).any(1) | is_finite(truth.joints_2d).any(1)
+    n_all, n_covered = (
+        np.sum(is_labelled),
+        np.sum(is_labelled & find_usable_spans(estimate, None, 1)),
+    )
+    problem = f"the file ends after {n_covered} of the {n_all} labelled frames"
+    remedy = "is the file complete, and of this video?"
+    check(n_covered >= n_all / 2, "METRO's estimates", problem, remedy)

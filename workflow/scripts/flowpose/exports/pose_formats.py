@@ -12,6 +12,9 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File
+from flowpose.doubts import (
+    name_kinds,
+)
 from flowpose.estimates.sources.keypoints import COCO_INFO
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.trajectories import find_seen_joints
@@ -83,6 +86,9 @@ def write_npz(path: File, person: Person) -> None:
         "estimated": person.estimated,
         "score": person.score,
         "sure": person.sure,
+        "path_unknown": person.path_unknown,
+        "metres_guessed": person.metres_guessed,
+        "doubts": name_kinds(person.doubts),
         "tool_id": person.track.tool_id,
         "principal_point_px": get_principal_point(header.video),
         "camera_to_world": person.camera_to_world,
@@ -113,22 +119,25 @@ def write_pose_csv(path: File, person: Person) -> None:
             columns |= {f"{name}_{'xyz'[i]}": values[..., i] for i in range(values.shape[2])}
     columns["score"] = np.broadcast_to(person.score[:, None], person.seen.shape)
     columns["sure"] = np.broadcast_to(person.sure, person.seen.shape)
+    columns["path_unknown"] = np.broadcast_to(person.path_unknown[:, None], person.seen.shape)
+    columns["metres_guessed"] = np.broadcast_to(person.metres_guessed, person.seen.shape)
     # The rounding is far below the errors: 0.01 degrees or px, and 0.1 mm.
     decimals = {name: 2 if "_deg" in name or "_2d" in name else 4 for name in columns}
     formats = ["%d" if columns[name].dtype == bool else f"%.{decimals[name]}f" for name in columns]
-    row_format = ",".join(["%d,%.6f,%s,%d", *formats]) + "\n"
+    row_format = ",".join(["%d,%.6f,%s,%d", *formats])
+    ending = f",{name_kinds(person.doubts)}\n"
 
     # Write frame by frame, because an hour of video has two million rows.
     with (
         atomic_write(path) as temporary,
         temporary.open("w", encoding="utf-8", newline="") as stream,
     ):
-        stream.write(",".join(["frame", "time_s", "joint", "estimated", *columns]) + "\n")
+        stream.write(",".join(["frame", "time_s", "joint", "estimated", *columns, "doubts"]) + "\n")
         for t, (frame, time) in enumerate(zip(person.frames, person.time, strict=True)):
             rows = np.column_stack([column[t] for column in columns.values()]).tolist()
             for joint, row in zip(person.joints, rows, strict=True):
                 line = row_format % (frame, time, joint, person.estimated[t], *row)
-                stream.write(line.replace("nan", ""))
+                stream.write(line.replace("nan", "") + ending)
 
 
 def write_angles(path: File, person: Person) -> None:

@@ -7,14 +7,12 @@ three kinds of alternative: zero motion, scaled copies of itself, and the flows 
 frame pairs.
 """
 
-import logging
-
 import cv2
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Flow, Flows, Frames
-from flowpose.errors import DOES_NOT_FIT
+from flowpose.doubts import report_doubt
 from flowpose.geometry.inverse_search import search_flow
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.geometry.warping import photometric_error
@@ -39,11 +37,9 @@ _SCALES = 0.8, 1.25
 # Correct flows have up to 1.02 times the error of their best variant.
 _MAX_ERROR_RATIO = 1.08
 
-_log = logging.getLogger(__name__)
-
 
 def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | None = None) -> None:
-    """Log a warning if given optical flows do not match the motion in the frames.
+    """Report a doubt if given optical flows do not match the motion in the frames.
 
     The photometric error of the flow is measured at the moving pixels of up to eight pairs of
     frames. A correct flow has a clearly lower error than zero motion. It is also not clearly beaten
@@ -72,11 +68,11 @@ def check_flows(flows: Flows, frames: Frames, where: str, crop_motion: Flows | N
     given, still, *variants = np.exp(np.log(errors).mean(1, dtype=float))
     if given > _MAX_REMAINING_FRACTION * still or given > _MAX_ERROR_RATIO * min(variants):
         message = (
-            "%s: the flow %s: at moving pixels, its photometric error is %.1f grey levels, but a "
-            "correct flow would have %.1f or less (give the motion from each frame to the next, in "
-            "pixels of the flow's own image, with x to the right and y down)"
+            "%s: the flow does not fit the video: at moving pixels, its photometric error is %.1f "
+            "grey levels, but a correct flow would have %.1f or less (give the motion from each "
+            "frame to the next, in pixels of the flow's own image, with x to the right and y down)"
         )
-        _log.warning(message, where, DOES_NOT_FIT, given, min(still / 2, *variants))
+        report_doubt("flow", message, where, given, min(still / 2, *variants))
 
 
 def _is_worse_than_no_motion(errors: Float[np.ndarray, "flows n"]) -> bool:

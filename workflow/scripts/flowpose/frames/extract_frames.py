@@ -6,7 +6,7 @@ from functools import partial
 from flowpose.arrays import Progress
 from flowpose.frames.cropped_frames import FrameExtraction
 from flowpose.frames.cuts import find_cuts
-from flowpose.frames.frame_selection import select_frames, warn_of_slow_motion
+from flowpose.frames.frame_selection import select_frames
 from flowpose.frames.person_crop import choose_person_crop
 from flowpose.frames.video.decoding import probe_video
 from flowpose.frames.video.image_array import VideoInput
@@ -52,7 +52,6 @@ def extract_frames(
     """
     whole = probe_video(video, threads, settings.fps)
     header = choose_frames(video, whole, keypoints, settings, only_with_person=only_with_person)
-    warn_of_slow_motion(video, whole)
     if keypoints and keypoints.shots:
         cuts = list(keypoints.header.video.cuts)
     else:
@@ -71,8 +70,8 @@ def _warn_of_cuts(video: VideoInput, header: FramesHeader) -> None:
     """
     remedy = "choose a shot with frames.start and frames.end, or set cuts to [] if there is no cut"
     if header.is_cut.any():
-        message = "%s: this sequence has %d shots, and the second begins at %.2f s. The flow and "
-        message += "the pose will be wrong at each cut (%s)"
+        message = "%s: this sequence has %d shots, and the second begins at %.2f s. No pair of "
+        message += "frames across a cut is trained on, fitted or scored (%s)"
         starts_s = header.time[1:][header.is_cut]
         _log.warning(message, video, len(starts_s) + 1, starts_s[0], remedy)
     elif header.video.cuts:

@@ -109,6 +109,7 @@ def select_used(video: VideoInput, whole: FramesHeader, settings: FrameSettings)
     """
     indices = select_indices(settings, whole.time)
     check_frame_count(video, whole.video, indices)
+    check_playback_rate(video, whole)
     return whole.select(indices)
 
 
@@ -156,30 +157,38 @@ def select_frames(
     return FramesHeader(np.array(indices), whole.time[indices], info, transform)
 
 
-def warn_of_slow_motion(video: VideoInput, whole: FramesHeader) -> None:
-    """Log a warning if a video's metadata suggests that it is a slow motion or a time lapse.
+def check_playback_rate(video: VideoInput, whole: FramesHeader) -> None:
+    """Refuse a video whose metadata shows a slow motion or a time lapse, unless `fps` is given.
 
-    Android phones store the frame rate at which they recorded. The warning is logged if this rate
-    differs from the playback rate by a factor of 1.5 or more, because the computed times and speeds
-    would then be wrong. The timestamps are not corrected automatically, as possibly only a part of
-    the video is slowed down.
+    Android phones store the frame rate at which they recorded. flowpose cannot simply use that
+    rate, because possibly only a part of the video is slowed down.
 
     Args:
         video: The video, used only to name it in messages.
         whole: The timestamps and properties of the whole video, which must have at least two
             frames.
+
+    Raises:
+        InputError: The two rates differ by a factor of 1.5 or more.
     """
-    recorded = whole.video.capture_fps
+    if not (recorded := whole.video.capture_fps):
+        return
     # In dim light, a phone lowers its rate for a while. Its timestamps are then still true.
     slowest, fastest = np.quantile(1 / np.diff(whole.time), [0.1, 0.9])
-    if recorded and not slowest / _MAX_SPEED_FACTOR < recorded < fastest * _MAX_SPEED_FACTOR:
-        message = (
-            "%s seems to be a %s: its metadata says that it was recorded at %g Hz, but it plays at "
-            "%.3g Hz. If so, all times and speeds are wrong by that factor (for the true times, %s)"
-        )
-        kind = "slow motion" if recorded > fastest else "time lapse"
-        advice = advise_key("fps", int(recorded) if recorded % 1 == 0 else recorded)
-        _log.warning(message, video, kind, recorded, whole.video.fps, advice)
+    kind = "slow motion" if recorded > fastest else "time lapse"
+    rates = f"it was recorded at {recorded:g} Hz, but plays at {whole.video.fps:.4g} Hz"
+    true, played = (advise_key("fps", _shorten(rate)) for rate in (recorded, whole.video.fps))
+    check(
+        slowest / _MAX_SPEED_FACTOR < recorded < fastest * _MAX_SPEED_FACTOR,
+        video,
+        f"this seems to be a {kind}: its metadata says that {rates}",
+        f"for the true times, {true}; for the times of the playback, {played}",
+    )
+
+
+def _shorten(rate: float) -> float:
+    """Round a frame rate for a message, so that 30.0 reads 30."""
+    return round(rate, 3) if round(rate, 3) % 1 else round(rate)
 
 
 def check_frame_count(video: VideoInput, info: VideoInfo, indices: range) -> None:

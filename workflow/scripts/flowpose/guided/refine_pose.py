@@ -10,7 +10,7 @@ from dataclasses import replace
 import numpy as np
 
 from flowpose._utils.rounding import round_joints
-from flowpose._utils.streams import Stream
+from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints2D, Progress
 from flowpose.errors import check, format_count
 from flowpose.estimates.lifting.feet import add_feet
@@ -24,13 +24,14 @@ from flowpose.guided.refinement.other_tools import (
 )
 from flowpose.guided.refinement.preparation import compute_prior_weights, repair_estimate
 from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
+from flowpose.guided.shots import refine_each_shot
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.contacts import find_contacts
 from flowpose.guided.world.ground import (
     add_world_frame,
+    check_slope,
     keep_last_distance,
     lift_out_of_floor,
-    warn_of_slope,
 )
 from flowpose.guided.world.planting import plant_feet
 from flowpose.settings import PoseSettings
@@ -94,6 +95,30 @@ def refine_pose(
         InputError: The timestamps do not increase, `flows` or `fb_errors` does not have T-1
             elements, or the file `settings.network` does not hold weights of the lifting network.
     """
+    for name, stream in (("flows", flows), ("fb_errors", fb_errors)):
+        if stream is not None:
+            n_pairs = len(initial.header.time) - 1
+            problem = f"found {format_count(len(stream), 'array')}, but expected {n_pairs}"
+            check(len(stream) == n_pairs, name, problem, "give one per pair of consecutive frames")
+
+    def refine(shot: InitialEstimate, pairs: range) -> Pose:
+        own = None if flows is None else LazyStream(flows.__getitem__, pairs)
+        own_errors = None if fb_errors is None else LazyStream(fb_errors.__getitem__, pairs)
+        return _refine_shot(shot, settings, height, error_mm, own, own_errors, progress)
+
+    return refine_each_shot(initial, refine)
+
+
+def _refine_shot(
+    initial: InitialEstimate,
+    settings: PoseSettings,
+    height: float | None,
+    error_mm: float | None,
+    flows: Flows | None,
+    fb_errors: Stream[FbErrorMap] | None,
+    progress: Progress,
+) -> Pose:
+    """Do the work of `refine_pose` in frames that have no cut between them."""
     initial = _round(initial)
     estimate, time = initial.pose, initial.header.time
     problem = "the timestamps of the frames are missing or do not increase"
@@ -145,7 +170,8 @@ def refine_pose(
     keypoints = initial.keypoints.apply_repairs(repairs)
     pose = add_feet(pose, keypoints, camera, time).in_first_camera(motion)
     pose = add_world_frame(replace(pose, contact=find_contacts(pose, initial.header)), time)
-    warn_of_slope(pose, time)
+    has_slope, has_height = check_slope(pose, time), height is not None
+    pose = replace(pose, has_doubtful_slope=has_slope, has_given_height=has_height)
 
     # 6. Hold the resting feet in place, and keep the person above the floor.
     placed = keep_last_distance(pose, time)
@@ -206,11 +232,6 @@ def _get_joint_flow(
     if flows is None:
         assert initial.joint_flow is not None, "without dense flows, the sparse flow is needed"
         return initial.joint_flow
-    n_pairs = len(initial.header.time) - 1
-    for name, stream in (("flows", flows), ("fb_errors", fb_errors)):
-        if stream is not None:
-            problem = f"found {format_count(len(stream), 'array')}, but expected {n_pairs}"
-            check(len(stream) == n_pairs, name, problem, "give one per pair of consecutive frames")
     flow = sample_joint_flow(flows, initial.keypoints.detected_joints(), fb_errors)
     # The votes (positions of low-confidence keypoints, predicted by tracking) always come from the
     # sparse flow. They need the flow in both directions, and dense flow did not improve them.

@@ -10,6 +10,7 @@ from functools import partial
 import numpy as np
 
 from flowpose.arrays import Frames
+from flowpose.doubts import VerdictError, report_doubt
 from flowpose.errors import check
 from flowpose.formats import FORMATS, SourceKeys, read_source
 from flowpose.geometry.frames import FramesHeader
@@ -19,6 +20,7 @@ from flowpose.geometry.vectors import mask_points
 from flowpose.io.joints.conventions import check_row_count, is_detected
 from flowpose.io.joints.plausibility import check_size
 from flowpose.io.joints.timeline import Timeline
+from flowpose.labels.datasets.joint_labels import read_no_labels
 from flowpose.labels.truth_check import check_truth
 from flowpose.types.ground_truth import GroundTruth, Labels
 
@@ -46,15 +48,13 @@ def assemble_truth(
 ) -> GroundTruth:
     """Resample a dataset's ground-truth joints to the video frames selected for processing.
 
-    The joint positions are interpolated linearly in time. If they look wrong, for example because
-    left and right are swapped, a warning is logged.
+    The joint positions are interpolated linearly in time.
 
     Args:
         labels: The ground-truth 3D and 2D joints of the whole video. They are given either for
             every video frame or at timestamps of their own.
         header: The frame numbers, timestamps and crop of the T selected frames.
-        frames: The T RGB images. If given, a warning is also logged when the labels do not move
-            together with the image content.
+        frames: The T RGB images. If given, the labels must move together with the image content.
 
     Returns:
         The 3D and 2D joints in the T frames. The 3D joints are the 14 of the skeleton METRO_14, in
@@ -64,6 +64,7 @@ def assemble_truth(
     Raises:
         InputError: The length, time span or image size of the labels does not match the video, or
             the labelled person has an impossible size.
+        VerdictError: The labels look wrong, for example because left and right are swapped.
     """
     for remark in labels.remarks:
         _log.info(remark)
@@ -102,3 +103,17 @@ def assemble_truth(
     truth = GroundTruth(joints_3d, joints_2d, names_2d, header.time)
     check_truth(truth, header, frames, labels.source)
     return truth
+
+
+def assemble_scored_truth(labels: Labels, header: FramesHeader, frames: Frames) -> GroundTruth:
+    """Call `assemble_truth` for a study, in which wrong labels must not cost the whole table.
+
+    Returns:
+        The ground truth. If a heuristic refuses the labels, the ground truth has no joints, and the
+        doubt "unscored" is reported.
+    """
+    try:
+        return assemble_truth(labels, header, frames)
+    except VerdictError as error:
+        report_doubt("unscored", "the labels are not scored. %s", error)
+        return assemble_truth(read_no_labels(), header)

@@ -8,14 +8,14 @@ No pose estimate is used. So a bad estimator cannot raise a false alarm, and the
 again when the estimator changes.
 """
 
-import logging
 from itertools import compress
 
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Frames, Indices, Joints2D, Joints3D
-from flowpose.errors import DOES_NOT_FIT, Message, check
+from flowpose.doubts import judge, report_doubt
+from flowpose.errors import Message
 from flowpose.flow.image_motion import (
     LABELS,
     Following,
@@ -83,13 +83,11 @@ _FOCAL_FACTORS = np.geomspace(0.3, 6, 100)
 # Alternative 2D tracks of the same joints, such as projections with different focal lengths.
 _Candidates = Float[np.ndarray, "candidates T 14 2"]
 
-_log = logging.getLogger(__name__)
-
 
 def check_truth(
     truth: GroundTruth, header: FramesHeader, frames: Frames | None, where: str
 ) -> None:
-    """Log a warning if ground-truth joints are anatomically implausible or do not match the video.
+    """Check that ground-truth joints are anatomically plausible, and match the video.
 
     The checks look for swapped left and right sides, impossible bone lengths, 3D and 2D joints that
     disagree, and joints that do not move with the image content. Only the first problem is
@@ -101,10 +99,10 @@ def check_truth(
         header: The frame rate, the crop and the camera of these frames.
         frames: The T RGB images, each of shape (H, W, 3). If None, the comparison with the images
             is skipped.
-        where: The file and the field that the ground truth came from, for the warning.
+        where: The file and the field that the ground truth came from, for the messages.
 
     Raises:
-        InputError: The 3D joints are relative to the hips, and their axes do not fit the 2D joints.
+        VerdictError: One of the checks has found a problem.
     """
     joints_3d, joints_2d = truth.joints_3d, header.crop.to_video(truth.metro_joints_2d())
     placed = joints_3d
@@ -125,8 +123,7 @@ def check_truth(
             focal = _FOCAL_FACTORS[:, None, None, None] * get_focal_length(header.video)
             candidates = focal * rays + get_principal_point(header.video)
         problem = _compare_with_images(candidates, header, frames)
-    if problem:
-        _log.warning("%s: the ground truth %s: %s", where, DOES_NOT_FIT, problem)
+    judge(not problem, where, f"the ground truth does not fit the video: {problem}")
 
 
 def can_check_axes(joints_3d: Joints3D, joints_2d: Joints2D) -> bool:
@@ -155,13 +152,13 @@ def check_relative_axes(
         where: The file and the field that the labels came from, for the messages.
 
     Raises:
-        InputError: The labels need a rotation of 45 degrees or more.
+        VerdictError: The labels need a rotation of 45 degrees or more.
     """
     remedy = "labels relative to the hips need the camera's axes: x right, y down, z forward"
     frames = _list_full_frames(joints_3d, joints_2d)
     if not len(frames):
         message = "%s: the axes cannot be checked, as no frame has %d labelled, visible joints (%s)"
-        _log.warning(message, where, _MIN_JOINTS, remedy)
+        report_doubt("labels", message, where, _MIN_JOINTS, remedy)
         return
     # This import is slow, and other labels do not need it.
     from flowpose.geometry.orientation import solve_rotation
@@ -169,9 +166,10 @@ def check_relative_axes(
     rotation = solve_rotation(joints_3d[frames], joints_2d[frames], camera.select_frames(frames))
     angle_deg = np.degrees(rotation.magnitude())
     problem = f"the 3D labels are turned by {angle_deg:.0f} degrees from the person in the image"
-    check(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
+    judge(angle_deg < _MAX_ROTATION_DEG, where, problem, remedy)
     if angle_deg > _DOUBTFUL_ROTATION_DEG:
-        _log.warning("%s: the ground truth %s: %s (%s)", where, DOES_NOT_FIT, problem, remedy)
+        message = "%s: the ground truth does not fit the video: %s (%s)"
+        report_doubt("labels", message, where, problem, remedy)
 
 
 def _find_crossed_sides(joints: Joints3D | Joints2D) -> Message:
@@ -180,7 +178,7 @@ def _find_crossed_sides(joints: Joints3D | Joints2D) -> Message:
     A swap shows as left-right vectors that point in opposite directions in most frames.
 
     Returns:
-        A description of the problem for the warning, or "" if there is none.
+        A description of the problem, or "" if there is none.
     """
     trunk = norm(joints[:, SHOULDERS].mean(1) - joints[:, HIPS].mean(1))
     for pair in _NEIGHBOURS:
@@ -199,7 +197,7 @@ def _find_impossible_body(joints: Joints3D) -> Message:
     """Detect implausible bone lengths, or knees that bend backward, in 3D joint labels (m).
 
     Returns:
-        A description of the problem for the warning, or "" if there is none.
+        A description of the problem, or "" if there is none.
     """
     scale = measure_limb_length(joints) / ADULT_LIMB_M
     for ends, usual_m in _BONES_M.items():
@@ -211,7 +209,10 @@ def _find_impossible_body(joints: Joints3D) -> Message:
             return f"{problem} (are the joints in the order of their names?)"
     has_legs = is_finite(joints[:, LIMBS[0]]).all((1, 2))
     if has_legs.any() and is_mirrored(joints[has_legs]):
-        return "the knees bend backward (are the labels mirrored, or left and right exchanged?)"
+        return (
+            "the knees bend backward (are the labels mirrored, or left and right exchanged? The "
+            "axes must be x right, y down, z forward)"
+        )
     return ""
 
 

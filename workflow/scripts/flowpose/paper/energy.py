@@ -20,10 +20,11 @@ from flowpose.errors import check
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, fit_weak_perspective
 from flowpose.paper.sampling import FlowSampler, VideoPixels
-from flowpose.paper.user_terms import load_terms
+from flowpose.paper.user_terms import MAX_DIFFERENCES, load_terms
 from flowpose.settings import PaperSettings, PaperWeights, TermSettings
 from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.initial_estimate import InitialEstimate
+from flowpose.types.spans import find_usable_spans
 
 JointsTensor = Float[Tensor, "n 14 3"]  # m
 CameraTensor = Float[Tensor, "n 3"]  # scale s and shift (tx, ty) of a weak-perspective camera
@@ -54,6 +55,9 @@ class PaperEnergy:
         self._pixels = pixels = VideoPixels.from_header(clip.header)
 
         pose = choose_starting_pose(clip.pose, clip.header.time)
+        self._usable = [
+            find_usable_spans(pose, clip.header, 1 + n) for n in range(MAX_DIFFERENCES + 1)
+        ]
         camera = pose.paper.weak_camera
         if camera is None:
             camera = fit_weak_perspective(pose.joints_3d, pixels.to_video(pose.joints_2d))
@@ -129,7 +133,15 @@ class PaperEnergy:
                 confidence=confidence,
                 initial_joints_3d=self.initial_joints[window],
             )
-        return residuals
+        return {name: self._drop_cuts(item, start, len(joints)) for name, item in residuals.items()}
+
+    def _drop_cuts(self, residual: Tensor, start: int, n_frames: int) -> Tensor:
+        """Set those rows of a window's residual to 0 that compare frames across a cut."""
+        # Each finite difference over time takes one row away, and joins one more frame.
+        is_usable = self._usable[n_frames - len(residual)][start : start + len(residual)]
+        if is_usable.all():
+            return residual
+        return residual * torch.from_numpy(is_usable).reshape(-1, *[1] * (residual.ndim - 1))
 
     def _project(
         self, joints: JointsTensor, camera: CameraTensor, window: slice
@@ -179,9 +191,10 @@ class PaperEnergy2D:
         flows: Flows,
         pixels: VideoPixels,
         weights: PaperWeights,
+        is_usable: Bool[np.ndarray, "pairs"] | bool = True,
     ) -> None:
         self._keypoints = torch.tensor(keypoints, dtype=torch.float64)
-        self._pair_has_person = torch.tensor(has_person[:-1] & has_person[1:])[:, None]
+        self._pair_has_person = torch.tensor(has_person[:-1] & has_person[1:] & is_usable)[:, None]
         self._flow_sampler = FlowSampler(flows, keypoints.shape[1])
         self._corners = torch.tensor(pixels.to_video(np.zeros_like(keypoints))[:-1])
         self._image_size = torch.tensor(self._flow_sampler.size)

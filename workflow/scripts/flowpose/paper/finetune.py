@@ -27,6 +27,7 @@ from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.paper.training.finetuning import plan_steps, train
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.pose import Pose
+from flowpose.types.spans import find_usable_spans
 
 
 def configure_for_training(flow: FlowSettings, settings: FinetuningSettings) -> FlowSettings:
@@ -86,6 +87,8 @@ def finetune(
     has_person = np.isfinite(pose.joints_2d[pose.estimated]).any()
     problem = "no frame has a pose, so there is no motion for the network to learn"
     check(has_person, "finetuning", problem, "exclude this video, or use another pose estimator")
+    usable = np.flatnonzero(find_usable_spans(pose, header, 2)[: len(frames) - 1])
+    check(len(usable), "finetuning", "no two consecutive frames are in one shot", "check `cuts`")
     network.model.eval()
     if settings.batch_norm == "train":
         network.train_batch_norm()
@@ -98,15 +101,16 @@ def finetune(
         if flows is None and not options.is_finished:
             estimated = zip(options.progress(pairs), forward.estimate(pairs), strict=True)
             own_flows = _spool((flow for _, flow in estimated), file, options.scratch)
-        if settings.mode == "fast":
+        if is_fast := settings.mode == "fast":
             forward = network.make_fast_pass(frames, own_flows)
 
         def load_target(t: int) -> Flow:
             scale = float(header.scales[t].mean()) if header else 1
-            return draw_target(own_flows[t], pose, t, settings.limb_width, scale)
+            return draw_target(own_flows[t], pose, t, settings.limb_width, scale, clips=is_fast)
 
         targets = LazyStream(load_target, pairs)
-        plan = plan_steps(len(pairs), settings, network.fast_learning_rate)
+        plan = plan_steps(len(usable), settings, network.fast_learning_rate)
+        plan = plan._replace(order=usable[plan.order].tolist())
         return train(forward, plan, targets, settings.loss, options)
 
 

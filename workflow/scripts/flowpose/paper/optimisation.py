@@ -120,7 +120,7 @@ def refine_joints_2d(
     is_detected, pixels = confidence > 0, VideoPixels.from_header(header)
     initial = np.where(is_detected, pixels.to_video(keypoints), keypoints)
     has_person = np.any(is_detected, axis=(1, 2))
-    energy = PaperEnergy2D(initial, has_person, flows, pixels, settings.weights)
+    energy = PaperEnergy2D(initial, has_person, flows, pixels, settings.weights, ~header.is_cut)
     (in_video,), losses, terms = _minimize(energy, [initial], settings, progress)
 
     refined = np.where(is_detected, pixels.to_frame(in_video), in_video)

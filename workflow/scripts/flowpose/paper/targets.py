@@ -1,8 +1,8 @@
 """Training targets for finetuning a flow network: a skeleton's motion drawn over a flow field.
 
 A target equals the network's own flow, except along the bones, where it is the motion of the pose.
-`finetune` trains the network on these targets. The drawing follows the authors' code, including its
-quirks at the image border (docs/reference/authors-code.md, section 8).
+`finetune` trains the network on these targets. The drawing follows the authors' code. The exact
+mode also has its bug at the image border (docs/reference/authors-code.md, section 8).
 """
 
 import numpy as np
@@ -26,7 +26,9 @@ _BONES_2D = METRO_AND_NOSE.bones(
 _MIN_CONFIDENCE = 0.6
 
 
-def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 1) -> Flow:
+def draw_target(
+    flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 1, *, clips: bool = False
+) -> Flow:
     """Make a training target for a flow network, by drawing a pose's motion over a flow field.
 
     The bones are drawn as thick lines, whose pixels get the displacement of the bone from frame t
@@ -42,6 +44,8 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 
             relative to the longer side of the flow field ("3 %"). It is rounded to an even number
             of the flow field's pixels, at least 2.
         scale: Pixels of the flow field per pixel of the original video.
+        clips: Whether to clip the lines at the image border. If not, lines above or left of the
+            image appear on its opposite side, as in the authors' code.
 
     Returns:
         The target flow in pixels, shape (H, W, 2).
@@ -50,11 +54,13 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str, scale: float = 
     unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else scale
     radius = max(1, round(float(limb_width.rstrip("px% ")) * unit_px / 2))
     if (keypoints := pose.paper.keypoints) is not None:
-        return _draw_keypoint_target(flow, keypoints[t], keypoints[t + 1], radius)
-    return draw_skeleton_target(flow, pose.joints_2d[t], pose.joints_2d[t + 1], radius)
+        return _draw_keypoint_target(flow, keypoints[t], keypoints[t + 1], radius, clips)
+    return draw_skeleton_target(flow, pose.joints_2d[t], pose.joints_2d[t + 1], radius, clips)
 
 
-def draw_skeleton_target(flow: Flow, joints: Pixels, next_joints: Pixels, radius: int) -> Flow:
+def draw_skeleton_target(
+    flow: Flow, joints: Pixels, next_joints: Pixels, radius: int, clips: bool = False
+) -> Flow:
     """Draw the motion of a 14-joint skeleton over a flow field, as square blocks along its bones.
 
     Each bone is sampled at 22 points, and the block around each point is filled with that point's
@@ -65,11 +71,12 @@ def draw_skeleton_target(flow: Flow, joints: Pixels, next_joints: Pixels, radius
         joints: The joints in the first frame, in pixels, shape (14, 2).
         next_joints: The joints in the second frame, in pixels, shape (14, 2).
         radius: Half the side length of a block, in pixels.
+        clips: Whether to clip the blocks at the image border, unlike the authors.
 
     Returns:
         The target flow in pixels, shape (H, W, 2), as float64.
     """
-    return _draw_blocks(flow, _sample_bones(joints), _sample_bones(next_joints), radius)
+    return _draw_blocks(flow, _sample_bones(joints), _sample_bones(next_joints), radius, clips)
 
 
 def _draw_keypoint_target(
@@ -77,6 +84,7 @@ def _draw_keypoint_target(
     keypoints: Float[np.ndarray, "15 3"],
     next_keypoints: Float[np.ndarray, "15 3"],
     radius: int,
+    clips: bool,
 ) -> Float32[np.ndarray, "H W 2"]:
     """Draw the motion of detected 2D keypoints over a flow field, as blocks along their bones.
 
@@ -89,10 +97,11 @@ def _draw_keypoint_target(
         return _sample_bones(confident, _BONES_2D)
 
     points, next_points = sample_confident_bones(keypoints), sample_confident_bones(next_keypoints)
-    # The authors check only the right and the lower border.
-    height, width = flow.shape[:2]
-    points[(np.round(points) >= (width, height)).any(-1)] = np.nan
-    return _draw_blocks(flow, points, next_points, radius).astype(np.float32)
+    if not clips:
+        # The authors check only the right and the lower border.
+        height, width = flow.shape[:2]
+        points[(np.round(points) >= (width, height)).any(-1)] = np.nan
+    return _draw_blocks(flow, points, next_points, radius, clips).astype(np.float32)
 
 
 def _sample_bones(
@@ -111,15 +120,15 @@ def _sample_bones(
     return points.reshape(-1, 2)
 
 
-def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -> Flow:
+def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int, clips: bool) -> Flow:
     """Copy a flow field to float64, and fill a square block around each point with its motion.
 
     The motion is `next_points - points`, and a block has the side length `2 * radius`, all in
     pixels. Later points overwrite earlier ones. A point is skipped if any of its coordinates in
     either frame is 0 or not finite.
 
-    The function deliberately reproduces a bug in the authors' code: negative pixel indices are not
-    clipped. So a block that crosses the top or left image border is not drawn. A block entirely
+    Without `clips`, the function reproduces a bug in the authors' code: negative pixel indices are
+    not clipped. So a block that crosses the top or left image border is not drawn. A block entirely
     above or left of the image appears on the opposite side.
     """
     coordinates = np.concatenate([points, next_points], axis=1)
@@ -127,6 +136,7 @@ def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -
     target = flow.astype(np.float64)
     for index in np.flatnonzero(is_valid):
         column, row = (round(float(coordinate)) for coordinate in points[index])
-        block = slice(row - radius, row + radius), slice(column - radius, column + radius)
-        target[block] = next_points[index] - points[index]
+        bounds = row - radius, row + radius, column - radius, column + radius
+        top, bottom, left, right = (max(0, bound) for bound in bounds) if clips else bounds
+        target[top:bottom, left:right] = next_points[index] - points[index]
     return target

@@ -21,7 +21,7 @@ from flowpose.settings import TermSettings
 _ARGUMENTS = ("joints_3d", "joints_2d", "flow", "keypoints", "confidence", "initial_joints_3d")
 # Each finite difference over time shortens a residual by one frame. The highest order that is
 # allowed is the third, the jerk, which has T - 3 values.
-_MAX_DIFFERENCES = 3
+MAX_DIFFERENCES = 3
 _NO_GRADIENT = (
     "the residual has no gradient with respect to the joints, so it cannot change the pose",
     "compute it from joints_3d or joints_2d, without NumPy, detach(), no_grad() or rounding",
@@ -95,7 +95,7 @@ class UserTerm:
         problem = f"expected the function to return a tensor, found {type(residual).__name__}"
         check(isinstance(residual, Tensor), where, problem, "compute the residual with PyTorch")
 
-        min_rows = max(0, n_frames - _MAX_DIFFERENCES)
+        min_rows = max(0, n_frames - MAX_DIFFERENCES)
         problem = (
             f"the residual has the shape {tuple(residual.shape)}, but its first axis must be the "
             f"time, with {min_rows} to {n_frames} rows for these {n_frames} frames"

@@ -78,6 +78,8 @@ class Person:
         is_refined: Whether `pose` is the result of a refinement, and not the initial estimate.
         is_lifted: Whether the joints' depth is a monocular estimate by MediaPipe or by flowpose's
             2D-to-3D lifting network. False if it comes from another 3D pose estimator.
+        doubts: The known reasons why the pose may be wrong (docs/reference/doubts.md), each with a
+            `kind`, such as "reflection" or "sideways", and a `message`.
 
     Examples:
         >>> clip = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.5})
@@ -89,8 +91,10 @@ class Person:
     """
 
     def __init__(self, clip: InitialEstimate, pose: Pose) -> None:
+        clip.check_origin(pose)
         self.pose, self.header, self.track = pose, clip.header, clip.track
         self.time, self.estimated = clip.header.time, clip.pose.estimated
+        self.doubts = clip.doubts
         self.is_refined = pose is not clip.pose
         self.is_lifted = clip.pose.traits.needs_lifting
 
@@ -218,6 +222,25 @@ class Person:
         doubt is logged as a warning during the pose estimation.
         """
         return not self.track.doubt
+
+    @property
+    def path_unknown(self) -> FrameMask:
+        """The frames in which `joints_world` does not show the path over the ground, shape (T,).
+
+        These are the frames in which the camera travels or zooms. If the ground seems to slope, the
+        vertical may be wrong, so all frames are marked.
+        """
+        unknown = np.full(len(self.time), self.pose.has_doubtful_slope)
+        travels = self.pose.camera_estimate.travels
+        return unknown if travels is None else unknown | travels
+
+    @property
+    def metres_guessed(self) -> bool:
+        """Whether the person's size is guessed, and with it all distances and speeds.
+
+        The size is known if you give the height, or 3D joints in metres from another tool.
+        """
+        return self.is_lifted and not self.pose.has_given_height
 
     @property
     def angles(self) -> "pd.DataFrame":

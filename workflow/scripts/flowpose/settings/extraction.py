@@ -56,6 +56,7 @@ class PeopleSettings(Model):
     landmarks: Any = None
     estimator: Any = "mediapipe"
     refinement: Any = "guided-sparse"
+    trust_inputs: bool = False
     device: Literal["auto", "cpu", "cuda"] = "auto"
 
 

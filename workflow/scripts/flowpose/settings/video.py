@@ -173,4 +173,10 @@ class VideoSettings(Model):
     not, and the guided method always does.
     """
 
+    trust_inputs: bool = False
+    """Whether to use labels, keypoints and poses that [a
+    heuristic](../docs/reference/doubts.md#override-a-verdict) refuses. The results then have the
+    doubt `overridden`.
+    """
+
     frames: FrameSettings = Field(default_factory=FrameSettings)

@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.doubts import Doubt
+from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.types.flow import BackgroundFlow, JointFlow
@@ -55,6 +57,7 @@ class InitialEstimate:
         joint_flow: The optical flow at the keypoints. None if it was not measured.
         background: The motion of the background. If None, the camera is assumed to be static.
         track: Which of the video's people this is, and how reliably they were tracked.
+        doubts: The known reasons why the estimate may be wrong, each with a `kind` and a `message`.
     """
 
     header: FramesHeader
@@ -63,8 +66,15 @@ class InitialEstimate:
     joint_flow: JointFlow | None = None
     background: BackgroundFlow | None = None
     track: TrackInfo = field(default_factory=TrackInfo)
+    doubts: tuple[Doubt, ...] = ()
 
     @property
     def camera(self) -> PinholeCamera:
         """The pinhole camera that projects 3D points to pixels of the frames."""
         return PinholeCamera.from_header(self.header)
+
+    def check_origin(self, pose: Pose) -> None:
+        """Raise an InputError if a pose is known to be of another video, other frames or crop."""
+        origins = {pose.origin, self.pose.origin} - {""}
+        problem = "the pose was made for another video, for other frames, or for another crop"
+        check(len(origins) < 2, "pose", problem, "use a pose of this clip")

@@ -76,6 +76,8 @@ class EstimateTraits:
         keeps_bad_frames: Whether the filter and the paper's method take these poses as they are.
         steady_frames: Those of `bad_frames` in which only the pose's position is wrong, because it
             was fitted to wrong 2D joints. `bridge_bad_frames` keeps their 3D joints.
+        n_after_end: The number of frames after the last record of METRO's file. They repeat the
+            last pose, and are neither trained on nor scored.
     """
 
     in_crop_camera: bool = False
@@ -83,6 +85,7 @@ class EstimateTraits:
     bad_frames: tuple[int, ...] = ()
     keeps_bad_frames: bool = False
     steady_frames: tuple[int, ...] = ()
+    n_after_end: int = 0
 
 
 @dataclass(frozen=True)
@@ -200,6 +203,10 @@ class Pose:
             in an initial estimate.
         terms: For each term of that energy, by name, its weighted value at the first and at the
             last iteration. The values add up to the first and the last `loss`.
+        has_given_height: Whether the pose is scaled to a height that the user has given.
+        has_doubtful_slope: Whether the ground seems to slope, so that the vertical may be wrong.
+        origin: A hash of the video, the frames and the crop that the pose belongs to. It is empty
+            for a pose that you have built or read yourself.
 
     Examples:
         >>> import numpy as np
@@ -229,6 +236,9 @@ class Pose:
     paper: PaperVariables = field(default_factory=PaperVariables)
     loss: Values | None = None
     terms: TermValues | None = None
+    has_given_height: bool = False
+    has_doubtful_slope: bool = False
+    origin: str = ""
 
     def __repr__(self) -> str:
         lines = [

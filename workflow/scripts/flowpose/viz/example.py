@@ -15,6 +15,7 @@ from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.paper.targets import draw_target
+from flowpose.settings import FinetuningSettings
 from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Pose
@@ -118,7 +119,9 @@ def read_example(
         return Example(t, float(header.time[t]), images[t], labels, estimates)
 
 
-def read_target(frames: File, pose: File, flow: File, pair: int, limb_width: str) -> Flow:
+def read_target(
+    frames: File, pose: File, flow: File, pair: int, settings: FinetuningSettings
+) -> Flow:
     """Draw the target of the first finetuning again, for one pair of frames.
 
     Args:
@@ -126,14 +129,15 @@ def read_target(frames: File, pose: File, flow: File, pair: int, limb_width: str
         pose: The HDF5 file of the initial pose.
         flow: The HDF5 file of the initial flow.
         pair: The index of the pair's first frame.
-        limb_width: The finetuning's setting of this name, such as "3 %".
+        settings: The finetuning's settings, of which `limb_width` and `mode` shape the target.
 
     Returns:
         The target, shape (H, W, 2), in the units of `Estimate.flow`.
     """
     header = read_header(frames)
     start, scale = choose_starting_pose(read_pose(pose), header.time), header.scales[pair].mean()
-    target = draw_target(read_pairs(flow, [pair])[pair], start, pair, limb_width, float(scale))
+    own, is_fast = read_pairs(flow, [pair])[pair], settings.mode == "fast"
+    target = draw_target(own, start, pair, settings.limb_width, float(scale), clips=is_fast)
     return _convert_flow(target, header, pair)
 
 

@@ -44,7 +44,7 @@ from flowpose.viz.palette import (
     get_person_colour,
     render_colour_wheel,
 )
-from flowpose.viz.summary import list_caveats, summarise_people
+from flowpose.viz.summary import list_caveats, list_doubts, summarise_people
 
 if TYPE_CHECKING:
     from flowpose.viz.evaluation import Evaluation
@@ -254,7 +254,7 @@ def _collect_person(
         "unsure": not person.sure,
         "colour": get_person_colour(number),
         "first": int(np.searchsorted(header.index, person.frames[0])),
-        "caveats": " ".join(list_caveats(person)),
+        "caveats": " ".join(list_caveats(person) + list_doubts(person)),
         # Keep one decimal: rounding to whole centimetres would make a still person tremble.
         "joints": (_to_list(row, 1) for row in joints_cm),
         "camera": (100 * person.camera_to_world[:3, 3]).round().tolist(),

@@ -1,7 +1,7 @@
 """The plain-language summary on a video's web page.
 
-`summarise_people` says how many people were found, and `list_caveats` says where one person's pose
-should not be trusted.
+`summarise_people` says how many people were found, and `list_caveats` and `list_doubts` say where
+one person's pose should not be trusted.
 """
 
 from collections.abc import Mapping
@@ -19,6 +19,12 @@ from flowpose.people.person import Person
 _MIN_GAP_S = 0.25
 # More gaps than this are only counted, so that the sentence stays short.
 _MAX_LISTED_GAPS = 2
+_DOUBTS = {
+    "reflection": "This may be a mirror image, with left and right swapped.",
+    "sideways": "The video may be on its side or upside down, so that the vertical is wrong.",
+    "estimate": "The initial estimate may be wrong.",
+    "overridden": "The estimates look wrong, and are used only because of trust_inputs.",
+}
 
 
 def summarise_people(people: Mapping[int, Person], header: FramesHeader) -> str:
@@ -93,6 +99,20 @@ def _find_edges(header: FramesHeader) -> Values:
     """Return the start time of each frame and the end time of the last one, in seconds."""
     duration = max(header.video.n_frames / header.video.fps, header.time[-1])
     return np.append(header.time, min(header.time[-1] + 1 / header.fps, duration))
+
+
+def list_doubts(person: Person) -> list[str]:
+    """Write a sentence for each doubt about a person, and for an unknown path or size."""
+    kinds = {doubt.kind for doubt in person.doubts}
+    sentences = [sentence for kind, sentence in _DOUBTS.items() if kind in kinds]
+    if person.pose.has_doubtful_slope:
+        sentences.append("The ground seems to slope, so the vertical and the path may be wrong.")
+    elif person.path_unknown.any():
+        times = _describe_times(person.path_unknown, _find_edges(person.header)) or "briefly"
+        sentences.append(f"The camera moves {times}, so the path over the ground is unknown there.")
+    if person.metres_guessed:
+        sentences.append("No height was given, so all distances in metres are guessed.")
+    return sentences
 
 
 def _list_gaps(person: Person, edges: Values) -> list[str]:

@@ -17,11 +17,12 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from flowpose.arrays import File
-from flowpose.errors import DOES_NOT_FIT, InputError, check, wrap_parse_errors
+from flowpose.doubts import report_doubt
+from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.estimates.sources.conversion import make_people
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
-from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE, PEAKS_OR_FLAGS, clip_confidence
+from flowpose.io.joints.conventions import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.joints.timeline import Timeline
 from flowpose.io.npz import read_pickled
 from flowpose.types.people import People
@@ -141,7 +142,7 @@ def read_metro(file: File, timeline: Timeline) -> People:
 
     Returns:
         The poses of the first person in each frame, in m, with METRO's weak-perspective cameras.
-        Further people, and a file that ends before the video, get a warning.
+        Further people get a warning. As in the authors' code, the file may end before the video.
 
     Raises:
         InputError: The file is malformed, does not fit the video, or has crops of different sizes.
@@ -151,7 +152,8 @@ def read_metro(file: File, timeline: Timeline) -> People:
     frames = sorted(people_by_frame)
     records = [_parse_first_person(people_by_frame[t], f"{source}[{t}]") for t in frames]
     if crowded := [t for t in frames if len(people_by_frame[t]) > 1]:
-        _log.warning("%s: only the first of several people is used in frames %s", file, crowded)
+        message = "%s: only the first of several people is used in frames %s"
+        report_doubt("person", message, file, crowded)
     crop_size = records[0].crop_size
     for t, record in zip(frames, records, strict=True):
         where = f"{source}[{t}]: proc_param: img_size"
@@ -163,16 +165,7 @@ def read_metro(file: File, timeline: Timeline) -> People:
         np.array([record.crop_start for record in records]),
         crop_size,
     )
-    # The authors' code stops at the end of the file. But if most records are missing, the file is
-    # rather of another video. Without `frames`, `locate` itself warns of a short file.
-    n_missing = len(timeline.video_frames) - frames[-1] - 1
-    located = timeline.locate(source, np.array(frames), is_array=n_missing > frames[-1] + 1)
-    if timeline.frames and n_missing > FRAME_COUNT_TOLERANCE:
-        message = (
-            "%s %s: the file ends %d records too early, so its last pose stands in for these "
-            "frames (is the file complete, and of this video?)"
-        )
-        _log.warning(message, file, DOES_NOT_FIT, n_missing)
+    located = timeline.locate(source, np.array(frames))
     return make_people(
         source,
         timeline.header,

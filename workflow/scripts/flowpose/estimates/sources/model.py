@@ -3,7 +3,6 @@
 docs/how-to/own-model.md describes how to write such a model.
 """
 
-import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from numbers import Integral
@@ -16,6 +15,7 @@ from jaxtyping import Float
 from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import name_model, open_model
 from flowpose.arrays import PersonChoice, Progress
+from flowpose.doubts import report_doubt
 from flowpose.errors import check, format_count
 from flowpose.estimates.sources.conversion import make_rows
 from flowpose.estimates.sources.model_results import KEYPOINTS_REMEDY, parse_result
@@ -35,8 +35,6 @@ _TRACK_FIELDS = (
     *("header", "searched", "shots", "background", "estimator"),
     *("ending_at_crossing", "doubts", "spectators", "motionless", "prominence"),
 )
-
-_log = logging.getLogger(__name__)
 
 
 class _Row(NamedTuple):
@@ -216,7 +214,7 @@ def _join_rows(
     found = np.nan_to_num(values[np.isfinite(values).any((1, 2))])
     if len(found) > 1 and (found == found[0]).all():
         message = "%s: the model gives the same %s in all frames (does it look at the images?)"
-        _log.warning(message, name, kind)
+        report_doubt("estimate", message, name, kind)
     arrays: dict[str, Any] = {"joints_3d": values}
     if kind == "keypoints":
         arrays = {"joints_2d": values[..., :2], "confidence": values[..., 2]}

@@ -4,13 +4,13 @@ Most of these files also have 2D keypoints. Each reader returns a `People` table
 """
 
 import csv
-import logging
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 from flowpose.arrays import File
+from flowpose.doubts import report_doubt
 from flowpose.errors import check, format_count, wrap_parse_errors
 from flowpose.estimates.sources.conversion import make_people
 from flowpose.formats import PoseAxes
@@ -34,8 +34,6 @@ _METRO_IN_PHALP = slice(25, 39)
 # A row of a TRC file begins with the frame number and the time.
 _TRC_FIRST_MARKER_COLUMN = 2
 _M_PER_TRC_UNIT = {"m": 1.0, "mm": 1e-3}
-
-_log = logging.getLogger(__name__)
 
 
 def read_no_pose(timeline: Timeline) -> None:
@@ -230,6 +228,8 @@ def read_trc(file: File, timeline: Timeline, axes: PoseAxes = "world") -> People
     ranges = np.fmax.reduce(points) - np.fmin.reduce(points)
     is_constant = np.nan_to_num(ranges).max(0) == 0
     if is_constant.any() and not is_constant.all():
-        _log.warning("%s: the depths of the markers never change. %s", file, FLAT_POSE_REMEDY)
+        report_doubt(
+            "estimate", "%s: the depths of the markers never change. %s", file, FLAT_POSE_REMEDY
+        )
     skeleton = find_skeleton(markers, f"{file}: markers")
     return convert_arrays(file, timeline, skeleton, {"joints_3d": points}, axes)

@@ -4,12 +4,11 @@ VideoPose3D's script fills the frames without a detection with made-up keypoints
 them. The reader of the keypoints recognises these frames and leaves them out.
 """
 
-import logging
-
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, FrameMask, Points2D
+from flowpose.doubts import report_doubt
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.estimates.sources.conversion import make_people
 from flowpose.estimates.sources.poses import convert_arrays
@@ -28,8 +27,6 @@ _ROUNDING = 4 * float(np.finfo(np.float32).eps)
 _MIN_STEP_GROWTH = 2
 # Both steps of a smooth motion also have about the same direction, unlike a detector's jitter.
 _MIN_STEP_COSINE = 0.9
-
-_log = logging.getLogger(__name__)
 
 
 def read_videopose3d_poses(file: File, timeline: Timeline, axes: PoseAxes = "camera") -> People:
@@ -89,7 +86,7 @@ def read_videopose3d_keypoints(file: File, timeline: Timeline, video: str | None
     points = points.astype(np.float64)
     if (points == points[:1]).all():
         remedy = "check whether the person was detected in more than one frame"
-        _log.warning("%s: all frames have equal keypoints (%s)", where, remedy)
+        report_doubt("estimate", "%s: all frames have equal keypoints (%s)", where, remedy)
     is_filled = _find_interpolated(points)
     is_filled[: _count_copies(points)] = True
     is_filled[len(points) - _count_copies(points[::-1]) :] = True

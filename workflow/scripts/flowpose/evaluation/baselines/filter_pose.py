@@ -4,6 +4,7 @@ import numpy as np
 
 from flowpose.errors import check
 from flowpose.guided.refinement.smoothing import smooth_pose
+from flowpose.guided.shots import refine_each_shot
 from flowpose.settings import FilterSettings
 from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.initial_estimate import InitialEstimate
@@ -28,6 +29,11 @@ def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
     Raises:
         InputError: The timestamps of the frames are missing or do not increase.
     """
+    return refine_each_shot(initial, lambda shot, _: _filter_shot(shot, settings))
+
+
+def _filter_shot(initial: InitialEstimate, settings: FilterSettings) -> Pose:
+    """Smooth the pose in frames that have no cut between them."""
     pose, time = initial.pose.round(), initial.header.time
     problem = "the timestamps of the frames are missing or do not increase"
     check((np.diff(time) > 0).all(), "frames", problem, "give the frame rate as `fps`")

@@ -16,7 +16,7 @@ from functools import cached_property
 
 import cv2
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Bool, Float
 
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import Flow, Flows, Frames, Joints2D, Mask, Points2D
@@ -73,6 +73,7 @@ class FlowCase:
     persons: Stream[Mask]
     crop: CropTransform | TrackingCrop
     true_flows: Stream[GroundTruthFlow] | None = None
+    is_scored: Bool[np.ndarray, "pairs"] | bool = True
 
     @cached_property
     def joint_errors(self) -> list[np.ndarray]:
@@ -94,7 +95,8 @@ class FlowCase:
         percentage of pixels with a large error. Each value has the shape (1,). It is NaN if there
         is no ground-truth flow.
         """
-        return summarise_pixel_errors(map(self._read_in_video, range(len(self.true_flows or ()))))
+        pairs = np.flatnonzero(np.full(len(self.flows), self.is_scored)) if self.true_flows else ()
+        return summarise_pixel_errors(self._read_in_video(int(t)) for t in pairs)
 
     def _read_in_video(self, t: int) -> tuple[Flow, GroundTruthFlow]:
         """Return the estimated and true flow of frame pair t, in pixels of the original video."""
@@ -264,6 +266,7 @@ def score_flow(
     person: InitialEstimate,
     *,
     true_flows: Stream[GroundTruthFlow] | None = None,
+    is_scored: Bool[np.ndarray, "pairs"] | bool = True,
 ) -> dict[str, MetricValues]:
     """Compute all optical flow metrics, such as the end-point error, for one method in one video.
 
@@ -297,7 +300,9 @@ def score_flow(
     persons = draw_person_masks(person.pose, person.keypoints, crop.size[::-1])
     if true_flows and true_flows[0].person is not None:
         persons = LazyStream(lambda t: np.asarray(true_flows[t].person), range(len(true_flows)))
-    case = FlowCase(flows, truth.joints_2d, pose_joints, frames, persons, crop, true_flows)
+    case = FlowCase(
+        flows, truth.joints_2d, pose_joints, frames, persons, crop, true_flows, is_scored
+    )
     return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
 
 

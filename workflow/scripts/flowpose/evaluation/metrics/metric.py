@@ -5,7 +5,7 @@ A `Metric` is a definition, such as MPJPE. `MetricValues` holds its values in on
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import compress
 from typing import Any, Literal
 
@@ -13,6 +13,7 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.arrays import FrameMask, Values
+from flowpose.doubts import Doubt
 from flowpose.geometry.skeletons import METRO_14
 
 
@@ -155,6 +156,8 @@ class Scores:
         precision: The number format in which the flow network ran, such as "int8". Empty if no
             network computed the flow.
         true_joints: The names of the joints in the 2D ground truth.
+        doubts: The known reasons why the scores may be wrong.
+        software: The versions of the packages that have computed stored scores, by name.
     """
 
     metrics: dict[str, MetricValues]
@@ -166,6 +169,8 @@ class Scores:
     sequence: str = ""
     precision: str = ""
     true_joints: tuple[str, ...] = METRO_14.joints
+    doubts: tuple[Doubt, ...] = ()
+    software: Mapping[str, str] = field(default_factory=dict)
 
     def has_values(self, name: str) -> bool:
         """Return whether the named metric was computed and has at least one finite value."""

@@ -8,14 +8,14 @@ decorate it with `POSE_METRICS.define`. The function's docstring is copied to
 docs/reference/results.md as the metric's definition.
 """
 
-import logging
 from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import FrameMask, Points2D, Points3D, Times
-from flowpose.errors import DOES_NOT_FIT, check
+from flowpose.arrays import FrameMask, Indices, Points2D, Points3D, Times
+from flowpose.doubts import judge, report_doubt
+from flowpose.errors import check
 from flowpose.evaluation.metrics.metric import MetricList, MetricValues, Scores
 from flowpose.geometry import vectors
 from flowpose.geometry.camera import correlate_with_image
@@ -34,6 +34,7 @@ from flowpose.geometry.vectors import (
 )
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.spans import find_usable_spans
 
 POSE_METRICS = MetricList()
 # The per-frame flags of `Scores`, with their definitions for the docs. sequences.csv counts them.
@@ -60,8 +61,6 @@ _MAX_SIZE_RATIO = 1.33
 _MIN_CORRELATION = 0.3
 
 Errors = Float[np.ndarray, "T J"]
-
-_log = logging.getLogger(__name__)
 
 
 def mpjpe(predicted: Points3D, true: Points3D) -> Errors:
@@ -193,6 +192,7 @@ class PoseCase:
     true_2d: Points2D
     keypoints: Points2D
     time: Times
+    shot: Indices | None = None
 
     @property
     def residuals_3d(self) -> Points3D:
@@ -260,7 +260,9 @@ def _path_error(case: PoseCase) -> np.ndarray:
     """
     # A constant offset is no error, because the distance from the camera is ambiguous without the
     # person's size.
-    root_residuals = subtract_mean(case.residuals_3d[:, HIPS].mean(1, keepdims=True), 0)
+    cuts = np.flatnonzero(np.diff([0] if case.shot is None else case.shot)) + 1
+    shots = np.split(case.residuals_3d[:, HIPS].mean(1, keepdims=True), cuts)
+    root_residuals = np.concatenate([subtract_mean(shot, 0) for shot in shots])
     return np.where(np.isnan(_mpjpe(case)), np.nan, _MM_PER_M * norm(root_residuals))
 
 
@@ -355,6 +357,7 @@ def score_pose(
     truth: GroundTruth,
     keypoints: Keypoints,
     crop: CropTransform | TrackingCrop,
+    shot: Indices | None = None,
 ) -> Scores:
     """Compute all pose metrics, such as MPJPE, for one method's pose in one video.
 
@@ -382,7 +385,7 @@ def score_pose(
     _check_joints(pose, initial, truth)
     true_2d = truth.metro_joints_2d()
     has_truth = is_finite(truth.joints_3d).any(1) | is_finite(true_2d).any(1)
-    counts = (initial.estimated | has_truth)[:, None]
+    counts = ((initial.estimated | has_truth) & find_usable_spans(initial, None, 1))[:, None]
     estimated_3d = is_finite(initial.joints_3d) & counts
     estimated_2d = is_finite(initial.joints_2d) & counts
     detected = keypoints.apply_repairs(pose.repairs).detected_joints()
@@ -394,7 +397,7 @@ def score_pose(
     joints_3d = mask_points(pose.in_moving_camera().joints_camera, estimated_3d)
     joints_2d = mask_points(pose.joints_2d, estimated_2d)
     joints_2d, true_2d, detected = map(crop.to_video, (joints_2d, true_2d, detected))
-    case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time)
+    case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time, shot)
     scored = np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1)
     metrics = {metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS}
     if is_relative:
@@ -458,8 +461,8 @@ def _warn_of_person_size(true: Points2D, keypoints: Points2D) -> None:
     if ratio > _MAX_SIZE_RATIO or ratio < 1 / _MAX_SIZE_RATIO:
         problem = f"the labelled person is {ratio:.2g} times as large as the detected one"
         remedy = "check that the labels and their calibration are for this resolution"
-        message = "%s, so the keypoints are wrong, or the ground truth %s (%s)"
-        _log.warning(message, problem, DOES_NOT_FIT, remedy)
+        message = "%s, so the keypoints are wrong, or the ground truth does not fit the video (%s)"
+        report_doubt("labels", message, problem, remedy)
 
 
 def _check_axes(true: Points3D, keypoints: Points2D) -> None:
@@ -469,4 +472,4 @@ def _check_axes(true: Points3D, keypoints: Points2D) -> None:
     """
     remedy = "give the ground truth in camera coordinates: x right, y down, z forward"
     is_wrong = correlate_with_image(true, keypoints) < _MIN_CORRELATION
-    check(not is_wrong, "truth", "the 3D labels do not match the person in the video", remedy)
+    judge(not is_wrong, "truth", "the 3D labels do not match the person in the video", remedy)

@@ -4,6 +4,7 @@ The values are stored in one HDF5 file, `scores/<method>.h5`, for each method an
 The result tables and the figures are made from these files.
 """
 
+import json
 from collections.abc import Collection, Sequence
 
 import h5py
@@ -112,6 +113,8 @@ def read_scores(path: File) -> Scores:
             sequence=hdf5.read_text_attribute(h5, "sequence"),
             precision=hdf5.read_text_attribute(h5, "precision"),
             true_joints=true_joints,
+            doubts=hdf5.read_doubts(path),
+            software=json.loads(hdf5.read_text_attribute(h5, "software")),
         )
 
 

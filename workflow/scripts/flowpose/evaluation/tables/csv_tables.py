@@ -5,8 +5,11 @@ has one row per method and sequence, with all metrics. docs/reference/results.md
 columns.
 """
 
+from itertools import chain
+
 import pandas as pd
 
+from flowpose.doubts import name_kinds
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, select_main_metrics
 from flowpose.evaluation.tables.study import StudyDescription, average_sequences, pool
@@ -36,7 +39,11 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
         reason.
     """
     scored = means.reset_index()
-    scored["missing"] = scored["has_person"].map({True: "", False: _NOBODY})
+    scored["missing"] = [
+        study.missing.get(sequence, "" if has_person else _NOBODY)
+        for sequence, has_person in zip(scored["sequence"], scored["has_person"], strict=True)
+    ]
+    scored["doubts"] = scored["doubts"].map(name_kinds)
     is_partial = scored.filter([f"{name}_partial" for name in METRICS_BY_NAME]).eq(True)
     names = is_partial.columns.str.removesuffix("_partial")
     scored["partial"] = [" ".join(names[row]) for row in is_partial.to_numpy()]
@@ -44,12 +51,13 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
         {"method": method, "sequence": sequence, "missing": reason}
         for method in means.index.unique("method")
         for sequence, reason in {**study.left_out, **study.missing}.items()
+        if sequence not in study.sequences
     )
     table = pd.concat([scored, absent], ignore_index=True).astype(dict.fromkeys(COUNTS, "Int64"))
     if study.recordings:
         recordings = [study.recordings.get(name, ("", "")) for name in table["sequence"]]
         table[["subject", "action"]] = recordings
-    results = table.filter(["method", *_RESULTS, "missing"])
+    results = table.filter(["method", *_RESULTS, "missing", "doubts"])
     return _describe_methods(study).merge(results, on="method")
 
 
@@ -71,6 +79,7 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
     precisions = by_method.agg(lambda names: " and ".join(sorted(set(names) - {""})))
     baselines = {name: study.methods[name].compared_with for name in precisions.index}
     columns = [precisions, pd.Series(baselines, name="compared_with")]
+    columns.append(means["doubts"].groupby("method").agg(lambda rows: name_kinds(chain(*rows))))
     for name in means.filter(METRICS_BY_NAME):
         pooled = {method: pool(rows, name) for method, rows in means.groupby("method")}
         columns += [summarise(means, name), summarise(means, f"{name}_difference")]
@@ -106,7 +115,7 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
         changes=["; ".join(study.methods[name].changes) for name in summary["method"]],
     )
     parts = dict.fromkeys(["cycles", "estimator", "flow", *study.find_sweeps()])
-    about = ["changes", "dataset", "n_sequences", "partial", "missing", "compared_with"]
+    about = ["changes", "dataset", "n_sequences", "partial", "missing", "doubts", "compared_with"]
     return table.filter(["method", *errors, *pooled, *parts, *about, *intervals])
 
 

@@ -5,9 +5,9 @@ errors within each video. It also computes paired differences from a baseline me
 `average_sequences` then averages these values over the videos, with confidence intervals.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
@@ -15,7 +15,8 @@ import pandas as pd
 from scipy.special import stdtrit
 
 from flowpose.arrays import File
-from flowpose.errors import check
+from flowpose.doubts import Doubt
+from flowpose.errors import Message, check
 from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
 from flowpose.evaluation.tables.controls import is_control
@@ -107,8 +108,7 @@ class StudyDescription:
         left_out: The videos that are deliberately not part of the experiment, each with the reason.
         recordings: The subject and the action shown in each video, if known, as in Human3.6M.
         note: A text to add to the captions, such as a remark on the evaluation protocol.
-        warnings: Messages that an input file, such as imported keypoints, does not seem to match
-            its video, or that a finetuning has raised its loss.
+        warnings: The messages of the doubts about the results, each with its sequence.
         metrics: The names of the metrics to show as the main columns. None selects the defaults.
     """
 
@@ -132,6 +132,18 @@ class StudyDescription:
         """
         methods = {row["name"]: MethodRow(**row) for row in contents["methods"]}
         return cls(**{**contents, "methods": methods})
+
+    def with_doubts(self, means: pd.DataFrame) -> "StudyDescription":
+        """Add the doubts of the scores to `warnings`, and unscored labels to `missing`.
+
+        Args:
+            means: The table from `read_means`.
+        """
+        rows = zip(means.index.get_level_values("sequence"), means["doubts"], strict=True)
+        found = sorted({(sequence, doubt) for sequence, doubts in rows for doubt in doubts})
+        unscored = {name: doubt.message for name, doubt in found if doubt.kind == "unscored"}
+        warnings = [f"Warning for {name}: {doubt.message}" for name, doubt in found]
+        return replace(self, missing={**self.missing, **unscored}, warnings=warnings)
 
     @property
     def compared(self) -> list[MethodRow]:
@@ -237,8 +249,8 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
 
     Returns:
         A table indexed by `method` and `sequence`, in the order of `study`. Some columns describe
-        the frames, such as `n_frames` and `rate_hz`. Each metric that has values gets these
-        columns:
+        the frames, such as `n_frames` and `rate_hz`, and `doubts` has the doubts about the scores.
+        Each metric that has values gets these columns:
 
         * `<name>`: the mean.
         * `<name>_count`: the number of values in the mean.
@@ -265,8 +277,32 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
     table = pd.DataFrame(row for name in study.methods for row in rows[name])
     remedy = "add 2D keypoints or ground truth for the selected frames"
     check(table.filter(like="_count").size, study.dataset, "no metric has a value", remedy)
+    table["doubts"] += _doubt_versions(table.pop("software"))
     # The copy consolidates the columns in memory. Without it, pandas warns of a fragmented table.
     return table.set_index(["method", "sequence"]).copy()
+
+
+def _doubt_versions(software: pd.Series) -> pd.Series:
+    """Find the scores that other versions of the packages have computed than most scores.
+
+    Args:
+        software: For each of the scores, the versions by the packages' names.
+
+    Returns:
+        For each of the scores, a tuple with one doubt or none.
+    """
+    counts = Counter(item for versions in software for item in versions.items())
+    usual = dict(item for item, _ in reversed(counts.most_common()))
+
+    def compare(versions: Mapping[str, str]) -> tuple[Doubt, ...]:
+        others = [f"{name} {own}" for name, own in versions.items() if own != usual[name]]
+        message: Message = (
+            f"some scores are of {', '.join(others)}, and others of another version (to compute "
+            "all with the same packages, run again with --forceall)"
+        )
+        return (Doubt("versions", message),) if others else ()
+
+    return software.map(compare)
 
 
 def _match_rows(
@@ -330,7 +366,7 @@ def average_scores(scores: Scores) -> dict[str, Any]:
         Other entries describe the data, such as the frame rate `rate_hz`, the number of frames
         `n_frames`, and the number of evaluated joints `n_joints`.
     """
-    facts = "rate_hz", "has_person", "width_px", "precision"
+    facts = "rate_hz", "has_person", "width_px", "precision", "doubts", "software"
     row = {name: getattr(scores, name) for name in facts}
     row["n_frames"] = len(scores.flags["scored"])
     row |= {f"n_{flag}": frames.sum() for flag, frames in scores.flags.items()}

@@ -4,7 +4,6 @@
 its size and timestamps. All code that reads video frames goes through these two functions.
 """
 
-import logging
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -19,6 +18,7 @@ from av.sidedata.sidedata import Type
 from av.video.reformatter import Interpolation, VideoReformatter
 
 from flowpose.arrays import RgbImage, Size
+from flowpose.doubts import report_doubt
 from flowpose.errors import InputError, advise_key, check
 from flowpose.frames.video.decoder import Decoder, open_decoder
 from flowpose.frames.video.file_names import fingerprint_video
@@ -45,8 +45,6 @@ _FOCAL_LENGTH_TAG = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
 _CAPTURE_FPS_TAG = "com.android.capture.fps"
 
 _NumberedFrames = Iterator[tuple[int, av.VideoFrame]]
-
-_log = logging.getLogger(__name__)
 
 
 class Video:
@@ -129,7 +127,7 @@ class Video:
             yield number, rotate_image(rgb, self._rotate)
         if damaged:
             message = "%s: these damaged frames are used anyway, so check their results: %s"
-            _log.warning(message, path, damaged)
+            report_doubt("frames", message, path, damaged)
 
     def _measure(self, frame: av.VideoFrame) -> Size:
         """Return the width and height of a frame in pixels, after both rotations."""

@@ -5,9 +5,12 @@ optical flow. If the file changed in between, the poses and the flow would not m
 """
 
 import hashlib
+import json
 from collections.abc import Iterable
 from functools import cached_property
 from pathlib import Path
+
+import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import check
@@ -73,6 +76,24 @@ class Snapshot:
             parts = [hashlib.sha256(image.data).hexdigest() for _, image in images]
             return hashlib.sha256("".join(parts).encode()).hexdigest()
         return hash_video(self._given)
+
+    def identify(self, header: FramesHeader) -> str:
+        """Hash which video, which of its frames and which crop some processed frames show."""
+        content = header.video.fingerprint
+        if isinstance(self._given, ImageArray):
+            # All images would take seconds, and two of them already tell clips apart.
+            first, last = header.index[[0, -1]].tolist()
+            images = self._given.read_images(range(first, last + 1, last - first))
+            content = "".join(hashlib.sha256(image.data).hexdigest() for _, image in images)
+        boxes = [header.crop.at(t).box for t in range(len(header.index))]
+        parts = (
+            content,
+            self.rotate,
+            header.index.tolist(),
+            np.array(boxes).tolist(),
+            header.crop.size,
+        )
+        return hashlib.sha256(json.dumps(parts).encode()).hexdigest()
 
     def check_unchanged(self, frames: Iterable[int] | None = None) -> None:
         """Check that the video still has the content that it had when this object was created.

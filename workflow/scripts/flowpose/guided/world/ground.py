@@ -251,8 +251,8 @@ def lift_out_of_floor(pose: Pose, time: Times) -> Pose:
     return replace(pose, root_translation=pose.root_translation + lift[:, None] * up)
 
 
-def warn_of_slope(pose: Pose, time: Times) -> None:
-    """Log a warning if a person seems to walk up or down a slope that is less steep than stairs.
+def check_slope(pose: Pose, time: Times) -> bool:
+    """Tell, and warn, if a person seems to walk on a slope that is less steep than stairs.
 
     An error of a few degrees in the vertical looks just like such a slope, and is more common.
 
@@ -266,13 +266,13 @@ def warn_of_slope(pose: Pose, time: Times) -> None:
     frames = np.isfinite(levels)
     # A travelling camera has a warning of its own.
     if not frames.any() or pose.camera_estimate.travels is not None:
-        return
+        return False
     ground = grey_opening(levels[frames], _count_frames(_BRIEF_S, time))
     n_outliers = round(_OUTLIER_FRACTION * (len(ground) - 1))
     low, high = np.argsort(ground)[[n_outliers, -1 - n_outliers]]
     rise, hips = ground[high] - ground[low], pose.joints_camera[frames][:, HIPS].mean(1)
     distance = norm(hips[high] - hips[low])
-    if _MIN_SLOPE_RISE_M < rise < _MAX_SLOPE * distance:
+    if has_slope := bool(_MIN_SLOPE_RISE_M < rise < _MAX_SLOPE * distance):
         _log.warning(
             "the ground under the person seems to be %.1f m higher at %.1f s than at %.1f s of "
             "their track. If the ground is level, the vertical is wrong by about %.0f degrees, and "
@@ -282,6 +282,7 @@ def warn_of_slope(pose: Pose, time: Times) -> None:
             *time[frames][[high, low]],
             np.degrees(np.arcsin(rise / distance)),
         )
+    return has_slope
 
 
 def _count_frames(duration_s: float, time: Times) -> int:

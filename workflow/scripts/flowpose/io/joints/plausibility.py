@@ -13,6 +13,7 @@ import scipy  # Its submodules load lazily.
 from jaxtyping import Bool, Float, Int
 
 from flowpose.arrays import FrameMask, Indices, Joints2D, Joints3D, Times, Values
+from flowpose.doubts import judge, report_doubt
 from flowpose.errors import Message, check
 from flowpose.geometry.frames import FramesHeader, frame_rate
 from flowpose.geometry.interpolation import Series, find_runs
@@ -159,7 +160,7 @@ def warn_of_small_body(joints: Joints3D, where: str) -> None:
             "%s: the body has only %.0f %% of an adult's size (for a child, set height. If the "
             "joints are in body heights or in HybrIK's unit of 2.2 m, convert them to m)"
         )
-        _log.warning(message, where, 100 * limb_m / ADULT_LIMB_M)
+        report_doubt("estimate", message, where, 100 * limb_m / ADULT_LIMB_M)
 
 
 def warn_of_flat_pose(joints: Joints3D, where: str) -> None:
@@ -170,7 +171,7 @@ def warn_of_flat_pose(joints: Joints3D, where: str) -> None:
         where: The name of the file or model that the joints come from, for the message.
     """
     if (np.ptp(joints, axis=1).max(0) < _MIN_THICKNESS_M).any():
-        _log.warning("%s: all joints have the same depth. %s", where, FLAT_POSE_REMEDY)
+        report_doubt("estimate", "%s: all joints have the same depth. %s", where, FLAT_POSE_REMEDY)
 
 
 def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str) -> None:
@@ -190,7 +191,7 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
     """
     problem = "the knees bend backward, so the pose is mirrored"
     remedy = "use right-handed axes, such as x right, y down and z forward, or swap left and right"
-    check(not is_mirrored(joints), where, problem, remedy)
+    judge(not is_mirrored(joints), where, problem, remedy)
     _warn_of_image_fractions(joints, joints_2d, header, where)
 
 
@@ -218,14 +219,19 @@ def find_jumps(
     """
     has_hips = np.isfinite(joints_2d[:, HIPS]).all((1, 2))
     scale = np.ones(len(joints_2d)) if px_per_m is None else px_per_m
-    rows = np.flatnonzero(has_hips & (scale > 0))
-    max_bad = _MAX_BAD_FRACTION * len(rows) if people.may_have_bad_frames else 0
-    found = _split_at_switches(joints_2d[rows], scale[rows], header.time[rows], max_bad)
-    segments = [rows[segment] for segment in found]
     is_bad = np.zeros_like(has_hips)
-    if people.may_have_bad_frames and len(segments) == 1:
-        is_bad = has_hips & ~np.isin(range(len(has_hips)), segments[0])
-    return Jumps(is_bad, segments, people.source)
+    most_segments: _Segments = []
+    # A jump at a cut is no fault of the estimates.
+    for shot in np.unique(header.shot):
+        in_shot = has_hips & (header.shot == shot)
+        rows = np.flatnonzero(in_shot & (scale > 0))
+        max_bad = _MAX_BAD_FRACTION * len(rows) if people.may_have_bad_frames else 0
+        found = _split_at_switches(joints_2d[rows], scale[rows], header.time[rows], max_bad)
+        segments = [rows[segment] for segment in found]
+        if people.may_have_bad_frames and len(segments) == 1:
+            is_bad |= in_shot & ~np.isin(range(len(has_hips)), segments[0])
+        most_segments = max(most_segments, segments, key=len)
+    return Jumps(is_bad, most_segments, people.source)
 
 
 def find_steady_poses(
@@ -280,8 +286,10 @@ def report_jumps(jumps: Jumps, header: FramesHeader, effect: str, *, strict: boo
     """
     if len(jumps.segments) > 1:
         problem = _describe_switches(jumps.segments, header)
-        check(not strict, jumps.source, problem)
-        _log.warning("%s: %s", jumps.source, problem)
+        if strict:
+            judge(False, jumps.source, problem)
+        else:
+            report_doubt("person", "%s: %s", jumps.source, problem)
     elif jumps.is_bad.any():
         message = "%s: the person's change of position or size is impossible in frames %s. %s"
         _log.warning(message, jumps.source, format_frames(header.index, jumps.is_bad), effect)
@@ -424,7 +432,7 @@ def _warn_of_image_fractions(
                 "%s: the joints seem to be fractions of the image, from %s, but they are used as "
                 "metres (convert them to m if necessary)"
             )
-            _log.warning(message, where, text)
+            report_doubt("estimate", message, where, text)
             return
 
 

@@ -14,6 +14,7 @@ import numpy as np
 
 from flowpose._utils.messages import name_some
 from flowpose.arrays import File, Indices
+from flowpose.doubts import report_doubt
 from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE
@@ -75,7 +76,7 @@ class Timeline:
                 "file is of an older version or the frames were given as arrays. The file is used "
                 "anyway, so make sure that it belongs to this video"
             )
-            _log.warning(message, source)
+            report_doubt("estimate", message, source)
 
     def locate(
         self, source: File, numbers: Indices, length: int | None = None, *, is_array: bool = False

@@ -22,6 +22,7 @@ from jaxtyping import jaxtyped
 from flowpose import __version__
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import File
+from flowpose.doubts import Doubt
 from flowpose.errors import check
 from flowpose.io.storage.atomic import DeferredErrorFile, atomic_write, wrap_read_errors
 from flowpose.io.storage.provenance import Provenance
@@ -83,10 +84,22 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
             h5 = h5py.File(stream, "w", libver=("v108", "v108"))
             stack.callback(_close, h5)
         write_text_attribute(h5, "flowpose_version", __version__)
+        yield h5
+        # Only now are all doubts known, because a result may be computed while it is written.
         for name, value in asdict(provenance).items():
             is_text = isinstance(value, str)
             write_text_attribute(h5, name, value if is_text else json.dumps(value, sort_keys=True))
-        yield h5
+
+
+def read_doubts(path: File) -> tuple[Doubt, ...]:
+    """Read the known reasons why the result in an HDF5 file may be wrong.
+
+    Raises:
+        InputError: The file is damaged.
+    """
+    with wrap_read_errors(path), open_unlocked(path) as h5:
+        stored = read_text_attribute(h5, "doubts") if "doubts" in h5.attrs else "[]"
+        return tuple(Doubt(*doubt) for doubt in json.loads(stored))
 
 
 def open_unlocked(path: Path | str) -> h5py.File:

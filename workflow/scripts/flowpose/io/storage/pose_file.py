@@ -5,6 +5,8 @@ ID. The files pose_1.h5, pose_2.h5, ... hold the pose after the first, second, .
 docs/reference/results.md lists all datasets in these files.
 """
 
+from dataclasses import replace
+
 import h5py
 import numpy as np
 
@@ -28,6 +30,7 @@ from flowpose.types.pose import (
 
 # The axes of keypoints that are stored together with their confidences.
 _CONFIDENCE_AXES = "frame joint x_y_confidence"
+_FLAGS = "has_given_height", "has_doubtful_slope"
 
 
 def write_pose(path: File, pose: Pose, provenance: Provenance) -> None:
@@ -71,6 +74,7 @@ def _add_pose(h5: h5py.Group, pose: Pose) -> None:
     hdf5.add(h5, "camera_travels", pose.camera_estimate.travels, axes="frame")
     if (focal_length := pose.camera_estimate.focal_length_px) is not None:
         h5.attrs["focal_length_px"] = focal_length
+    h5.attrs.update({name: getattr(pose, name) for name in _FLAGS})
     hdf5.add(h5, "loss", pose.loss, axes="step")
     for name, values in (pose.terms or {}).items():
         hdf5.add(h5, f"terms/{name}", values, axes="first_last")
@@ -106,6 +110,7 @@ def read_pose(path: File) -> Pose:
             paper=_read_paper_variables(h5),
             loss=None,
             terms=None,
+            **{name: bool(h5.attrs.get(name)) for name in _FLAGS},
         )
 
 
@@ -163,6 +168,7 @@ def write_initial_estimate(
         provenance: The record of how the files were made (Snakemake rule, settings, hashes of the
             inputs), which is stored in their attributes.
     """
+    provenance = replace(provenance, doubts=estimate.doubts)
     with hdf5.create(pose_path, provenance) as h5:
         _add_pose(h5, estimate.pose)
         add_header(h5, estimate.header)
@@ -202,6 +208,7 @@ def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstim
         joint_flow,
         background,
         read_track(pose_path),
+        hdf5.read_doubts(pose_path),
     )
 
 
@@ -270,6 +277,8 @@ def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
     if traits.bad_frames:
         hdf5.add(h5, "bad", np.isin(range(n_frames), traits.bad_frames), axes="frame")
         h5.attrs["keeps_bad_frames"] = traits.keeps_bad_frames
+    if traits.n_after_end:
+        h5.attrs["n_after_end"] = traits.n_after_end
     if traits.steady_frames:
         hdf5.add(h5, "steady", np.isin(range(n_frames), traits.steady_frames), axes="frame")
 
@@ -282,6 +291,7 @@ def _read_traits(h5: h5py.Group) -> EstimateTraits:
         bad_frames=_list_frames(hdf5.read(h5, "bad")) if "bad" in h5 else (),
         keeps_bad_frames=bool(h5.attrs.get("keeps_bad_frames")),
         steady_frames=_list_frames(hdf5.read(h5, "steady")) if "steady" in h5 else (),
+        n_after_end=int(h5.attrs.get("n_after_end", 0)),
     )
 
 

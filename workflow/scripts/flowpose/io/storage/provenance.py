@@ -2,10 +2,12 @@
 
 import platform
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from importlib.metadata import PackageNotFoundError, distribution
+
+from flowpose.doubts import Doubt
 
 # The packages whose versions can change results.
 _PACKAGES = (
@@ -32,6 +34,8 @@ class Provenance:
         code: A hash of the source code that the rule ran.
         inputs: The SHA-256 hash of each input file, by path.
         software: The versions of Python and of the numerical packages, by name.
+        doubts: The known reasons why the result may be wrong, including those of its inputs. The
+            list may grow while the result is written.
     """
 
     stage: str
@@ -40,6 +44,7 @@ class Provenance:
     code: str
     inputs: Mapping[str, str]
     software: Mapping[str, str] = field(default_factory=dict)
+    doubts: Sequence[Doubt] = ()
 
 
 def get_software_versions() -> dict[str, str]:

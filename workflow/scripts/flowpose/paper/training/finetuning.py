@@ -45,8 +45,7 @@ class StepPlan(NamedTuple):
     """The frame pair and the learning rate of every optimiser step of a finetuning.
 
     Attributes:
-        n_pairs: The number of pairs of consecutive frames. A full epoch takes one step for each
-            pair.
+        n_pairs: The number of pairs of frames to train on. A full epoch takes one step for each.
         order: For each step, the index of the frame pair that it trains on.
         learning_rates: For each step, Adam's learning rate.
     """
@@ -163,7 +162,7 @@ def _take_steps(
         harmless_loss = _LOSSES[loss_name](torch.tensor(_HARMLESS_ERROR_PX), torch.tensor(0.0))
         log.warn_of_rise(untrained_losses, float(harmless_loss), max(learning_rates))
     model.eval()
-    losses = np.full((math.ceil(len(order) / n_pairs), n_pairs), np.nan)
+    losses = np.full((math.ceil(len(order) / n_pairs), len(targets)), np.nan)
     losses[np.arange(len(order)) // n_pairs, order] = log.losses
     return losses
 

@@ -27,6 +27,7 @@ from flowpose.flow.networks.network import Network
 from flowpose.geometry.frames import FramesHeader
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.pose import Pose
+from flowpose.types.spans import find_usable_spans
 
 # The `repr` of these types has their whole value, and is the same in every process.
 _PLAIN_TYPES = NoneType, str, bytes, Number, np.generic, Enum, PurePath, range, slice, torch.dtype
@@ -71,6 +72,7 @@ def compute_fingerprint(
         "frames": [_hash_array(frames[t]) for t in range(len(frames))],
         "flows": [] if flows is None else [_hash_array(flows[t]) for t in range(len(flows))],
         "scales": header.scales,
+        "pairs": find_usable_spans(pose, header, 2),
         # `draw_target` reads nothing else of the pose.
         "pose": [pose.joints_2d, pose.paper.keypoints],
         # A buffer need not be in the `state_dict`.

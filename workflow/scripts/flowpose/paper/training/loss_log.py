@@ -13,7 +13,8 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from flowpose.errors import LOSS_HAS_RISEN, check
+from flowpose.doubts import report_doubt
+from flowpose.errors import check
 from flowpose.flow.networks.weight_files import has_finite_weights
 from flowpose.io.storage.atomic import wrap_disk_full
 from flowpose.paper.training.checkpoints import DivergenceError, TrainingOptions
@@ -103,10 +104,10 @@ class LossLog:
         """
         before, after = np.array(untrained_losses), np.array(self.losses[-len(untrained_losses) :])
         if np.mean(after > np.maximum(_MAX_RISE * before, harmless_loss)) >= 0.5:
-            _log.warning(
-                "%s from %.3g to %.3g on the same frame pairs, so the flow is probably worse than "
-                "before; the learning rate %g may be too high (%s)",
-                LOSS_HAS_RISEN,
+            report_doubt(
+                "loss",
+                "the finetuning has raised the loss from %.3g to %.3g on the same frame pairs, so "
+                "the flow is probably worse than before; the learning rate %g may be too high (%s)",
                 before.mean(),
                 after.mean(),
                 learning_rate,

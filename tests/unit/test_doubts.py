@@ -1,0 +1,143 @@
+"""What flowpose knows to be wrong is refused, or marked in the result's own data."""
+
+from dataclasses import replace
+from pathlib import Path
+from typing import get_args
+
+import numpy as np
+import pandas as pd
+import pytest
+from given_people import from_arrays, video
+from textured_man import FOCAL_PX, JOINTS, draw_frames, project
+
+import flowpose
+from flowpose.doubts import Doubt, DoubtKind, VerdictError, collect_doubts, report_doubt
+from flowpose.estimates.joint_order import check_joint_order
+from flowpose.geometry.skeletons import BODY_25, COCO_17, HUMAN36M_17, OPENPOSE_18
+from flowpose.io.storage import hdf5
+from flowpose.io.storage.provenance import Provenance
+from flowpose.types.pose import CameraEstimate
+from flowpose.viz.summary import list_doubts
+
+T = 12
+FRAMES = draw_frames()
+# A standing person from the front, in m: the distance from the middle, and the height.
+BODY = {"eye": (0.03, 1.65), "ear": (0.08, 1.63), "shoulder": (0.2, 1.42), "elbow": (0.25, 1.12)}
+BODY |= {"wrist": (0.27, 0.87), "hip": (0.1, 0.92), "knee": (0.1, 0.5), "ankle": (0.1, 0.08)}
+MIDDLE = {"nose": 1.6, "neck": 1.45, "head": 1.72, "thorax": 1.4, "spine": 1.15}
+
+
+def make_clip(start=0, **keys):
+    rows, keys = slice(start, start + T), {"joints_3d": JOINTS[start : start + T]} | keys
+    keypoints = project(JOINTS[rows])
+    return flowpose.Clip.from_arrays(
+        FRAMES[rows], 25, keypoints=keypoints, focal_length=f"{FOCAL_PX} px", **keys
+    )
+
+
+@pytest.fixture(scope="module")
+def clip():
+    return make_clip()
+
+
+def test_the_docs_explain_every_kind():
+    page = (Path(__file__).parents[2] / "docs/reference/doubts.md").read_text()
+    assert all(f"| `{kind}` |" in page for kind in get_args(DoubtKind))
+
+
+def test_a_doubt_is_a_warning_and_does_not_pass_from_one_person_to_the_next(caplog):
+    with collect_doubts() as of_video:
+        report_doubt("frames", "frame %d is damaged", 3)
+        with collect_doubts() as first:
+            report_doubt("sideways", "100 % sideways")
+        with collect_doubts() as second:
+            pass
+    assert of_video == second == [Doubt("frames", "frame 3 is damaged")]
+    assert [doubt.message for doubt in first] == caplog.messages and len(first) == 2
+
+
+def test_a_file_has_the_doubts_that_arise_while_it_is_written(tmp_path):
+    with collect_doubts() as doubts:
+        provenance = Provenance("rule", {}, 1, "", {}, doubts=doubts)
+        with hdf5.create(tmp_path / "a.h5", provenance):
+            report_doubt("flow", "läuft rückwärts")
+    assert hdf5.read_doubts(tmp_path / "a.h5") == (Doubt("flow", "läuft rückwärts"),)
+
+
+def standing(names, skeleton):
+    """The keypoints of the standing person in the order `names`, read as those of `skeleton`."""
+
+    def locate(name):
+        if name[:2] not in ("l_", "r_"):
+            return 0, MIDDLE.get(name, 0.92)
+        x, height = BODY.get(name[2:], (0.1, 0))
+        return (x if name[0] == "l" else -x), height
+
+    pixels = np.tile([320, 420] + np.array(list(map(locate, names))) * [200, -200], (T, 1, 1))
+    return from_arrays("a", video(T), skeleton=skeleton, joints_2d=pixels)
+
+
+@pytest.mark.parametrize(
+    ("names", "skeleton"),
+    [
+        ((*COCO_17.joints, "neck", "head", *BODY_25.joints[19:]), BODY_25),
+        ((*COCO_17.joints, "neck"), OPENPOSE_18),
+        (HUMAN36M_17.joints, COCO_17),
+        (np.delete(OPENPOSE_18.joints, 1), COCO_17),
+    ],
+    ids=["BODY_25B", "COCO with a neck", "Human3.6M", "OpenPose without its neck"],
+)
+def test_keypoints_in_another_order_are_refused(names, skeleton):
+    check_joint_order(standing(skeleton.joints, skeleton))
+    with pytest.raises(VerdictError, match="order"):
+        check_joint_order(standing(names, skeleton))
+
+
+def test_a_close_up_of_the_face_is_not_refused():
+    person = standing(COCO_17.joints, COCO_17)
+    confidence = np.where(np.arange(17) < 7, person.confidence, 0)
+    joints = person.joints_2d.copy()
+    joints[:, 7:] = joints[:, 5:6]
+    assert check_joint_order(replace(person, confidence=confidence, joints_2d=joints)) is None
+
+
+@pytest.mark.parametrize("keys", [{"start": 20}, {"crop": [0, 0, 300, 230]}, {"max_side": 300}])
+def test_a_pose_of_another_clip_is_refused(clip, keys):
+    other = flowpose.refine_pose(make_clip(**keys))
+    for function in flowpose.evaluate, flowpose.Clip.to_skeleton, flowpose.Person:
+        with pytest.raises(flowpose.InputError, match="another video"):
+            function(clip, other)
+
+
+def test_another_estimate_of_the_same_frames_and_a_pose_of_arrays_are_accepted(clip):
+    other = flowpose.refine_pose(make_clip(joints_3d=1.1 * JOINTS[:T]))
+    built = flowpose.Pose(other.joints_3d, other.root_translation, other.joints_2d)
+    errors = [flowpose.evaluate(clip, pose, JOINTS[:T])["mpjpe_mm"] for pose in (other, built)]
+    assert errors[0]["refined"] == pytest.approx(errors[1]["refined"])
+
+
+def test_the_exports_and_the_page_say_what_is_unknown(clip, tmp_path):
+    travels = np.arange(T) >= 4
+    lifted = replace(clip.pose, traits=replace(clip.pose.traits, needs_lifting=True))
+    doubtful = replace(clip, pose=lifted, doubts=(Doubt("reflection", ""), Doubt("sideways", "")))
+    pose = replace(flowpose.refine_pose(clip), camera_estimate=CameraEstimate(travels=travels))
+    person = flowpose.Person(doubtful, pose)
+    for name in "pose.npz", "pose.csv":
+        person.save(tmp_path / name)
+    table = pd.read_csv(tmp_path / "pose.csv").query("joint == 'neck'")
+    for saved in np.load(tmp_path / "pose.npz"), table:
+        np.testing.assert_array_equal(saved["path_unknown"], travels)
+        assert np.all(saved["metres_guessed"]) and np.all(saved["doubts"] == "reflection sideways")
+    text = " ".join(list_doubts(person))
+    assert all(part in text for part in ("mirror", "its side", "0.2 to 0.5 s", "guessed"))
+    assert flowpose.Person(clip, replace(pose, has_doubtful_slope=True)).path_unknown.all()
+
+
+def test_a_sound_pose_with_a_known_size_has_no_mark(clip):
+    tall = make_clip(height=1.8)
+    tall = replace(
+        tall, pose=replace(tall.pose, traits=replace(tall.pose.traits, needs_lifting=True))
+    )
+    for item in clip, tall:
+        person = flowpose.Person(item, flowpose.refine_pose(item))
+        assert not (person.metres_guessed or person.path_unknown.any() or list_doubts(person))

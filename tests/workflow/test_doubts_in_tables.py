@@ -1,0 +1,58 @@
+"""The tables say which of their numbers are doubtful, and score no labels that are wrong."""
+
+import json
+
+import h5py
+import pytest
+from toy import TABLE
+
+pytestmark = pytest.mark.slow
+
+
+def read(project):
+    rows = project.read_table().fillna({"missing": "", "doubts": ""})
+    return project.read_table(TABLE).fillna({"missing": "", "doubts": ""}), rows
+
+
+def test_wrong_labels_are_scored_only_if_they_are_trusted(project):
+    table, rows = read(project)
+    assert table["doubts"].str.contains("overridden").all() and rows["mpjpe_mm"].notna().all()
+    others = rows.query("sequence != 'right'")["mpjpe_mm"].tolist()
+
+    project.set("methods", project.config["methods"][:1])
+    project.set("sequences.right.trust_inputs", False)
+    run = project.snakemake()
+    assert run.ok, run.text
+    table, rows = read(project)
+    wrong = rows.query("sequence == 'right'")
+    assert len(wrong) == len(table) and wrong["mpjpe_mm"].isna().all()
+    assert wrong["missing"].str.contains("truth.npz.*trust_inputs").all()
+    assert (table["missing"] == "right").all() and table["mpjpe_mm"].tolist() == others[:2]
+    assert "INCOMPLETE, without right" in (project.folder / "results/table.md").read_text()
+
+    project.keep_only("right")
+    assert project.snakemake().ok
+    table, _ = read(project)
+    assert "mpjpe_mm" not in table and (table["missing"] == "right").all()
+
+
+def test_a_doubt_marks_only_the_rows_that_are_computed_from_its_file(project):
+    folder = project.folder / "results/toy/right"
+    (loss,) = folder.rglob("weights_1.h5")
+    with h5py.File(loss, "r+") as h5:
+        h5.attrs["doubts"] = json.dumps([["loss", "it has risen"]])
+    run = project.snakemake()
+    assert run.ok, run.text
+    table, rows = read(project)
+    is_paper = (rows["algorithm"] == "paper") & (rows["sequence"] == "right")
+    assert rows["doubts"].str.contains("loss").tolist() == is_paper.tolist()
+    assert table["doubts"].str.contains("loss").sum() == is_paper.sum() > 0
+    assert "Warning for right: it has risen" in (project.folder / "results/table.md").read_text()
+
+
+def test_scores_of_another_version_of_a_package_are_marked(project):
+    with h5py.File(min((project.folder / "results/toy/right/scores").glob("*.h5")), "r+") as h5:
+        h5.attrs["software"] = json.dumps(json.loads(h5.attrs["software"]) | {"numpy": "1.0"})
+    assert project.snakemake().ok
+    assert [item["doubts"].str.contains("versions").sum() for item in read(project)] == [1, 1]
+    assert "numpy 1.0" in (project.folder / "results/table.md").read_text()
