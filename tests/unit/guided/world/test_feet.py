@@ -15,16 +15,11 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, KNEES, WITH_FEET
-from flowpose.geometry.vectors import bone_lengths, norm, normalize, transform_points
+from flowpose.geometry.vectors import bone_lengths, norm, normalize
 from flowpose.guided.refine_pose import refine_pose
 from flowpose.guided.refinement import solver
 from flowpose.guided.world.contacts import find_contacts
-from flowpose.guided.world.ground import (
-    add_world_frame,
-    check_slope,
-    keep_last_distance,
-    lift_out_of_floor,
-)
+from flowpose.guided.world.ground import add_world_frame, check_slope, keep_last_distance
 from flowpose.guided.world.planting import plant_feet
 from flowpose.io.storage.pose_file import read_pose, write_pose
 from flowpose.io.storage.provenance import Provenance
@@ -268,16 +263,16 @@ def test_an_estimate_that_falls_apart_keeps_the_last_good_distance(low):
     np.testing.assert_allclose(kept[:-20], pose.root_translation[:-20])
 
 
-@pytest.mark.parametrize(("confidence", "lowest"), [(0.9, -0.1), (0.1, -0.4)])
-def test_only_confident_joints_are_lifted_out_of_the_floor(confidence, lowest):
-    joints, confidences = np.tile(STANDING, (3, 1, 1)), np.ones((270, 18))
-    joints[100:103, :, 1] -= 0.4
-    confidences[100:103] = confidence
-    pose, header = film(joints)
-    pose = lift_out_of_floor(place(replace(pose, confidence=confidences), header), header.time)
-    heights = transform_points(pose.joints_and_feet, pose.camera_to_world)[:, SOLES, 1].min(1)
-    assert heights.min() == pytest.approx(lowest, abs=0.02)
-    assert np.abs(heights[150:]).max() < 0.02
+@pytest.mark.parametrize(("end", "kept_end"), [(1.15, 1.15), (2, 1)])
+def test_only_an_impossible_speed_overrules_a_sure_trunk(end, kept_end):
+    """The legs are hidden, and the person recedes under the floor, as down a flight of stairs."""
+    pose, header = film(np.tile(STANDING, (2, 1, 1)))
+    pose = replace(pose, root_translation=pose.root_translation + [0, 1, 0])
+    scale, confidence = np.ones((180, 1)), np.ones((180, 18))
+    scale[-40:, 0], confidence[-40:, [*KNEES, *ANKLES, 14, 15, 16, 17]] = np.linspace(1, end, 40), 0
+    seen = replace(pose, root_translation=scale * pose.root_translation, confidence=confidence)
+    kept = keep_last_distance(place(seen, header), header.time).root_translation
+    np.testing.assert_allclose(kept[-1], kept_end * pose.root_translation[-1], atol=0.01)
 
 
 @pytest.mark.parametrize(("lean_deg", "is_marked"), [(0, False), (25, True)])

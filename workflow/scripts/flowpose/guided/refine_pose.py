@@ -27,12 +27,7 @@ from flowpose.guided.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.guided.shots import refine_each_shot
 from flowpose.guided.world.camera_motion import estimate_camera
 from flowpose.guided.world.contacts import find_contacts
-from flowpose.guided.world.ground import (
-    add_world_frame,
-    check_slope,
-    keep_last_distance,
-    lift_out_of_floor,
-)
+from flowpose.guided.world.ground import add_world_frame, check_slope, keep_last_distance
 from flowpose.guided.world.planting import plant_feet
 from flowpose.settings import PoseSettings
 from flowpose.types.bad_frames import bridge_bad_frames
@@ -64,7 +59,7 @@ def refine_pose(
     Gross errors such as left/right swaps are repaired first. Then a least-squares fit finds a
     smooth pose sequence that stays near the estimate, projects onto the keypoints and moves with
     the flow. Finally, foot joints are added, the direction of gravity and the ground are estimated,
-    the resting feet are held in place, and the person is kept above the floor.
+    and the resting feet are held in place.
 
     Args:
         initial: One person's estimated 3D pose and 2D keypoints in T frames, with the timestamps,
@@ -173,11 +168,11 @@ def _refine_shot(
     has_slope, has_height = check_slope(pose, time), height is not None
     pose = replace(pose, has_doubtful_slope=has_slope, has_given_height=has_height)
 
-    # 6. Hold the resting feet in place, and keep the person above the floor.
+    # 6. Bridge the frames in which the estimate has fallen apart, and hold the resting feet.
     placed = keep_last_distance(pose, time)
     if settings.plant_feet:
         placed = plant_feet(placed, time, settings)
-    placed = _project(lift_out_of_floor(placed, time), observations.keypoints, camera)
+    placed = _project(placed, observations.keypoints, camera)
     # The residual serves as a sign of wrong keypoints, which these shifts are not.
     pose = replace(placed, residual=pose.residual)
     pose = pose.with_detections(detections.keypoints, detections.confidence)

@@ -1,7 +1,10 @@
-"""Find the floor and the world frame of a 3D pose, and keep the person above that floor.
+"""Find the floor and the world frame of a 3D pose.
 
 The floor is the lowest level that the person reaches. Only the frames in which the detector is sure
 of the body's lowest part show that level. `vertical` finds the direction of gravity.
+
+A person who seems to be under the floor is not raised, as that would move them off their keypoints.
+The floor is the less certain of the two: a travelling camera, for example, makes it wrong.
 """
 
 import logging
@@ -9,20 +12,15 @@ from dataclasses import replace
 
 import numpy as np
 from jaxtyping import Float
-from scipy.ndimage import (
-    distance_transform_edt,
-    grey_opening,
-    maximum_filter1d,
-    median_filter,
-    uniform_filter1d,
-)
+from scipy.ndimage import distance_transform_edt, grey_opening, maximum_filter1d, median_filter
 
 from flowpose.arrays import JointMask, Points3D, Times, Transform, Values
 from flowpose.geometry.frames import frame_interval
 from flowpose.geometry.interpolation import find_runs
-from flowpose.geometry.skeletons import HIPS
+from flowpose.geometry.skeletons import HIPS, TRUNK
 from flowpose.geometry.vectors import is_finite, left_to_right, norm
 from flowpose.guided.world.vertical import (
+    LEVEL_UP,
     MIN_CONFIDENCE,
     Body,
     Direction,
@@ -108,21 +106,21 @@ def estimate_camera_to_world(
 
     Returns:
         The matrix for homogeneous column vectors, shape (4, 4). If no frame has both hips, the
-        matrix only turns the camera's axes so that y is up.
+        camera is taken to be level, to be above the origin, and to look along -z.
     """
     hips = joints[is_finite(joints[:, HIPS]).all(1)][:, HIPS]
-    if not len(hips):
-        return np.diag([1.0, -1, -1, 1])
-    body = Body(joints, confidence, contact)
-    up = estimate_up(body)
-    right = _find_right(body.joints, up)
-    transform = np.eye(4)
-    transform[:3, :3] = np.cross(up, right), up, right
-    transform[:3, 3] = -transform[:3, :3] @ hips[0].mean(0)
+    transform, up = np.diag([1.0, -1, -1, 1]), LEVEL_UP
+    if len(hips):
+        body = Body(joints, confidence, contact)
+        up = estimate_up(body)
+        right = _find_right(body.joints, up)
+        transform[:3, :3] = np.cross(up, right), up, right
+        transform[:3, 3] = -transform[:3, :3] @ hips[0].mean(0)
     levels = measure_levels(joints, up, confidence, contact)
     if np.isnan(levels).all():
         levels = measure_levels(joints, up)
-    transform[1, 3] = -find_floor(levels, contact)
+    if is_finite(joints).any():
+        transform[1, 3] = -find_floor(levels, contact)
     return transform
 
 
@@ -146,7 +144,8 @@ def measure_levels(
         the lowest part of the body is only guessed, or the detector is far less sure than usual.
     """
     heights = measure_heights(joints, up)
-    lowest = _find_lowest_confident(heights, confidence)
+    is_guessed = False if confidence is None else confidence <= MIN_CONFIDENCE
+    lowest = np.where(is_guessed, np.inf, heights).min(1)
     levels = np.where(lowest < heights.min(1) + HEIGHT_NOISE_M, lowest, np.nan)
     if confidence is not None:
         sureness = np.nan_to_num(confidence, nan=1).mean(1)
@@ -202,6 +201,9 @@ def keep_last_distance(pose: Pose, time: Times) -> Pose:
     to shoot away along the line of sight, and through the floor. So an estimate has fallen apart if
     its lowest part is only guessed, and it recedes under the floor or moves impossibly fast.
 
+    Another distance changes the person's size in the picture. So where the detector is as sure of
+    the trunk as usual, only an impossible speed overrules the keypoints, and the floor does not.
+
     Args:
         pose: A pose in T frames with its `camera_to_world`, in the axes of a static camera.
         time: The time of each frame in seconds, shape (T,).
@@ -211,7 +213,8 @@ def keep_last_distance(pose: Pose, time: Times) -> Pose:
     """
     assert pose.camera_to_world is not None
     joints, (up, camera_height) = pose.joints_and_feet, np.split(pose.camera_to_world[1], [3])
-    is_good = np.isfinite(measure_levels(joints, up, smooth_confidence(pose, time)))
+    confidence = smooth_confidence(pose, time)
+    is_good = np.isfinite(measure_levels(joints, up, confidence))
     good, distance = np.flatnonzero(is_good), norm(pose.root_translation)
     if len(good) < 2:
         return pose
@@ -221,34 +224,15 @@ def keep_last_distance(pose: Pose, time: Times) -> Pose:
     is_too_fast = np.abs(change) > (top_speed + _MAX_SPEED_GAIN_M_S) * since_good_s
     is_under = measure_heights(joints, up).min(1) + camera_height < -HEIGHT_NOISE_M
     is_wrong = is_too_fast | is_under & (change > HEIGHT_NOISE_M)
+    sureness = confidence[:, TRUNK].mean(1)
+    is_sure = sureness >= _MIN_RELATIVE_CONFIDENCE * np.median(sureness[good])
 
     # An estimate begins to fall apart before that shows.
-    is_kept = is_good | ~maximum_filter1d(is_wrong, _count_frames(2 * _BRIEF_S, time))
+    window = _count_frames(2 * _BRIEF_S, time)
+    is_kept = is_good | ~maximum_filter1d(is_wrong, window)
+    is_kept |= is_sure & ~maximum_filter1d(is_sure & is_too_fast, window)
     scale = np.interp(time, time[is_kept], distance[is_kept]) / distance
     return replace(pose, root_translation=pose.root_translation * scale[:, None])
-
-
-def lift_out_of_floor(pose: Pose, time: Times) -> Pose:
-    """Raise the body where a confident joint is deeper in the floor than the pose's noise.
-
-    These frames are the few outliers that `find_floor` ignores. If they lowered the floor instead,
-    the person would float in all other frames.
-
-    Args:
-        pose: A pose in T frames with its `camera_to_world`.
-        time: The time of each frame in seconds, shape (T,).
-
-    Returns:
-        A copy with a new root translation. Its 2D joints are the old ones.
-    """
-    assert pose.camera_to_world is not None
-    up, camera_height = np.split(pose.camera_to_world[1], [3])
-    heights = measure_heights(pose.joints_and_feet, up) + camera_height
-    excess = (-HEIGHT_NOISE_M - _find_lowest_confident(heights, pose.confidence)).clip(0)
-    # The mean of the running maximum is smooth, and nowhere too small.
-    window = _count_frames(_BRIEF_S / 2, time)
-    lift = uniform_filter1d(maximum_filter1d(excess, window), window)
-    return replace(pose, root_translation=pose.root_translation + lift[:, None] * up)
 
 
 def check_slope(pose: Pose, time: Times) -> bool:
@@ -288,12 +272,6 @@ def check_slope(pose: Pose, time: Times) -> bool:
 def _count_frames(duration_s: float, time: Times) -> int:
     """Compute the odd number of frames in a window of this duration."""
     return 1 + 2 * round(duration_s / 2 / frame_interval(time))
-
-
-def _find_lowest_confident(heights: _Heights, confidence: _Confidence | None) -> Values:
-    """Find the height of each frame's lowest confident joint, which is infinite without any."""
-    is_guessed = False if confidence is None else confidence <= MIN_CONFIDENCE
-    return np.asarray(np.where(is_guessed, np.inf, heights).min(1))
 
 
 def _find_right(joints: Points3D, up: Direction) -> Direction:
