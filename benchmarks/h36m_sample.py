@@ -14,7 +14,7 @@ FOLDER gets the images of camera 55011271, and these files in flowpose's format 
     labels.npz   the true joints
     limbs.npz    the true joints without neck and head
     c2f.npz      C2F's poses
-    c2f-50.npz   a simulated estimator with 50 % of C2F's error in each joint; also 75 and 25 %
+    c2f-50.npz   a simulated estimator with 50 % of C2F's error in each joint; also 75, 25, 0 %
 """
 
 import shutil
@@ -41,7 +41,7 @@ BOX_PX_PER_SCALE = 200
 # The person is between these distances from the camera.
 DISTANCE_RANGE_MM = (1000, 10000)
 # The simulated estimators have these percentages of C2F's error.
-ERROR_PERCENTAGES = (75, 50, 25)
+ERROR_PERCENTAGES = (75, 50, 25, 0)
 
 
 class Decoder:

@@ -287,6 +287,9 @@ def describe_good_poses() -> Iterator[Part]:
     """The pose of simulated estimators that are better than C2F."""
     means = read_means("good-poses")
     estimators = {"c2f": "C2F", "c2f-75": "75 % of its error", "c2f-50": "50 %", "c2f-25": "25 %"}
+    stated = (format_errors(means[f"guided with error_mm, {name}-stated"]) for name in estimators)
+    last_row = ["the guided method with the true `error_mm`", *stated, ""]
+    estimators["c2f-0"] = "exact"
     titles = {
         "initial estimate": "initial estimate",
         "Gaussian filter": "Gaussian filter",
@@ -299,7 +302,7 @@ def describe_good_poses() -> Iterator[Part]:
         for label, title in titles.items()
     )
     heading = ["MPJPE / PA-MPJPE (mm)", *estimators.values()]
-    yield "errors", make_table(heading, rows)
+    yield "errors", make_table(heading, [*rows, last_row])
 
 
 def describe_actions() -> Iterator[Part]:

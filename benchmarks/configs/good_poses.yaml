@@ -10,10 +10,15 @@ sequences:
 
 # The keypoints are MediaPipe's.
 estimators:
-  c2f: {pose: {format: npz, file: data/h36m-sample/c2f.npz}, error_mm: 70}
-  c2f-75: {pose: {format: npz, file: data/h36m-sample/c2f-75.npz}, error_mm: 52}
-  c2f-50: {pose: {format: npz, file: data/h36m-sample/c2f-50.npz}, error_mm: 35}
-  c2f-25: {pose: {format: npz, file: data/h36m-sample/c2f-25.npz}, error_mm: 17}
+  c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}}
+  c2f-75: {pose: &c2f-75 {format: npz, file: data/h36m-sample/c2f-75.npz}}
+  c2f-50: {pose: &c2f-50 {format: npz, file: data/h36m-sample/c2f-50.npz}}
+  c2f-25: {pose: &c2f-25 {format: npz, file: data/h36m-sample/c2f-25.npz}}
+  c2f-0: {pose: {format: npz, file: data/h36m-sample/c2f-0.npz}}
+  c2f-stated: {pose: *c2f, error_mm: 70}
+  c2f-75-stated: {pose: *c2f-75, error_mm: 52}
+  c2f-50-stated: {pose: *c2f-50, error_mm: 35}
+  c2f-25-stated: {pose: *c2f-25, error_mm: 17}
 
 fps: 10
 intrinsics: [1149.68, 1147.59, 508.85, 508.06]
@@ -24,7 +29,8 @@ refinements:
   no-network: {network: false}
 
 methods:
-  - {name: Gaussian filter, algorithm: filter, estimator: &all [c2f, c2f-75, c2f-50, c2f-25]}
+  - {name: Gaussian filter, algorithm: filter, estimator: &all [c2f, c2f-75, c2f-50, c2f-25, c2f-0]}
   - &guided {algorithm: guided, estimator: *all, flow: dis, crop_flow: none}
   - {<<: *guided, name: guided without flow, refinement: guided-without-flow, compared_with: guided}
   - {<<: *guided, name: guided without network, refinement: no-network, compared_with: guided}
+  - {<<: *guided, name: guided with error_mm, estimator: [c2f-stated, c2f-75-stated, c2f-50-stated, c2f-25-stated]}

@@ -918,9 +918,12 @@ $defs:
 
             mm, as the mean per-joint position error (MPJPE). The smaller the value, the less the guided
 
-            method changes the pose. The default is 60 for another tool''s 3D pose. It is 110 for MediaPipe''s
+            method changes the pose. For another tool''s 3D pose, the default is inferred from the variation
 
-            pose, and for a pose that flowpose predicts from 2D keypoints alone.'
+            of the bones'' lengths, and is from 30 to 60. It is 110 for MediaPipe''s pose, and for a pose
+            that
+
+            flowpose predicts from 2D keypoints alone.'
       type: object
     - required:
       - file
@@ -2364,9 +2367,10 @@ properties:
               description: 'Expected distance in m of a joint from its initial estimate. Like every sigma,
                 it divides one
 
-                term of [the energy](../docs/explanations/method.md#refining-the-pose). If the estimator''s
+                term of [the energy](../docs/explanations/method.md#refining-the-pose). The value holds
+                for
 
-                `error_mm` differs from its default, this sigma is scaled in proportion.'
+                an `error_mm` of 60, or of 110 for MediaPipe''s and lifted poses, and is scaled in proportion.'
               exclusiveMinimum: 0
               type: number
             sigma_keypoint_m:

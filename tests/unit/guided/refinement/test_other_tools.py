@@ -12,6 +12,7 @@ from flowpose.estimates.lifting.lifter import WEIGHTS_FILE
 from flowpose.geometry.skeletons import HEAD, HIPS, METRO_14, NECK
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.guided.refinement.initialisation import _compute_correction
+from flowpose.guided.refinement.other_tools import infer_error_mm
 from flowpose.types.pose import EstimateTraits, Keypoints
 
 T = 60
@@ -91,10 +92,48 @@ def test_the_smaller_the_stated_error_the_less_wrong_keypoints_move_a_pose(scene
     keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
     poses = (
         scene.refined(scene.estimate(), keypoints, error_mm=error_mm, network=False)
-        for error_mm in (15, None, 60, 120)
+        for error_mm in (15, 60, 120)
     )
-    small, default, usual, large = (scene.errors(pose)[0] for pose in poses)
-    assert 3 * small < default == usual < large / 1.2
+    small, usual, large = (scene.errors(pose)[0] for pose in poses)
+    assert 3 * small < usual < large / 1.2
+
+
+@pytest.mark.parametrize(("sigma_m", "error_mm"), [(0, 30), (0.005, 30), (0.013, 43), (0.05, 60)])
+def test_the_inferred_error_grows_with_the_variation_of_the_bones(body, rng, sigma_m, error_mm):
+    """A length then has the median absolute deviation 0.95 sigma. Gross errors are not typical."""
+    joints = body + rng.normal(0, sigma_m, (1000, 14, 3))
+    joints[:20] *= 3
+    assert infer_error_mm(joints) == pytest.approx(error_mm, abs=2)
+
+
+@pytest.mark.parametrize(("sigma_m", "max_error_m"), [(0, 0.007), (0.01, 0.018), (0.04, 0.052)])
+def test_without_a_stated_error_a_good_pose_stays_good_and_a_poor_one_gains(
+    scene, rng, sigma_m, max_error_m
+):
+    """The poses are off by 0, 18 and 74 mm, and the keypoints by 25 mm in each direction."""
+    errors = gaussian_filter1d(rng.normal(0, 1, (2, T, 14, 3)), 2, axis=1)
+    in_pose, in_keypoints = errors / errors.std()
+    estimate = scene.estimate(lambda joints: joints + sigma_m * in_pose)
+    keypoints = Keypoints(
+        scene.camera.project(scene.joints + 0.025 * in_keypoints), np.ones((T, 14))
+    )
+    assert scene.errors(scene.refined(estimate, keypoints))[0] < max_error_m
+
+
+def test_interpolated_frames_do_not_count_as_rigid_bones(scene, rng):
+    """In most frames, the pose has been filled in with the first estimate."""
+    estimate = scene.estimate(
+        lambda joints: joints + rng.normal(0, 0.04, joints.shape), tuple(range(40))
+    )
+    estimate.joints_3d[:40] = estimate.joints_3d[40]
+    inferred, stated = (scene.refined(estimate, error_mm=error_mm) for error_mm in (None, 60))
+    np.testing.assert_array_equal(inferred.joints_camera, stated.joints_camera)
+
+
+def test_nothing_is_inferred_for_a_pose_that_is_lifted(scene):
+    estimate = scene.estimate(needs_lifting=True)
+    default, stated = (scene.refined(estimate, error_mm=error_mm) for error_mm in (None, 110))
+    np.testing.assert_array_equal(default.joints_camera, stated.joints_camera)
 
 
 @pytest.mark.parametrize("n_frames", [20, 500])

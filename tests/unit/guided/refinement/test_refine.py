@@ -108,9 +108,9 @@ def test_an_estimate_that_is_only_rotated_is_rotated_back(walk, axis):
 
 
 def test_noise_in_depth_falls_by_two_fifths(walk, rng):
-    """Only there, keypoints do not correct it."""
+    """Only there, keypoints do not correct it. Upright bones hardly show it, so it is stated."""
     estimate = walk.estimate(lambda joints: joints + rng.normal(0, [0, 0, 0.05], joints.shape))
-    joints, hips = walk.errors(walk.refined(estimate))
+    joints, hips = walk.errors(walk.refined(estimate, error_mm=60))
     assert joints < 0.6 * walk.errors(estimate)[0]
     assert hips < 0.03
 

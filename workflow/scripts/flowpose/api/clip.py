@@ -237,7 +237,7 @@ class Clip(InitialEstimate):
                 skeleton.
             error_mm: The typical mean per-joint position error (MPJPE) of the estimator of
                 `joints_3d`, in mm. The smaller it is, the less `refine_pose` changes the pose. The
-                default is 60, but 110 for MediaPipe's pose.
+                default is inferred from the bones' lengths, but is 110 for MediaPipe's pose.
             height: The person's body height in m, to which `refine_pose` scales the pose. With
                 None, the pose keeps the size of the initial estimate.
             person: The person to follow. "largest" chooses the most prominent person, judged by

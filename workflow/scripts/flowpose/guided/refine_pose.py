@@ -19,6 +19,8 @@ from flowpose.geometry.vectors import norm
 from flowpose.guided.refinement.flow_weights import sample_joint_flow
 from flowpose.guided.refinement.initialisation import initialise_pose
 from flowpose.guided.refinement.other_tools import (
+    USUAL_ERROR_MM,
+    infer_error_mm,
     remove_keypoint_offsets,
     weigh_pose_and_keypoints,
 )
@@ -35,11 +37,10 @@ from flowpose.types.flow import JointFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import EstimateTraits, Pose
 
-# The mean joint position error (MPJPE) that is assumed if the user gives none: for most estimators,
-# and for poses that are from MediaPipe or lifted from keypoints.
-_DEFAULT_ERROR_MM, _MEDIAPIPE_ERROR_MM = 60.0, 110.0
+# The usual mean joint position error (MPJPE) of a pose from MediaPipe, or lifted from keypoints.
+_MEDIAPIPE_ERROR_MM = 110.0
 # The expected tilt of the whole estimate grows with this power of its error. So a pose with the
-# default error can rotate almost freely, whereas a pose with half of that error hardly rotates: its
+# usual error can rotate almost freely, whereas a pose with half of that error hardly rotates: its
 # tilt is smaller than the keypoints could reveal.
 _TILT_EXPONENT = 3
 
@@ -72,7 +73,8 @@ def refine_pose(
             If None, the estimate keeps its size.
         error_mm: The typical mean joint position error (MPJPE) of the pose estimator, in mm. The
             smaller the error, the less the pose changes. If None, 110 mm is assumed for a pose from
-            MediaPipe or one lifted from 2D keypoints, and 60 mm for other poses.
+            MediaPipe or one lifted from 2D keypoints. For other poses, 30 to 60 mm are inferred
+            from the variation of the bones' lengths.
         flows: The T-1 dense flow fields, each of shape (H, W, 2), in pixels of the frames. If None,
             the sparse flow in `initial` is used.
         fb_errors: T-1 maps of the forward-backward error of `flows`, in pixels of the frames. The
@@ -136,9 +138,12 @@ def _refine_shot(
     )
 
     # 3. Compute the solver's starting pose: correct the depth, and scale it to the person's height.
-    default_error_mm = _MEDIAPIPE_ERROR_MM if estimate.traits.needs_lifting else _DEFAULT_ERROR_MM
-    error_mm = error_mm or default_error_mm
-    settings = _scale_sigmas(settings, error_mm, default_error_mm)
+    if estimate.traits.needs_lifting:
+        error_mm, usual_error_mm = error_mm or _MEDIAPIPE_ERROR_MM, _MEDIAPIPE_ERROR_MM
+    else:
+        error_mm = error_mm or infer_error_mm(repaired.joints_3d[estimate.estimated])
+        usual_error_mm = USUAL_ERROR_MM
+    settings = _scale_sigmas(settings, error_mm, usual_error_mm)
     joints, root = initialise_pose(
         repaired, detections, camera, height=height, network=settings.network, error_mm=error_mm
     )
@@ -179,20 +184,20 @@ def _refine_shot(
     return replace(pose.round(), loss=history.total, terms=history.terms)
 
 
-def _scale_sigmas(settings: PoseSettings, error_mm: float, default_error_mm: float) -> PoseSettings:
+def _scale_sigmas(settings: PoseSettings, error_mm: float, usual_error_mm: float) -> PoseSettings:
     """Loosen or tighten the refinement's pose prior according to the pose estimator's error.
 
     The less accurate the estimator, the further the refined pose may deviate from the estimate. Two
     standard deviations of the prior are scaled:
 
-    * `sigma_prior_m`, for the joint positions, by `error_mm / default_error_mm`.
+    * `sigma_prior_m`, for the joint positions, by `error_mm / usual_error_mm`.
     * `sigma_rotation_deg`, for the tilt of the whole pose, by `(error_mm / 60) ** 3`.
 
     Returns:
         A copy of the settings with the scaled `sigma_prior_m` and `sigma_rotation_deg`.
     """
-    prior = settings.sigma_prior_m * error_mm / default_error_mm
-    rotation = settings.sigma_rotation_deg * (error_mm / _DEFAULT_ERROR_MM) ** _TILT_EXPONENT
+    prior = settings.sigma_prior_m * error_mm / usual_error_mm
+    rotation = settings.sigma_rotation_deg * (error_mm / USUAL_ERROR_MM) ** _TILT_EXPONENT
     return settings.model_copy(update={"sigma_prior_m": prior, "sigma_rotation_deg": rotation})
 
 

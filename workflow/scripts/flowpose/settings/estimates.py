@@ -197,8 +197,9 @@ class EstimateSettings(Model):
     error_mm: PoseError | None = None
     """The estimator's [typical error](../docs/how-to/own-estimates.md#the-error-of-your-pose) in
     mm, as the mean per-joint position error (MPJPE). The smaller the value, the less the guided
-    method changes the pose. The default is 60 for another tool's 3D pose. It is 110 for MediaPipe's
-    pose, and for a pose that flowpose predicts from 2D keypoints alone.
+    method changes the pose. For another tool's 3D pose, the default is inferred from the variation
+    of the bones' lengths, and is from 30 to 60. It is 110 for MediaPipe's pose, and for a pose that
+    flowpose predicts from 2D keypoints alone.
     """
 
     @model_validator(mode="before")

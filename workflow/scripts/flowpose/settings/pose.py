@@ -29,8 +29,8 @@ class EnergySettings(Model):
 
     sigma_prior_m: Positive = 0.05
     """Expected distance in m of a joint from its initial estimate. Like every sigma, it divides one
-    term of [the energy](../docs/explanations/method.md#refining-the-pose). If the estimator's
-    `error_mm` differs from its default, this sigma is scaled in proportion.
+    term of [the energy](../docs/explanations/method.md#refining-the-pose). The value holds for
+    an `error_mm` of 60, or of 110 for MediaPipe's and lifted poses, and is scaled in proportion.
     """
 
     sigma_keypoint_m: Positive = 0.03

@@ -8,6 +8,9 @@ symmetric between left and right.
 One rotation of the whole pose is fitted along with the offsets. This keeps a real error, a tilted
 pose, from being mistaken for offsets.
 
+How far the refinement may change such a pose depends on the pose's error. If the user does not
+state that error, `infer_error_mm` infers it from the lengths of the bones.
+
 No offsets are needed if the 3D pose is from MediaPipe, or was computed from these same 2D
 keypoints. The refinement then skips this module.
 """
@@ -21,11 +24,19 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Joints2D, Joints3D, Vectors, Weights
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
-from flowpose.geometry.skeletons import HIPS, METRO_14, MIRRORED, SHOULDERS, TRUNK
+from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, MIRRORED, SHOULDERS, TRUNK
 from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize, subtract_mean
 from flowpose.guided.refinement.energy import Observations
 from flowpose.settings import EnergySettings
 
+# A pose's error is about twice the variation of its bones' lengths if the joints err independently
+# and in all directions. It is five times that variation for the network C2F, whose errors mostly
+# turn the bones. This value is between the two.
+_ERROR_PER_VARIATION = 3.5
+# The range of an inferred error. Rigid bones may be exact, or those of a body model that is far
+# off. The lower limit suits both: it moves an exact pose by only a few millimetres, and still
+# improves a poor one. The upper limit is that of a usual estimator, as too large a value does harm.
+_MIN_ERROR_MM, USUAL_ERROR_MM = 30.0, 60.0
 # The expected size of an offset. Tools differ in the trunk, but agree on the joints of the limbs.
 _TRUNK_OFFSET_M, _LIMB_OFFSET_M = 0.1, 0.015
 # The factors of the keypoints' confidence. The trunk's is lower, because its offsets change with
@@ -43,6 +54,28 @@ _N_ITERATIONS = 10
 _MIN_LOGGED_M = 0.02
 
 _log = logging.getLogger(__name__)
+
+
+def infer_error_mm(joints: Joints3D) -> float:
+    """Infer the error of a 3D pose sequence from how much the lengths of its limb bones vary.
+
+    A real bone keeps its length, so all variation is an error. The variation is the median absolute
+    deviation, which a few gross errors do not raise, averaged over the eight bones of the limbs.
+
+    Args:
+        joints: The joints in metres, shape (T, 14, 3). Interpolated frames must be left out,
+            because interpolation shortens the bones.
+
+    Returns:
+        The mean joint position error (MPJPE) to assume, from 30 to 60 mm.
+    """
+    lengths = norm(np.diff(joints[:, LIMBS], axis=2))
+    variation_mm = 1000 * np.median(np.abs(lengths - np.median(lengths, axis=0)), axis=0).mean()
+    error_mm = float(np.clip(_ERROR_PER_VARIATION * variation_mm, _MIN_ERROR_MM, USUAL_ERROR_MM))
+    _log.info(
+        "pose: the bones vary by %.1f mm, so error_mm is taken as %.0f", variation_mm, error_mm
+    )
+    return error_mm
 
 
 def remove_keypoint_offsets(
