@@ -24,7 +24,6 @@ from flowpose.people.writers import POSE_WRITERS
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, Pose
 from flowpose.viz import page
-from flowpose.viz.overlay import choose_overlay_frames
 from flowpose.viz.summary import list_caveats, summarise_people
 
 pytestmark = pytest.mark.filterwarnings("error")
@@ -184,6 +183,6 @@ def test_any_motion_has_an_overlay(tmp_path, joints, flaws):
     pose = film(joints[:20], **flaws)
     with av.open(write_results(tmp_path, pose, black_video(tmp_path, pose))) as overlay:
         images = [frame.to_ndarray(format="gray") for frame in overlay.decode(video=0)]
-    assert len(images) == len(choose_overlay_frames(pose.header))
+    assert len(images) == len(pose.time)
     # The page draws the skeletons itself, so its video stays black.
     assert not np.any(images)

@@ -123,9 +123,7 @@ def test_the_curve_names_its_ground_truth_and_its_error(opened, walk):
     page = opened(walk, walk)
     assert not is_hidden(page, "#truth-help")
     assert page.inner_text("#curve").count("mean error 0°") == 2
-    lines = [{"series": "truth", "side": "left", "values": [10, None, 30, 40]}]
-    line = {"side": "left", "values": [20, 0, 10, None]}
-    assert "15°" in page.evaluate("(args) => describeError(...args)", [line, lines])
+    assert "15°" in page.evaluate("describeError({error: 15.46})")
 
 
 def test_without_a_truth_nothing_is_made_up(opened, walk):

@@ -4,7 +4,7 @@ The hue shows the direction of the flow, and the saturation its magnitude, as in
 benchmark. Each shot (the frames between two cuts) has its own magnitude scale.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache, lru_cache
 
 import cv2
@@ -95,8 +95,8 @@ class FlowPanels:
             return [(n * half[0], height, *half) for n in slots]
         return [(width, n * half[1], *half) for n in slots]
 
-    def colour(self, frames: range, size: Size) -> Iterator[list[RgbImage]]:
-        """Render the colour-coded flow panels for a range of video frames.
+    def colour(self, frames: Sequence[int], size: Size) -> Iterator[list[RgbImage]]:
+        """Render the colour-coded flow panels for some frames of the video.
 
         Args:
             frames: The frame numbers in the video.

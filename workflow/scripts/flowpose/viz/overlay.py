@@ -6,7 +6,7 @@ notebooks.
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import combinations, product, repeat
 from typing import TYPE_CHECKING
@@ -136,7 +136,8 @@ def write_overlay(
         flows: Colour-coded flow panels to show beside or below the video, if any.
         evaluation: If given, the ground-truth skeleton and the initial estimate are drawn, too.
         is_plain: Whether to write a low-resolution video without skeletons and labels. flowpose's
-            HTML viewer plays such a video, and draws the skeletons itself.
+            HTML viewer plays such a video, and draws the skeletons itself. It has exactly the
+            frames of `header`, so that each picture has its own pose and angles.
 
     Returns:
         The layout of the output image: a rectangle (left, top, width, height) in pixels for the
@@ -146,11 +147,12 @@ def write_overlay(
         InputError: The video is missing, or is not the one that the poses were estimated from.
     """
     info = header.video
-    slowdown = compute_slowdown(info.fps)
-    frames = choose_overlay_frames(header)
+    slowdown = compute_slowdown(header.fps if is_plain else info.fps)
+    frames = header.index.tolist() if is_plain else choose_overlay_frames(header)
     time = np.interp(frames, header.index, header.time)
+    step = frames[-1] - frames[-2] if len(frames) > 1 else 1
     # When each frame begins, and when the last one ends.
-    playback_time = slowdown * (np.append(time, time[-1] + frames.step / info.fps) - time[0])
+    playback_time = slowdown * (np.append(time, time[-1] + step / info.fps) - time[0])
     rate = len(time) / playback_time[-1]
 
     size = _choose_size(info, _PAGE_SIDE_PX if is_plain else _OVERLAY_SIDE_PX)
@@ -229,7 +231,7 @@ class Skeletons:
     """
 
     def __init__(
-        self, person: Person, frames: range, size: Size, evaluation: "Evaluation | None"
+        self, person: Person, frames: Sequence[int], size: Size, evaluation: "Evaluation | None"
     ) -> None:
         header = person.header
         self.rows = range(
@@ -260,7 +262,7 @@ class _PeoplePainter:
     def __init__(
         self,
         people: Mapping[int, Person],
-        frames: range,
+        frames: Sequence[int],
         size: Size,
         evaluation: "Evaluation | None" = None,
     ) -> None:
@@ -387,7 +389,7 @@ def _draw_arc(image: RgbImage, joints: Pixels, radius: float, colour: str) -> No
 
 
 def _resample_joints(
-    joints: Points2D, header: FramesHeader, frames: range
+    joints: Points2D, header: FramesHeader, frames: Sequence[int]
 ) -> Float[np.ndarray, "n J 2"]:
     """Return the 2D joints at the video frame numbers `frames`, by interpolation where necessary.
 

@@ -29,13 +29,7 @@ from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.people.person import Person
 from flowpose.viz.encoding import compute_slowdown
-from flowpose.viz.overlay import (
-    Skeletons,
-    choose_overlay_frames,
-    format_label,
-    list_bones,
-    write_overlay,
-)
+from flowpose.viz.overlay import Skeletons, format_label, list_bones, write_overlay
 from flowpose.viz.palette import (
     COLOURS,
     SIDE_COLOURS,
@@ -105,15 +99,15 @@ def draw_page(
         evaluation=evaluation,
         is_plain=True,
     )
-    frames = choose_overlay_frames(header)
+    frames = header.index.tolist()
     data = {
         "links": links,
-        "time": header.time.round(4).tolist(),
-        "slowdown": compute_slowdown(header.video.fps),
+        "time": header.time.tolist(),
+        "frames": frames,
+        "slowdown": compute_slowdown(header.fps),
         "panels": panels,
         "shots": [_collect_shot(rows, header, flows) for rows in header.split_at_cuts()],
         "opening": _choose_opening(people, header, flows.step if flows else 1),
-        "videoTime": np.interp(frames, header.index, header.time).round(4).tolist(),
         "titles": ["video", *(flows.titles if flows else [])],
         "flowStep": flows.step if flows else 1,
         "warnings": warnings,
@@ -229,7 +223,7 @@ def _collect_skeletons(skeletons: Skeletons) -> dict:
         name: (_to_list(row.ravel(), 1) if np.isfinite(row).any() else [] for row in joints)
         for name, joints in series.items()
     }
-    return {"skeletons": rows, "firstInVideo": skeletons.rows.start}
+    return {"skeletons": rows}
 
 
 def _collect_person(
@@ -283,7 +277,6 @@ def _collect_errors(person: Person, evaluation: "Evaluation") -> dict:
     return {
         "charts": charts,
         "joints": [*map(format_joint, METRO_14.joints), "all joints (mean)"],
-        "frames": person.frames.tolist(),
         "remarks": evaluation.describe_frames(person.estimated),
     }
 
@@ -307,7 +300,7 @@ def _group_angles(
 
     Returns:
         For each chart title, such as "Knee flexion", the curves to plot, as dictionaries for JSON.
-        The curves of the refined pose also list their peaks.
+        The curves of the refined pose also have their peaks, and their mean error if it is known.
     """
     uncertain, seen = name_angles(person.find_uncertain_angles()), find_seen_angles(person.seen)
     charts: dict[str, list[dict]] = {}
@@ -315,12 +308,15 @@ def _group_angles(
         if np.isfinite(angle := angles[series][name]).any():
             side = next((side for side in ("right", "left") if name.startswith(side)), "")
             line: dict = {"series": series, "side": side, "colour": SIDE_COLOURS[side]}
-            line["values"] = _to_list(angle, 1)
+            # The page rounds to degrees. Rounding here too would turn 46.46 into 46.5, and then 47.
+            line["values"] = _to_list(np.floor(10 * angle) / 10, 1)
             if series != "truth":
                 line["uncertain"] = uncertain[name].astype(int).tolist()
             if series == "after":
                 curve = np.where(seen[name], angle, np.nan), uncertain[name]
                 line["peaks"] = _to_list(np.array(find_peaks(*curve)), 1)
                 line["table"] = summarise_peaks(*curve)
+                errors = np.abs(angle - angles.get("truth", {}).get(name, np.nan))
+                line["error"] = float(np.nanmean(errors)) if np.isfinite(errors).any() else None
             charts.setdefault(name.removeprefix(side).strip().capitalize(), []).append(line)
     return charts

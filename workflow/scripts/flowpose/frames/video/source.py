@@ -1,6 +1,6 @@
 """Decode frames of a video on demand, for drawing on them or for passing them to a model."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -31,7 +31,7 @@ class VideoSource:
     fps: float | None = None
     progress: Progress = iter
 
-    def read_images(self, info: VideoInfo, frames: range, size: Size) -> Iterator[RgbImage]:
+    def read_images(self, info: VideoInfo, frames: Sequence[int], size: Size) -> Iterator[RgbImage]:
         """Decode a range of frames from a video whose poses were estimated earlier.
 
         Args:
