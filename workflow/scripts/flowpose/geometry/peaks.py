@@ -24,6 +24,8 @@ _MIN_PROMINENCE_OF_RANGE = 0.5
 _ENDS_OF_RANGE = 0.02, 0.98
 # If the peak or a minimum beside it is uncertain, the rise or the fall must reach this instead.
 _MIN_UNCERTAIN_PROMINENCE_DEG = 40
+# If the angle is unknown in this fraction of the frames, even a count of 0 says little.
+_LONG_HIDDEN_FRACTION = 0.1
 
 
 class Peak(NamedTuple):
@@ -113,6 +115,21 @@ def count_repetitions(angle: Angle, uncertain: FrameMask) -> int:
     return max(len(find_peaks(sign * angle, uncertain)) for sign in (1, -1))
 
 
+def may_miss_repetitions(angle: Angle, uncertain: FrameMask) -> bool:
+    """Tell whether `count_repetitions` may be too low, because the limb was not seen well.
+
+    That is so if the gaps add up to the duration of one repetition, or to a tenth of the curve. It
+    is also so if the curve has further repetitions, which were not counted because they span a gap
+    or are uncertain. A leg behind the other one is often uncertain, and not hidden.
+
+    The arguments are those of `find_peaks`.
+    """
+    count, known = count_repetitions(angle, uncertain), angle[np.isfinite(angle)]
+    hidden = float(np.mean(~np.isfinite(angle)))
+    is_long = hidden >= _LONG_HIDDEN_FRACTION or hidden * count >= 1 - hidden
+    return is_long or count_repetitions(known, np.zeros(len(known), bool)) > count
+
+
 def summarise_peaks(angle: Angle, uncertain: FrameMask) -> dict[str, float | None]:
     """Compute one angle's row of the table of peaks.
 
@@ -123,6 +140,7 @@ def summarise_peaks(angle: Angle, uncertain: FrameMask) -> dict[str, float | Non
     Returns:
         The numbers of repetitions, peaks and uncertain peaks, and in degrees the peaks' mean, their
         sample standard deviation and their mean range. A value is None if there are too few peaks.
+        "repetitions_uncertain" is 1 if repetitions may have been missed, and otherwise 0.
     """
     peaks = find_peaks(angle, uncertain)
     tops = [peak.angle for peak in peaks]
@@ -133,6 +151,7 @@ def summarise_peaks(angle: Angle, uncertain: FrameMask) -> dict[str, float | Non
         "mean_deg": fmean(tops) if peaks else None,
         "sd_deg": stdev(tops) if len(peaks) > 1 else None,
         "mean_range_deg": fmean(peak.range for peak in peaks) if peaks else None,
+        "repetitions_uncertain": int(may_miss_repetitions(angle, uncertain)),
     }
 
 
