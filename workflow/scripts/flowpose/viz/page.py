@@ -8,6 +8,7 @@ JavaScript does the drawing.
 import base64
 import html
 import json
+import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain, product
@@ -49,6 +50,8 @@ _MAX_EMBEDDED_BYTES = 20_000_000
 _WHEEL_PX = 72
 # The motion at which the page opens is the median over this many frames.
 _OPENING_FRAMES = 5
+# The folders of an absolute path, up to the first space. Neither "m/s" nor a URL begins like this.
+_FOLDERS = re.compile(r"""(?<![^\s(\["'`=])(?:file://)?((?:[A-Za-z]:)?[/\\](?:\S*[/\\])?)(?=\S)""")
 
 
 def draw_page(
@@ -69,7 +72,8 @@ def draw_page(
 
     The page works offline. The function also writes the small MP4 file that the page plays, which
     shows the video next to its colour-coded flow. An MP4 file of up to 20 MB is embedded in the
-    page. A larger one is only linked, so it must stay in the page's folder.
+    page. A larger one is only linked, so it must stay in the page's folder. As the page is made
+    for sharing, an absolute path in one of its texts is shortened to the file's name.
 
     Args:
         page: The HTML file to create or replace.
@@ -110,7 +114,7 @@ def draw_page(
         "opening": _choose_opening(people, header, flows.step if flows else 1),
         "titles": ["video", *(flows.titles if flows else [])],
         "flowStep": flows.step if flows else 1,
-        "warnings": warnings,
+        "warnings": [_drop_folders(text) for text in warnings],
         "evaluation": _collect_errors(people[min(people)], evaluation) if evaluation else None,
     }
     collected = (
@@ -120,9 +124,9 @@ def draw_page(
     )
     wheel = encode_png(render_colour_wheel(_WHEEL_PX))
     fragments = COLOURS | {
-        "title": html.escape(title),
+        "title": html.escape(_drop_folders(title)),
         "version": __version__,
-        "method": html.escape(method),
+        "method": html.escape(_drop_folders(method)),
         "video": _link_video(Path(video_file)),
         "summary": html.escape(summarise_people(people, header)),
         "wheel": "data:image/png;base64," + base64.b64encode(wheel).decode(),
@@ -149,6 +153,16 @@ def replace_links(page: str, links: Sequence[str]) -> str:
     before, marker, after = page.partition('id="data">{"links":')
     _, end = json.JSONDecoder().raw_decode(after)
     return "".join([before, marker, *_encode(links), after[end:]])
+
+
+def _drop_folders(text: str) -> str:
+    """Shorten each absolute path in a text to its last part, as folders can name a user."""
+    while match := _FOLDERS.search(text):
+        # Only the disk can tell a space in a folder's name from the end of the path.
+        ends = (slash.end() for slash in re.finditer(r"[/\\]", text))
+        folders = [end for end in ends if os.path.isdir(text[match.start(1) : end])]
+        text = text[: match.start()] + text[max([match.end(), *folders]) :]
+    return text
 
 
 def _choose_opening(people: Mapping[int, Person], header: FramesHeader, step: int) -> int:
@@ -248,7 +262,7 @@ def _collect_person(
         "unsure": not person.sure,
         "colour": get_person_colour(number),
         "first": int(np.searchsorted(header.index, person.frames[0])),
-        "caveats": " ".join(list_caveats(person) + list_doubts(person)),
+        "caveats": _drop_folders(" ".join(list_caveats(person) + list_doubts(person))),
         # Keep one decimal: rounding to whole centimetres would make a still person tremble.
         "joints": (_to_list(row, 1) for row in joints_cm),
         "camera": (100 * person.camera_to_world[:3, 3]).round().tolist(),
