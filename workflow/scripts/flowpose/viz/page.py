@@ -160,7 +160,8 @@ def _drop_folders(text: str) -> str:
     while match := _FOLDERS.search(text):
         # Only the disk can tell a space in a folder's name from the end of the path.
         ends = (slash.end() for slash in re.finditer(r"[/\\]", text))
-        folders = [end for end in ends if os.path.isdir(text[match.start(1) : end])]
+        # `Path.is_dir` would raise an error for a long text.
+        folders = [end for end in ends if os.path.isdir(text[match.start(1) : end])]  # noqa: PTH112
         text = text[: match.start()] + text[max([match.end(), *folders]) :]
     return text
 

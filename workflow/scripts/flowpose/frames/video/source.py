@@ -1,6 +1,6 @@
 """Decode frames of a video on demand, for drawing on them or for passing them to a model."""
 
-from collections.abc import Iterator, Sequence, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import numpy as np
