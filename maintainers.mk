@@ -55,7 +55,7 @@ test-slurm: .venv/dev
 
 # Tests of the page of a sequence in a browser. As root on Debian, they install Chromium if needed.
 test-browser: .venv/dev
-	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest $(ONE_RUN) tests/unit/viz/test_page_in_browser.py
+	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest $(ONE_RUN) tests/unit/viz/test_*_in_browser.py
 
 # Check a GLB file with Khronos' validator, and play it in three.js and Blender. It needs npm.
 test-gltf: .venv/dev

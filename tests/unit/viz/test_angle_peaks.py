@@ -7,7 +7,7 @@ from page_content import read_data
 from puppet import black_video, filmed, puppet, squats
 
 from flowpose.frames.video.source import VideoSource
-from flowpose.geometry.peaks import Peak, find_peaks
+from flowpose.geometry.peaks import Peak, find_peaks, summarise_peaks
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.viz.page import draw_page
 
@@ -50,6 +50,27 @@ def test_an_uncertain_angle_must_rise_and_fall_further():
     assert peak.uncertain
 
 
+@pytest.mark.parametrize(
+    ("size", "hidden", "is_uncertain", "expected"),
+    [
+        pytest.param(80, [], True, (20, 0), id="large and uncertain"),
+        pytest.param(30, [], False, (20, 0), id="small and certain"),
+        pytest.param(30, [], True, (0, 1), id="small and uncertain"),
+        pytest.param(80, [30], False, (20, 0), id="a gap between two"),
+        pytest.param(80, [45, 90], False, (19, 1), id="a gap at a top"),
+        pytest.param(80, range(31, 75), False, (18, 1), id="a gap longer than one"),
+        pytest.param(0, range(70), False, (0, 1), id="still, and hidden for long"),
+        pytest.param(80, range(601), False, (0, 1), id="never seen"),
+    ],
+)
+def test_a_count_says_whether_it_may_be_too_low(size, hidden, is_uncertain, expected):
+    """There are 20 repetitions of 30 frames."""
+    angle = size * np.sin(np.pi * np.arange(601) / 30) ** 2
+    angle[list(hidden)] = np.nan
+    table = summarise_peaks(angle, np.full(601, is_uncertain))
+    assert (table["repetitions"], table["repetitions_uncertain"]) == expected
+
+
 def test_the_page_has_no_peak_of_a_hidden_limb(tmp_path):
     """The left ankle is hidden in the first of two squats, and the right toe in the second."""
     joints, time = squats(2)
@@ -78,7 +99,11 @@ def test_the_csv_file_has_the_table_of_the_page(tmp_path):
     table = pd.read_csv(tmp_path / "peaks.csv", index_col="angle")
     assert table.index.tolist() == person.angles.columns.tolist()
     rows = table.loc[["right knee flexion", "left knee flexion", "left elbow flexion"]]
-    expected = [[2, 2, 0, 70, 14.1, 70], [1, 1, 0, 80, np.nan, 80], [0, 0, 0, *[np.nan] * 3]]
+    expected = [
+        [2, 2, 0, 70, 14.1, 70, 0],
+        [1, 1, 0, 80, np.nan, 80, 1],
+        [0, 0, 0, *[np.nan] * 3, 0],
+    ]
     np.testing.assert_allclose(rows, expected, atol=0.1)
 
     video = VideoSource(black_video(tmp_path, person))

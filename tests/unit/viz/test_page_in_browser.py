@@ -1,9 +1,6 @@
 """A page in Debian's Chromium: it needs nothing but itself, and follows the video and clicks."""
 
-import os
 import re
-import shutil
-import subprocess
 from dataclasses import replace
 
 import cv2
@@ -20,41 +17,6 @@ from flowpose.types.initial_estimate import TrackInfo
 from flowpose.viz.page import draw_page
 
 WRIST = METRO_14.index["l_wrist"]
-
-
-def install_chromium():
-    """As root, by apt-get."""
-    commands = (
-        ["apt-get", "update"],
-        ["apt-get", "install", "--yes", "--no-install-recommends", "chromium"],
-    )
-    for command in commands:
-        done = subprocess.run(
-            command,
-            env=os.environ | {"DEBIAN_FRONTEND": "noninteractive"},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        if done.returncode:
-            pytest.fail(f"chromium cannot be installed: {done.stderr[-500:]}")
-
-
-@pytest.fixture(scope="module")
-def browser():
-    if "FLOWPOSE_BROWSER" not in os.environ:
-        pytest.skip("left out, as it installs Chromium: make test-browser")
-    from playwright.sync_api import sync_playwright
-
-    if not shutil.which("chromium"):
-        install_chromium()
-    with sync_playwright() as playwright:
-        # A sandbox of its own is not for root.
-        browser = playwright.chromium.launch(
-            executable_path=shutil.which("chromium"), args=["--no-sandbox"]
-        )
-        yield browser
-        browser.close()
 
 
 @pytest.fixture
@@ -120,10 +82,14 @@ def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
 
 @pytest.mark.release
 def test_the_curve_names_its_ground_truth_and_its_error(opened, walk):
-    page = opened(walk, walk)
+    true = walk[::-1].copy()
+    true[2] = np.nan
+    page = opened(walk, true)
     assert not is_hidden(page, "#truth-help")
-    assert page.inner_text("#curve").count("mean error 0°") == 2
-    assert "15°" in page.evaluate("describeError({error: 15.46})")
+    curves = page.evaluate("angleCharts.at(-1).lines.map(({values}) => values)")
+    truth, result = np.array(curves, float).reshape(2, 2, -1).swapaxes(0, 1)
+    shown = list(map(int, re.findall(r"mean error (\d+)°", page.inner_text("#curve"))))
+    assert shown == pytest.approx(np.nanmean(abs(truth - result), 1), abs=0.6) and min(shown) > 0
 
 
 def test_without_a_truth_nothing_is_made_up(opened, walk):
