@@ -185,13 +185,13 @@ def test_a_page_says_that_its_video_is_missing_and_still_steps(opened, tmp_path,
 
 def test_the_links_download_and_no_text_has_an_absolute_path(opened, tmp_path):
     (folder := tmp_path / "Ann Lee" / "my videos").mkdir(parents=True)
-    (tmp_path / "pose.bvh").write_text("HIERARCHY")
+    (tmp_path / "pose.coco.json").write_text("{}")
     texts = {
         f"{folder}/a b.mp4: 3 m/s (see '{folder}/c.csv')": "a b.mp4: 3 m/s (see 'c.csv')",
         r"C:\Users\ann\a.mp4 and /gone/b.mp4 differ": "a.mp4 and b.mp4 differ",
         "<b> / people/1 https://a.org/b": "<b> / people/1 https://a.org/b",
     }
-    more = {"warnings": list(texts), "method": f"{folder}/net.pt", "links": ["pose.bvh"]}
+    more = {"warnings": list(texts), "method": f"{folder}/net.pt", "links": ["pose.coco.json"]}
     page = opened({1: filmed(*squats(1))}, **more)
     assert page.locator("#warnings li").all_text_contents() == list(texts.values())
     assert tmp_path.name not in page.content() and "folder" in page.inner_text("#links")
@@ -205,7 +205,7 @@ def test_the_links_download_and_no_text_has_an_absolute_path(opened, tmp_path):
         page.goto(f"http://127.0.0.1:{server.server_port}/page.html")
         with page.expect_download() as download:
             page.click("#links a")
-        assert download.value.path().read_text() == "HIERARCHY"
+        assert download.value.path().read_text() == "{}"
         server.shutdown()
 
 
