@@ -157,6 +157,7 @@ def write_results(folder, pose, video):
 def test_any_motion_has_a_summary_a_page_and_exports(tmp_path, monkeypatch, joints, flaws):
     pose = film(joints, **flaws)
     monkeypatch.setattr(page, "write_overlay", skip_overlay)
+    monkeypatch.setattr(page, "read_as_jpeg", lambda *_: b"")
     write_results(tmp_path, pose, tmp_path / "unused.mp4")
     # All examples share `tmp_path`.
     folder = Path(tempfile.mkdtemp(dir=tmp_path))

@@ -125,6 +125,19 @@ def test_buttons_and_arrow_keys_step_through_each_frame_at_60_hz(opened, tmp_pat
     assert read_frame(page) == 7 and page.inner_text("#seconds") == "0.12 s"
 
 
+def test_the_first_picture_does_not_wait_for_the_video(opened, tmp_path, monkeypatch):
+    """`chromium --print-to-pdf` does not wait either."""
+    monkeypatch.setattr("flowpose.viz.page._MAX_EMBEDDED_BYTES", 0)
+    monkeypatch.setattr("flowpose.viz.page._choose_opening", lambda *_: 71)
+    page = open_numbered(opened, tmp_path, 60, 1)
+    (tmp_path / "my clip.mp4").unlink()
+    page.reload()
+    page.check("#whole")
+    page.uncheck("#show-after")
+    views = page.evaluate(READ_VIEWS)
+    assert views["picture"] == views["named"] == 77
+
+
 def film_with_hidden_ankle():
     """The left ankle is hidden in the first of two squats."""
     joints, time = squats(2)

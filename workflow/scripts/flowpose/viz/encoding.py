@@ -40,6 +40,15 @@ def compute_slowdown(fps: float) -> float:
     return fps / _PLAYBACK_HZ if fps > _SLOW_MOTION_HZ else 1.0
 
 
+def read_as_jpeg(path: File, time: float) -> bytes:
+    """Return the frame of a video that begins at `time`, in seconds, as a JPEG file's content."""
+    with av.open(f"file:{path}") as container:
+        container.seek(round(time * av.time_base))
+        frames = container.decode(video=0)
+        frame = next(frame for frame in frames if frame.time >= time - _TIME_BASE_S)
+        return cv2.imencode(".jpg", frame.to_ndarray(format="bgr24"))[1].tobytes()
+
+
 @contextmanager
 def create_video(
     path: File, size: Size, fps: float, *, title: str, threads: int = 1, fast: bool = False

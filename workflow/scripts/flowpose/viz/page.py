@@ -29,7 +29,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import mask_points
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.people.person import Person
-from flowpose.viz.encoding import compute_slowdown
+from flowpose.viz.encoding import compute_slowdown, read_as_jpeg
 from flowpose.viz.overlay import Skeletons, format_label, list_bones, write_overlay
 from flowpose.viz.palette import (
     COLOURS,
@@ -103,15 +103,17 @@ def draw_page(
         evaluation=evaluation,
         is_plain=True,
     )
-    frames = header.index.tolist()
+    frames, slowdown = header.index.tolist(), compute_slowdown(header.fps)
+    opening = _choose_opening(people, header, flows.step if flows else 1)
+    poster = read_as_jpeg(video_file, slowdown * (header.time[opening] - header.time[0]))
     data = {
         "links": links,
         "time": header.time.tolist(),
         "frames": frames,
-        "slowdown": compute_slowdown(header.fps),
+        "slowdown": slowdown,
         "panels": panels,
         "shots": [_collect_shot(rows, header, flows) for rows in header.split_at_cuts()],
-        "opening": _choose_opening(people, header, flows.step if flows else 1),
+        "opening": opening,
         "titles": ["video", *(flows.titles if flows else [])],
         "flowStep": flows.step if flows else 1,
         "warnings": [_drop_folders(text) for text in warnings],
@@ -128,6 +130,7 @@ def draw_page(
         "version": __version__,
         "method": html.escape(_drop_folders(method)),
         "video": _link_video(Path(video_file)),
+        "poster": "data:image/jpeg;base64," + base64.b64encode(poster).decode(),
         "summary": html.escape(summarise_people(people, header)),
         "wheel": "data:image/png;base64," + base64.b64encode(wheel).decode(),
     }
