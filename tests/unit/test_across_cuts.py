@@ -4,10 +4,12 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from given_people import from_arrays, video
 from one_convolution import OneConvolution
-from textured_man import FOCAL_PX, JOINTS, draw_frames, project
+from textured_man import FOCAL_PX, JOINTS, SIZE, draw_frames, project
 
 import flowpose
+from flowpose.estimates.initial_pose import assemble_pose
 from flowpose.evaluation.baselines.filter_pose import filter_pose
 from flowpose.paper import finetune as finetuning
 from flowpose.paper.energy import PaperEnergy
@@ -54,6 +56,16 @@ def test_each_shot_is_refined_as_if_it_were_alone(clip, refine):
         alone = refine(make_clip(ROWS[shot], []))
         np.testing.assert_allclose(pose.joints_2d[shot], alone.joints_2d, atol=0.5)
     assert flowpose.Person(clip, pose).path_unknown.tolist() == [True] * CUT + [False] * 12
+
+
+def test_keypoints_are_lifted_in_each_shot_alone():
+    def lift(rows, cuts):
+        header = video(len(rows), SIZE).with_cuts(cuts)
+        person = from_arrays("a", header, joints_2d=project(JOINTS[rows]))
+        return assemble_pose(person, None, header).pose.joints_3d
+
+    np.testing.assert_allclose(lift(ROWS, [CUT])[CUT:], lift(ROWS[CUT:], []), atol=1e-4)
+    assert np.isfinite(lift(ROWS[CUT - 1 :], [1])).all()
 
 
 def test_a_shot_of_one_frame_keeps_its_estimate():
@@ -103,6 +115,7 @@ def test_frames_after_the_end_of_the_estimates_are_not_scored():
     found = flowpose.evaluate(short, short.pose, truth).loc["refined"]
     expected = flowpose.evaluate(part, part.pose, truth[:12]).loc["refined"]
     names = ["n_scored", "mpjpe_mm", "accel_mm", "path_mm", "bone_sd_mm"]
-    np.testing.assert_allclose(found[names], expected[names], rtol=1e-4)
+    assert found[names].tolist() == pytest.approx(expected[names].tolist(), rel=1e-4)
+    assert found["doubts"] == "estimate" and "doubts" not in flowpose.evaluate(short, short.pose)
     with pytest.raises(flowpose.InputError, match="after 6 of the 20 labelled frames"):
         flowpose.evaluate(end_early(clip, 14), clip.pose, truth)

@@ -91,11 +91,13 @@ def evaluate(
     clip.check_owns(pose)
     remedy = "also pass the estimated flow to score, as the argument `flows`"
     check(flows is not None or true_flows is None, "true_flows", "no effect without flows", remedy)
-    refined = None if flows is None else parse_fields(clip, flows)
-    if initial_flows is None and isinstance(flows, OpticalFlow):
-        initial_flows = flows.source.initial
-    initial = None if initial_flows is None else parse_fields(clip, initial_flows, "initial_flows")
     with collect_doubts(clip.doubts) as doubts, override_verdicts(clip.settings.trust_inputs):
+        refined = None if flows is None else parse_fields(clip, flows)
+        if initial_flows is None and isinstance(flows, OpticalFlow):
+            initial_flows = flows.source.initial
+        initial = (
+            None if initial_flows is None else parse_fields(clip, initial_flows, "initial_flows")
+        )
         labels = _assemble_labels(clip, truth, truth_2d, skeleton)
         true = None if true_flows is None else _parse_true_flows(clip, true_flows)
         scores = [

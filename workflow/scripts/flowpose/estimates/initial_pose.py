@@ -238,8 +238,15 @@ def _lift_keypoints(person: People, header: FramesHeader) -> PoseFit:
     keypoints, camera = select_keypoints(person, header), PinholeCamera.from_header(header)
     joints_2d = fill_gaps(keypoints.detected_joints(), header.time)
     targets = Keypoints(joints_2d, is_finite(joints_2d).astype(float))
-    lifted = lift_pose(joints_2d, targets.confidence, camera, header.time)
-    joints_3d = turn_from_crop_camera(lifted, joints_2d, camera, header.time)
+
+    def lift(shot: range) -> Joints3D:
+        rows = slice(shot.start, shot.stop)
+        points, own_camera, time = joints_2d[rows], camera.select_frames(rows), header.time[rows]
+        lifted = lift_pose(points, targets.confidence[rows], own_camera, time)
+        return turn_from_crop_camera(lifted, points, own_camera, time)
+
+    # The network looks at neighbouring frames, which must not be those of another shot.
+    joints_3d = np.concatenate([lift(shot) for shot in header.split_at_cuts()])
     placement = fit_root_translation(joints_3d, targets, header, person.source)
     pose = Pose(
         mask_points(joints_3d, targets.confidence > 0),

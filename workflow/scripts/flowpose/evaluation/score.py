@@ -10,12 +10,14 @@ import numpy as np
 
 from flowpose._utils.streams import Stream
 from flowpose.arrays import Flows, Frames
+from flowpose.doubts import report_doubt
 from flowpose.errors import check
 from flowpose.evaluation.metrics.flow import score_flow
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.geometry.vectors import is_finite, is_root_relative
+from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE
 from flowpose.labels.truth_check import can_check_axes, check_relative_axes
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
@@ -80,12 +82,12 @@ def score(
 
 
 def _check_end(estimate: Pose, truth: GroundTruth) -> None:
-    """Raise an InputError if METRO's file ends before most of the labelled frames."""
+    """Report a doubt if METRO's file ends before the labels, and refuse one that lacks most."""
     is_labelled = is_finite(truth.joints_3d).any(1) | is_finite(truth.joints_2d).any(1)
-    n_all, n_covered = (
-        np.sum(is_labelled),
-        np.sum(is_labelled & find_usable_spans(estimate, None, 1)),
-    )
+    n_all = np.sum(is_labelled)
+    n_covered = np.sum(is_labelled & find_usable_spans(estimate, None, 1))
     problem = f"the file ends after {n_covered} of the {n_all} labelled frames"
     remedy = "is the file complete, and of this video?"
     check(n_covered >= n_all / 2, "METRO's estimates", problem, remedy)
+    if n_covered < n_all - FRAME_COUNT_TOLERANCE:
+        report_doubt("estimate", "METRO's estimates: %s (%s)", problem, remedy)

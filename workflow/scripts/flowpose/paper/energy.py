@@ -182,6 +182,7 @@ class PaperEnergy2D:
         flows: The T-1 flow fields, each (H, W, 2), in pixels of the frames.
         pixels: Converts between pixels of the frames and pixels of the original video.
         weights: The weights of the terms. Only `prior` and `flow` are used.
+        is_usable: The pairs of frames that have no cut between them, shape (T-1,).
     """
 
     def __init__(

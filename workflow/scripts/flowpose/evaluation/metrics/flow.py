@@ -64,6 +64,7 @@ class FlowCase:
         persons: The person's mask in the first frame of each pair, shape (H, W).
         crop: The mapping between the original video and the frames.
         true_flows: The T-1 dense ground-truth flows with their occlusion masks, or None.
+        is_scored: The pairs of frames that count in the dense metrics, shape (T-1,).
     """
 
     flows: Flows
@@ -279,6 +280,7 @@ def score_flow(
         person: The person's unrefined pose and keypoints, and how the frames were cropped. If
             `true_flows` has no masks of the person, the masks are drawn around these keypoints.
         true_flows: The T-1 dense ground-truth flows. Without them, the dense metrics are NaN.
+        is_scored: The pairs of frames that count in the dense metrics, shape (T-1,).
 
     Returns:
         The values of each metric, by its name. Distances are in pixels of the original video.

@@ -184,6 +184,7 @@ class PoseCase:
         true_2d: The ground-truth joints in pixels of the original video, shape (T, 14, 2).
         keypoints: The 2D detector's keypoints in pixels of the original video, shape (T, 14, 2).
         time: The timestamp of each frame in s, shape (T,).
+        shot: The number of each frame's shot, shape (T,). None for a single shot.
     """
 
     joints_3d: Points3D
@@ -372,6 +373,7 @@ def score_pose(
         keypoints: The detected 2D keypoints, for the reprojection error and for sanity checks.
         crop: The mapping between the original video and the cropped and scaled frames. It converts
             the 2D joints, so that errors are in pixels of the original video.
+        shot: The number of each frame's shot, shape (T,). None for a single shot.
 
     Returns:
         The values of each metric, mostly per frame and joint, and per-frame masks. The masks tell
