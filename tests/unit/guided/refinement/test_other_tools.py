@@ -78,6 +78,19 @@ def test_an_error_of_both_wrists_is_no_offset(body):
     assert errors[:, wrists].mean() < 0.075
 
 
+def test_rigid_bones_do_not_protect_a_joint_that_is_far_from_its_keypoint(body):
+    """Both forearms are turned by 40 degrees in the picture. A stated error does protect them."""
+    scene = film_joints(np.tile(body + [0, 0, 4], (T, 1, 1)), np.arange(T) / 10)
+    estimate, wrists, elbows = scene.estimate(), METRO_14.sides("wrist"), METRO_14.sides("elbow")
+    forearms = Rotation.from_euler("z", 40, degrees=True).apply(body[wrists] - body[elbows])
+    estimate.joints_3d[:, wrists] = estimate.joints_3d[:, elbows] + forearms
+    inferred, stated = (
+        norm(scene.refined(estimate, error_mm=error_mm).joints_camera - scene.joints)[:, wrists]
+        for error_mm in (None, 30)
+    )
+    assert inferred.mean() < 0.6 * stated.mean()
+
+
 def test_keypoints_that_are_worse_than_the_pose_hardly_spoil_it(scene, rng):
     """They err by 25 mm in each direction, and their errors last for a second."""
     errors = gaussian_filter1d(rng.normal(0, 1, (T, 14, 3)), 5, axis=0)

@@ -138,11 +138,11 @@ def _refine_shot(
     )
 
     # 3. Compute the solver's starting pose: correct the depth, and scale it to the person's height.
-    if estimate.traits.needs_lifting:
-        error_mm, usual_error_mm = error_mm or _MEDIAPIPE_ERROR_MM, _MEDIAPIPE_ERROR_MM
-    else:
-        error_mm = error_mm or infer_error_mm(repaired.joints_3d[estimate.estimated])
-        usual_error_mm = USUAL_ERROR_MM
+    usual_error_mm = _MEDIAPIPE_ERROR_MM if estimate.traits.needs_lifting else USUAL_ERROR_MM
+    inferred_error_mm = None
+    if error_mm is None and not estimate.traits.needs_lifting:
+        inferred_error_mm = infer_error_mm(repaired.joints_3d[estimate.estimated])
+    error_mm = error_mm or inferred_error_mm or usual_error_mm
     settings = _scale_sigmas(settings, error_mm, usual_error_mm)
     joints, root = initialise_pose(
         repaired, detections, camera, height=height, network=settings.network, error_mm=error_mm
@@ -154,7 +154,7 @@ def _refine_shot(
     if not estimate.traits.needs_lifting:
         observations, tilted = remove_keypoint_offsets(observations, joints, root, camera, settings)
         observations, weights = weigh_pose_and_keypoints(
-            observations, weights, tilted, root, camera
+            observations, weights, tilted, root, camera, inferred_error_mm
         )
 
     if not settings.follow_flow:

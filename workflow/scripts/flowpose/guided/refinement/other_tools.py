@@ -136,6 +136,7 @@ def weigh_pose_and_keypoints(
     joints: Joints3D,
     root: Vectors,
     camera: PinholeCamera,
+    inferred_error_mm: float | None,
 ) -> tuple[Observations, Weights]:
     """Set how much the pose refinement trusts an imported 3D pose, and how much the 2D keypoints.
 
@@ -152,6 +153,9 @@ def weigh_pose_and_keypoints(
         joints: The estimated joints relative to the root, in metres, shape (T, 14, 3).
         root: The position of the root in camera coordinates, in metres, shape (T, 3).
         camera: The intrinsics of each frame.
+        inferred_error_mm: The result of `infer_error_mm`, or None if the error is stated. Steady
+            bones do not vouch for a joint that is far from its keypoint, so such a joint is held
+            no more firmly than in a pose with the usual error.
 
     Returns:
         The observations with the lowered confidence, and the new `prior_weights`, shape (T, 14).
@@ -162,7 +166,10 @@ def weigh_pose_and_keypoints(
     keypoint_weight = np.full(len(METRO_14), _LIMB_KEYPOINT_WEIGHT)
     keypoint_weight[TRUNK] = _TRUNK_KEYPOINT_WEIGHT
     weighted = replace(observations, confidence=keypoint_weight * observations.confidence)
-    return weighted, np.interp(certain_distances, _DISTANCES_M, _PRIOR_WEIGHTS) * prior_weights
+    near, far = _PRIOR_WEIGHTS
+    if inferred_error_mm is not None:
+        far *= inferred_error_mm / USUAL_ERROR_MM
+    return weighted, np.interp(certain_distances, _DISTANCES_M, (near, far)) * prior_weights
 
 
 def _compute_px_per_m(root: Vectors, camera: PinholeCamera) -> Float[np.ndarray, "T 1 2"]:
