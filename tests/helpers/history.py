@@ -109,6 +109,8 @@ def make_config(on: Callable[[str], bool]) -> dict:
     return {
         "dataset": "a",
         "device": "auto" if on("device") else "cpu",
+        # The toy's joints are random, and form no human body.
+        "trust_inputs": True,
         "frames": {"first": 0, "step": 2, "count": 3, "width": 64},
         "sequences": sequences,
         "exclude": ["left"] if on("exclude") else [],
@@ -127,6 +129,7 @@ def make_second_config(first: dict) -> dict:
     """Make the config of the dataset `b`, which uses finetuned weights of `a`."""
     return {
         "dataset": "b",
+        "trust_inputs": True,
         "device": "cpu",
         "frames": first["frames"],
         "sequences": {"left": first["sequences"]["left"]},

@@ -75,7 +75,7 @@ def make_project(folder):
     project = new_project(folder, {"extract": keys})
     use_spots(project)
     # As after the light installation.
-    project.edit("workflow/scripts/planning/networks.py", 'find_spec("torch")', "False")
+    project.edit("workflow/scripts/planning/networks.py", 'require("torch"', 'require("no_torch"')
     file = "workflow/scripts/flowpose/command/videos.py"
     project.edit(file, "map_in_workers(_extract_clip", "map_in_workers(extract_spots")
     imports = f"sys.path.append({str(Path(__file__).parent)!r})\nfrom spot_clips import *\n"

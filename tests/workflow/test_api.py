@@ -106,6 +106,7 @@ def test_the_workflow_finds_the_same_in_an_own_video(demo):
 
 
 TOY_VIDEO = {
+    "trust_inputs": True,
     "fps": 50,
     "crop": [8, 4, 112, 120],
     "frames": {"first": 0, "step": 2},

@@ -6,6 +6,8 @@ import h5py
 import pytest
 from toy import TABLE
 
+from flowpose.io.storage.hdf5 import write_text_attribute
+
 pytestmark = pytest.mark.slow
 
 
@@ -21,6 +23,9 @@ def test_wrong_labels_are_scored_only_if_they_are_trusted(project):
 
     project.set("methods", project.config["methods"][:1])
     project.set("sequences.right.trust_inputs", False)
+    # The random keypoints would be refused, too.
+    order = "workflow/scripts/flowpose/estimates/joint_order.py"
+    project.edit(order, "if not is_whole.any():", "if True:")
     run = project.snakemake()
     assert run.ok, run.text
     table, rows = read(project)
@@ -40,7 +45,7 @@ def test_a_doubt_marks_only_the_rows_that_are_computed_from_its_file(project):
     folder = project.folder / "results/toy/right"
     (loss,) = folder.rglob("weights_1.h5")
     with h5py.File(loss, "r+") as h5:
-        h5.attrs["doubts"] = json.dumps([["loss", "it has risen"]])
+        write_text_attribute(h5, "doubts", json.dumps([["loss", "it has risen"]]))
     run = project.snakemake()
     assert run.ok, run.text
     table, rows = read(project)
@@ -51,8 +56,9 @@ def test_a_doubt_marks_only_the_rows_that_are_computed_from_its_file(project):
 
 
 def test_scores_of_another_version_of_a_package_are_marked(project):
-    with h5py.File(min((project.folder / "results/toy/right/scores").glob("*.h5")), "r+") as h5:
-        h5.attrs["software"] = json.dumps(json.loads(h5.attrs["software"]) | {"numpy": "1.0"})
+    with h5py.File(project.folder / "results/toy/right/scores/filter.toy.gaussian.h5", "r+") as h5:
+        versions = json.loads(h5.attrs["software"]) | {"numpy": "1.0"}
+        write_text_attribute(h5, "software", json.dumps(versions))
     assert project.snakemake().ok
     assert [item["doubts"].str.contains("versions").sum() for item in read(project)] == [1, 1]
     assert "numpy 1.0" in (project.folder / "results/table.md").read_text()

@@ -35,6 +35,7 @@ def demo(project):
     """A project in which one sequence of the toy takes the place of the demo."""
     (project.folder / "my_network.py").write_text(NETWORK)
     config = {name: CONFIG[name] for name in ("dataset", "device", "frames", "refinements")}
+    config["trust_inputs"] = True
     estimators = {"estimators": {"mediapipe": ESTIMATES["right"]}}
     config["sequences"] = {"right": CONFIG["sequences"]["right"] | estimators}
     (project.folder / "config" / "config.yaml").write_text(yaml.safe_dump(config))

@@ -46,7 +46,7 @@ def test_each_cycle_trains_the_network_and_only_the_first_refines_the_pose(paper
 @pytest.mark.slow
 def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_path):
     project, flow = paper.copy(tmp_path / "project"), f"{RESULTS}/flow_1.h5"
-    project.edit(f"{LIBRARY}/io/storage/hdf5.py", "no such dataset", "the dataset is missing")
+    project.edit(f"{LIBRARY}/io/storage/hdf5.py", "_CHUNK_BYTES = 2**16", "_CHUNK_BYTES = 2**15")
     run = project.snakemake()
     assert run.ok and run.jobs()["extract_frames"] == 1, run.text
     assert run.text.count("reusing") == 2

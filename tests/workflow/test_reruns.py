@@ -37,7 +37,8 @@ CHANGES = [
     ("flows.small.iterations", 3, 2 * FROM_FLOW),
     ("flow_step_px", "1/16", 2 * FROM_FLOW),
     ("methods", [FILTER, PAPER | {"cycles": 3}, GUIDED], 2 * FROM_PAPER_POSE),
-    ("methods", [FILTER, PAPER | {"cycles": 1}, GUIDED], 2 * ["score"]),
+    # The figure of the cycles has scored the first cycle already.
+    ("methods", [FILTER, PAPER | {"cycles": 1}, GUIDED], []),
     ("sequences.again", CONFIG["sequences"]["right"], FROM_VIDEO),
     ("sequences.right.estimators.toy.camera", "left", FROM_ESTIMATE),
     ("inputs/right.avi", None, FROM_VIDEO),
@@ -97,7 +98,7 @@ def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
 @pytest.mark.slow
 def test_a_reworded_message_repeats_no_job(project):
     project.edit(f"{LIBRARY}/io/joints/plausibility.py", "the same depth", "equal depth")
-    project.edit(f"{LIBRARY}/frames/extract_frames.py", "will be wrong at", "are wrong at")
+    project.edit(f"{LIBRARY}/frames/extract_frames.py", "is trained on", "is learnt")
     project.edit(f"{LIBRARY}/estimates/agreement.py", "never move, but", "stand still, but")
     project.edit(f"{LIBRARY}/paper/finetune.py", 'problem = "', 'problem = "reworded: ')
     assert project.planned() == {}

@@ -83,7 +83,7 @@ def test_a_job_that_only_prints_of_a_failure_has_not_failed(project):
     text = "TensorRT initialisation failed: falling back to the CPU"
     add_to_filter(project, f"print({text!r}, file=open(snakemake.log[0], 'a'), flush=True)")
     score = "workflow/scripts/stages/score.py"
-    project.edit(score, "import job\n", "import job\n\nexit(3)\n")
+    project.edit(score, "\nwith (", "\nexit(3)\nwith (")
     run = project.snakemake()
     assert not run.ok and text in next(project.folder.glob("**/right/logs/filter*.log")).read_text()
     status = read_status(project)

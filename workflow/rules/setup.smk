@@ -37,14 +37,6 @@ IS_DRY_RUN = workflow.output_settings.dryrun
 USES_CONDA = bool(workflow.deployment_settings.deployment_method)
 if workflow.storage_settings.default_storage_provider:
     sys.exit("--default-storage-provider: not supported (use a file system that all nodes share)")
-# Snakemake does not read the profile of a module. Without it, results may stay outdated.
-if IS_MODULE and workflow.is_main_process and (reruns := workflow.dag_settings):
-    triggers = [trigger.name for trigger in reruns.rerun_triggers]
-    if reruns.max_checksum_file_size or "MTIME" not in triggers:
-        sys.exit(
-            "flowpose needs the rerun settings of its profile, or it may keep outdated results "
-            f"(copy the folder {HOME}/profiles/default to profiles/default beside your Snakefile)"
-        )
 
 # The user's own keys, before the demo's config is merged in. A user who replaces the demo's methods
 # should not be warned that the demo's presets are now unused.

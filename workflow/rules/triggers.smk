@@ -43,9 +43,22 @@ def run_if_missing(*outputs):
     return trigger
 
 
+def check_rerun_settings():
+    """Stop a module that lacks our profile. Snakemake sets these only after it has read the rules."""
+    if not (IS_MODULE and workflow.is_main_process):
+        return
+    reruns = workflow.dag_settings
+    if reruns.max_checksum_file_size or "MTIME" not in [item.name for item in reruns.rerun_triggers]:
+        sys.exit(
+            "flowpose needs the rerun settings of its profile, or it may keep outdated results "
+            f"(copy the folder {HOME}/profiles/default to profiles/default beside your Snakefile)"
+        )
+
+
 @cache
 def settings_text(key):
     """Generate the JSON that the settings file `key` should contain with the current config."""
+    check_rerun_settings()
     with exit_on_input_error():
         return format_settings(dataset, key, USES_CONDA)
 

@@ -231,7 +231,8 @@ def test_a_run_with_another_value_of_each_key_equals_a_fresh_one(project):
         assert list_differences(read_files(key), expected) == sorted(extra), key
         (differs,) = table["differs"]
         assert "coco" in differs if extra else not differs, key
-        assert list_differences(before, expected), key
+        # These clips have no verdict to override.
+        assert list_differences(before, expected) or key == "trust_inputs", key
 
 
 @pytest.mark.slow
