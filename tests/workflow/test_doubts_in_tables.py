@@ -22,7 +22,8 @@ def test_wrong_labels_are_scored_only_if_they_are_trusted(project):
     others = rows.query("sequence != 'right'")["mpjpe_mm"].tolist()
 
     project.set("methods", project.config["methods"][:1])
-    project.set("sequences.right.trust_inputs", False)
+    project.set("trust_inputs", False)
+    project.set("sequences.Walking 1.trust_inputs", True)
     # The random keypoints would be refused, too.
     order = "workflow/scripts/flowpose/estimates/joint_order.py"
     project.edit(order, "if not is_whole.any():", "if True:")
@@ -45,14 +46,14 @@ def test_a_doubt_marks_only_the_rows_that_are_computed_from_its_file(project):
     folder = project.folder / "results/toy/right"
     (loss,) = folder.rglob("weights_1.h5")
     with h5py.File(loss, "r+") as h5:
-        write_text_attribute(h5, "doubts", json.dumps([["loss", "it has risen"]]))
+        write_text_attribute(h5, "doubts", json.dumps([["flow", "it is wrong"]]))
     run = project.snakemake()
     assert run.ok, run.text
     table, rows = read(project)
     is_paper = (rows["algorithm"] == "paper") & (rows["sequence"] == "right")
-    assert rows["doubts"].str.contains("loss").tolist() == is_paper.tolist()
-    assert table["doubts"].str.contains("loss").sum() == is_paper.sum() > 0
-    assert "Warning for right: it has risen" in (project.folder / "results/table.md").read_text()
+    assert rows["doubts"].str.contains("flow").tolist() == is_paper.tolist()
+    assert table["doubts"].str.contains("flow").sum() == is_paper.sum() > 0
+    assert "Warning for right: it is wrong" in (project.folder / "results/table.md").read_text()
 
 
 def test_scores_of_another_version_of_a_package_are_marked(project):

@@ -48,7 +48,9 @@ def check_rerun_settings():
     if not (IS_MODULE and workflow.is_main_process):
         return
     reruns = workflow.dag_settings
-    if reruns.max_checksum_file_size or "MTIME" not in [item.name for item in reruns.rerun_triggers]:
+    if reruns.max_checksum_file_size or "MTIME" not in [
+        item.name for item in reruns.rerun_triggers
+    ]:
         sys.exit(
             "flowpose needs the rerun settings of its profile, or it may keep outdated results "
             f"(copy the folder {HOME}/profiles/default to profiles/default beside your Snakefile)"
