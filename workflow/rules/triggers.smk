@@ -44,13 +44,12 @@ def run_if_missing(*outputs):
 
 
 def check_rerun_settings():
-    """Stop a module that lacks our profile. Snakemake sets these only after it has read the rules."""
+    """Stop a module that lacks our profile. Its settings are known only after the rules are read."""
     if not (IS_MODULE and workflow.is_main_process):
         return
     reruns = workflow.dag_settings
-    if reruns.max_checksum_file_size or "MTIME" not in [
-        item.name for item in reruns.rerun_triggers
-    ]:
+    triggers = [trigger.name for trigger in reruns.rerun_triggers]
+    if reruns.max_checksum_file_size or "MTIME" not in triggers:
         sys.exit(
             "flowpose needs the rerun settings of its profile, or it may keep outdated results "
             f"(copy the folder {HOME}/profiles/default to profiles/default beside your Snakefile)"

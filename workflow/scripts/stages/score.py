@@ -3,9 +3,7 @@
 from contextlib import nullcontext
 from dataclasses import replace
 
-from flowpose.doubts import (
-    override_verdicts,
-)
+from flowpose.doubts import override_verdicts
 from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.evaluation.score import score
 from flowpose.io.storage.flow_file import open_flows

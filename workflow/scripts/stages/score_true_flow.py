@@ -7,9 +7,7 @@ the flow describes.
 
 from dataclasses import replace
 
-from flowpose.doubts import (
-    override_verdicts,
-)
+from flowpose.doubts import override_verdicts
 from flowpose.evaluation.metrics.flow import FLOW_METRICS
 from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.evaluation.score import score

@@ -29,9 +29,7 @@ from flowpose.api.array_checks import (
 from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorLike, Keys, parse_part, parse_video, select_video_keys
 from flowpose.arrays import File, Frames, Points3D
-from flowpose.doubts import (
-    collect_doubts,
-)
+from flowpose.doubts import collect_doubts
 from flowpose.errors import check
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.matching import match_poses

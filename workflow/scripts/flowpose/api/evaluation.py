@@ -10,11 +10,7 @@ from numpy.typing import ArrayLike
 from flowpose.api.array_checks import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
 from flowpose.api.flows import OpticalFlow, check_origin, parse_fields
-from flowpose.doubts import (
-    collect_doubts,
-    name_kinds,
-    override_verdicts,
-)
+from flowpose.doubts import collect_doubts, name_kinds, override_verdicts
 from flowpose.errors import check
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS

@@ -14,9 +14,7 @@ from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.networks import count_threads
 from flowpose.api.pose_result import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video, select_video_keys
-from flowpose.doubts import (
-    collect_doubts,
-)
+from flowpose.doubts import collect_doubts
 from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.choice import choose_main_people, choose_people

@@ -11,11 +11,7 @@ from functools import cache
 import numpy as np
 
 from flowpose.arrays import Progress, Size
-from flowpose.doubts import (
-    collect_doubts,
-    override_verdicts,
-    report_doubt,
-)
+from flowpose.doubts import collect_doubts, override_verdicts, report_doubt
 from flowpose.errors import check
 from flowpose.estimates.checks import check_estimates
 from flowpose.estimates.initial_pose import assemble_pose, make_empty_estimates

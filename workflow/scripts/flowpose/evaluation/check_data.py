@@ -11,9 +11,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from flowpose.arrays import File, Joints2D, Progress, Size
-from flowpose.doubts import (
-    override_verdicts,
-)
+from flowpose.doubts import override_verdicts
 from flowpose.errors import FlowposeError, format_count
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.sources.files import read_files

@@ -12,9 +12,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File
-from flowpose.doubts import (
-    name_kinds,
-)
+from flowpose.doubts import name_kinds
 from flowpose.estimates.sources.keypoints import COCO_INFO
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.trajectories import find_seen_joints
