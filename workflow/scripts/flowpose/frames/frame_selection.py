@@ -136,11 +136,12 @@ def select_frames(
 
     Raises:
         InputError: Fewer than three frames are selected, the crop extends beyond the image, or the
-            resulting frames are too small.
+            resulting frames are too small. Also for a slow motion without `fps`.
     """
     info = whole.video
     indices = select_indices(settings, whole.time, frame_range)
     check_frame_count(video, info, indices)
+    check_playback_rate(video, whole)
 
     region = crop(indices, whole) if callable(crop) else crop
     transform: CropTransform | TrackingCrop
