@@ -109,7 +109,7 @@ def list_doubts(person: Person) -> list[str]:
         sentences.append("The ground seems to slope, so the vertical and the path may be wrong.")
     elif person.path_unknown.any():
         times = _describe_times(person.path_unknown, _find_edges(person.header)) or "briefly"
-        sentences.append(f"The camera moves {times}, so the path over the ground is unknown there.")
+        sentences.append(f"The path over the ground is unknown {times}: the camera moves or cuts.")
     if person.metres_guessed:
         sentences.append("No height was given, so all distances in metres are guessed.")
     return sentences
