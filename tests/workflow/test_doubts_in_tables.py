@@ -3,6 +3,7 @@
 import json
 
 import h5py
+import numpy as np
 import pytest
 from toy import TABLE
 
@@ -63,3 +64,19 @@ def test_scores_of_another_version_of_a_package_are_marked(project):
     assert project.snakemake().ok
     assert [item["doubts"].str.contains("versions").sum() for item in read(project)] == [1, 1]
     assert "numpy 1.0" in (project.folder / "results/table.md").read_text()
+
+
+def test_the_frames_after_a_short_metro_file_are_neither_trained_on_nor_scored(project):
+    file = project.folder / "inputs/metro.npz"
+    with np.load(file, allow_pickle=True) as arrays:
+        records = arrays["results"].item()
+    np.savez(file, results=np.array({t: records[t] for t in range(4)}, object))
+    run = project.snakemake()
+    assert run.ok, run.text
+    counts = project.read_table().groupby("sequence")["n_scored"].agg(set)
+    assert counts.to_dict() == {"Walking 1": {4}, "right": {5}}
+    losses = list((project.folder / "results/toy/Walking 1").rglob("weights_*.h5"))
+    assert len(losses) == 2
+    for loss in losses:
+        with h5py.File(loss) as h5:
+            assert np.isfinite(h5["loss"][0]).tolist() == [True, True, True, False]
