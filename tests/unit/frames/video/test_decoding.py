@@ -443,3 +443,25 @@ def test_an_undecodable_frame_of_an_mp4_matters_only_up_to_the_last_that_is_used
     assert len(decode(path, range(10))[1]) == 10
     with pytest.raises(InputError, match=r"a.mp4: .*\b1\b"):
         decode(path, range(0, N, 3))
+
+
+def test_a_video_with_a_palette_can_be_scaled(tmp_path):
+    palette = np.tile(np.uint8([255, 200, 100, 50]), (256, 1))
+    with av.open(tmp_path / "a.avi", "w") as file:
+        stream = file.add_stream("rawvideo", rate=30, width=32, height=16, pix_fmt="pal8")
+        frame = av.VideoFrame.from_ndarray((np.ones((16, 32), np.uint8), palette), format="pal8")
+        file.mux(stream.encode(frame) + stream.encode())
+    with open_video(tmp_path / "a.avi") as video:
+        ((_, image),) = video.read_images([0], (16, 8))
+    np.testing.assert_allclose(image, np.full((8, 16, 3), [200, 100, 50]), atol=2)
+
+
+@pytest.mark.parametrize("name", ["a.mp4", "a.mkv"])
+def test_colours_that_ffmpeg_cannot_convert_are_refused(tmp_path, name):
+    options = {"x264-params": "colormatrix=YCgCo:keyint=8"}
+    write_video(tmp_path / name, np.zeros((50, 16, 16, 3), np.uint8), "libx264", options=options)
+    with (
+        pytest.raises(InputError, match=f"{name}: .*yuv420p"),
+        open_video(tmp_path / name) as video,
+    ):
+        list(video.read_images(video.probe().index))

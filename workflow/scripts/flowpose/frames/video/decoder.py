@@ -54,6 +54,19 @@ class Decoder:
         self.container.seek(timestamp, stream=self.stream)
         self.frames = self._decode()
 
+    @contextmanager
+    def converting(self) -> Iterator[None]:
+        """Raise an InputError if FFmpeg fails to convert a frame's pixels in a `with` block."""
+        try:
+            yield
+        except av.error.FFmpegError as error:
+            if isinstance(error, MemoryError):
+                raise
+            kind = f"pixel format {self.first.format.name}, colour matrix {self.first.colorspace}"
+            problem = f"FFmpeg cannot convert the video's colours to RGB ({kind})"
+            remedy = "export the video again as ordinary H.264, with the colours of BT.709"
+            raise DecodingError(f"{self.path}: {problem}; {remedy}") from error
+
     def _decode(self) -> Iterator[av.VideoFrame]:
         """Yield the decodable frames from the current position on, and record the other packets."""
         try:

@@ -123,7 +123,8 @@ class Video:
             check(actual == self.size, path, problem, "cut the video where its size changes")
             if frame.is_corrupt:
                 damaged.append(number)
-            rgb = _to_upright_rgb(frame, unrotated_size, scaler, converter)
+            with self._decoder.converting():
+                rgb = _to_upright_rgb(frame, unrotated_size, scaler, converter)
             yield number, rotate_image(rgb, self._rotate)
         if damaged:
             message = "%s: these damaged frames are used anyway, so check their results: %s"
@@ -251,9 +252,11 @@ def _to_upright_rgb(
     frame: av.VideoFrame, size: Size | None, scaler: VideoReformatter, converter: VideoReformatter
 ) -> RgbImage:
     """Convert a decoded video frame to an RGB array, rotated and mirrored as its metadata says."""
-    scaled = (
-        scaler.reformat(frame, *rotate_size(size, frame.rotation), threads=1) if size else frame
-    )
+    scaled = frame
+    if size:
+        # FFmpeg reads some formats that it cannot write, such as a palette or a Bayer pattern.
+        pixels = frame.format.name if frame.format.is_planar else "bgr24"
+        scaled = scaler.reformat(frame, *rotate_size(size, frame.rotation), pixels, threads=1)
     convert = partial(converter.reformat, scaled, interpolation=Interpolation.BICUBIC, threads=1)
     if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:
         rgb: RgbImage = np.ascontiguousarray(convert(format="rgb24").to_ndarray())

@@ -213,7 +213,8 @@ def _index_frames(decoder: Decoder) -> Index:
         timestamps.append(_get_timestamp(decoder, frame, timestamps[-2:], duration))
         duration = frame.duration
         if frame.key_frame and number >= latest + _SEEK_MARGIN_FRAMES:
-            key_frames.append(KeyFrame.from_frame(number, frame))
+            with decoder.converting():
+                key_frames.append(KeyFrame.from_frame(number, frame))
             latest = number
     # Some containers store the times of packets, which may have another order.
     timestamps.sort()
