@@ -4,6 +4,7 @@ import cv2
 import flow_images as files
 import numpy as np
 import pytest
+from PIL import Image
 
 from flowpose.errors import InputError
 from flowpose.flow.flow_folder import read_true_flow
@@ -286,3 +287,31 @@ def test_true_flow_survives_a_round_trip_through_hdf5(tmp_path, provenance, flow
         for t, field in enumerate(fields):
             for name in ("flow", "person", "occluded"):
                 np.testing.assert_array_equal(getattr(read[t], name), getattr(field, name))
+
+
+@pytest.mark.parametrize(
+    ("background", "person", "dtype"),
+    [
+        (0, 1, np.uint16),
+        ([0, 0, 0], [0, 0, 1], np.uint8),
+        ([0, 0, 0, 255], [9, 0, 0, 255], np.uint8),
+        ([255, 255, 255, 0], [9, 0, 0, 255], np.uint8),
+        ([0, 0, 0, 0], [0, 0, 0, 255], np.uint8),
+        ([0, 255], [1, 255], np.uint8),
+        (0, 1, "palette"),
+    ],
+)
+def test_a_mask_is_what_is_neither_black_nor_transparent(folder, flows, background, person, dtype):
+    root, masks = folder(flows), np.zeros((4, HEIGHT, WIDTH), bool)
+    masks[0, 3], masks[2, :, 5] = True, True
+    # The names are times, and macOS has added its files.
+    for name, mask in zip(["0.05", "0.1", "0.15", "0.2"], masks, strict=True):
+        values = np.array([background, person], np.uint8 if dtype == "palette" else dtype)
+        image = Image.fromarray(values[mask.astype(int)])
+        if dtype == "palette":
+            image.putpalette([0, 0, 0, 0, 0, 1])
+        image.save(root / "person" / f"{name}.png")
+        (root / "person" / f"._{name}.png").write_text("metadata")
+    (root / "flow" / "._frame_0000.flo").write_text("metadata")
+    pairs = read_true_flow(root / "flow", root / "person").iter_pairs(header([1, 3, 5, 7]))
+    np.testing.assert_array_equal([mask for _, mask, _ in pairs], masks[:3])

@@ -193,6 +193,6 @@ def locate_raw_positions(path: str) -> str:
     folders = (
         Path(path, folder)
         for suffix, folder in product(RAW_SUFFIXES, RAW_FOLDERS)
-        if any(Path(path, folder).glob(f"*{suffix}"))
+        if any(Path(path, folder).glob(f"[!.]*{suffix}"))
     )
     return str(next(folders, path))

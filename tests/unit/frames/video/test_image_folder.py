@@ -1,5 +1,6 @@
 """Folders of images instead of a video."""
 
+import cv2
 import numpy as np
 import pytest
 from PIL import Image
@@ -30,7 +31,7 @@ def folder(tmp_path):
     for n in reversed(range(N)):
         Image.fromarray(make_image(n)).save(folder / NAMES[n])
     (folder / "notes.txt").write_text("no image")
-    (folder / ".thumbnail.png").write_text("no image")
+    (folder / "._1.png").write_text("no image")
     return folder
 
 
@@ -75,6 +76,29 @@ def test_exif_orientation_is_applied_and_grey_images_become_rgb(folder):
     assert video.size == (WIDTH, HEIGHT)
     np.testing.assert_array_equal(frames[4], make_image(4))
     np.testing.assert_array_equal(frames[3], np.repeat(make_image(3)[..., :1], 3, -1))
+
+
+@pytest.mark.parametrize(
+    ("suffix", "dtype", "factor", "channels"),
+    [
+        ("pgm", np.uint8, 1, 0),
+        ("pgm", np.uint16, 4, 0),
+        ("png", np.uint16, 257, 0),
+        ("png", np.uint16, 16, slice(3)),
+        ("tif", np.uint16, 16, 0),
+        ("tif", np.uint16, 64, slice(3)),
+        ("tif", np.float32, 1 / 255, 0),
+    ],
+)
+def test_more_bits_are_scaled_alike_in_dark_and_bright_frames(
+    tmp_path, suffix, dtype, factor, channels
+):
+    images = [(make_image(8) // dimming)[..., channels] for dimming in (20, 1, 5)]
+    for n, image in enumerate(images):
+        stored = np.atleast_3d(image)[..., ::-1].astype(dtype) * factor
+        cv2.imwrite(tmp_path / f"{n}.{suffix}", stored)
+    frames = [frame[..., channels] for frame in decode(tmp_path)[1].values()]
+    np.testing.assert_allclose(np.array(frames, int), images, atol=dtype == np.float32)
 
 
 def resize(folder):

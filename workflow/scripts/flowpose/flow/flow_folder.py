@@ -15,7 +15,8 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, Flow, Folder, Mask
 from flowpose.errors import Message, check, format_count
-from flowpose.frames.video.file_names import natural_sort_key
+from flowpose.frames.video.file_names import list_files
+from flowpose.frames.video.frame_order import sort_frames
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.warping import flow_to_frames
 
@@ -31,7 +32,7 @@ _KITTI_STEP_PX = 1 / 64
 
 @dataclass(frozen=True)
 class FlowFiles:
-    """The paths of a video's ground-truth flow files and masks, in natural order.
+    """The paths of a video's ground-truth flow files and masks, in the order of the frames.
 
     Attributes:
         flows: One flow file for each pair of frames.
@@ -98,8 +99,8 @@ def read_true_flow(
     masks: Message = "mask files (.png)"
     return FlowFiles(
         list_flows(folder),
-        persons=_list_files(persons, ("*.png",), masks) if persons else None,
-        occlusions=_list_files(occlusions, ("*.png",), masks) if occlusions else None,
+        persons=_list_files(persons, (".png",), masks) if persons else None,
+        occlusions=_list_files(occlusions, (".png",), masks) if occlusions else None,
     )
 
 
@@ -113,8 +114,8 @@ def list_flows(folder: Folder) -> list[Path]:
         InputError: The folder has no flow files, or has files of both formats.
     """
     description: Message = "flow files (.flo or .png)"
-    flows = _list_files(folder, ("*.flo", "*.png"), description)
-    suffixes = {path.suffix for path in flows}
+    flows = _list_files(folder, (".flo", ".png"), description)
+    suffixes = {path.suffix.lower() for path in flows}
     check(len(suffixes) == 1, folder, "it has both .flo and .png files", "keep only one format")
     return flows
 
@@ -128,17 +129,17 @@ def read_flow(path: Path) -> Flow:
     Raises:
         InputError: The file is damaged, or is not in the format that its suffix implies.
     """
-    return _read_flo(path) if path.suffix == ".flo" else _read_kitti(path)
+    return _read_flo(path) if path.suffix.lower() == ".flo" else _read_kitti(path)
 
 
-def _list_files(folder: File, patterns: Sequence[str], description: str) -> list[Path]:
-    """List the files in a folder that match any glob pattern, sorted by the numbers in their names.
+def _list_files(folder: File, suffixes: Sequence[str], description: str) -> list[Path]:
+    """List the files in a folder that have one of these suffixes, in the order of the frames.
 
     If there are none, an InputError is raised, in which `description` says what was expected.
     """
-    paths = [path for pattern in patterns for path in Path(folder).glob(pattern)]
+    paths = [path for path in list_files(folder) if path.suffix.lower() in suffixes]
     check(paths, folder, f"no {description} in this folder", "check the path of the folder")
-    return sorted(paths, key=natural_sort_key)
+    return sort_frames(paths)
 
 
 def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
@@ -246,7 +247,7 @@ def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, 
     False. If there is a flow file but no mask, an InputError is raised.
     """
     if path is not None:
-        return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, t, path) > 0
+        return _crop_and_resize(_read_mask(path), header, t, path)
     check(flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow")
     return np.zeros(header.crop.size[::-1], bool)
 
@@ -287,7 +288,7 @@ def _read_flo(path: Path) -> Flow:
 
 def _read_kitti(path: Path) -> Flow:
     """Load a 16-bit KITTI `.png` file as flow in pixels (H, W, 2), with NaN at invalid pixels."""
-    image = _read_image(path, cv2.IMREAD_UNCHANGED)
+    image = _read_image(path)
     problem = "not a flow file in KITTI's format, a PNG of three channels of 16 bits"
     remedy = "give the flow values as KITTI PNG or .flo files, not as colour images"
     check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem, remedy)
@@ -297,10 +298,20 @@ def _read_kitti(path: Path) -> Flow:
     return np.where(valid[..., None] > 0, flow, np.float32(np.nan))
 
 
-def _read_image(path: Path, flags: int) -> np.ndarray:
-    """Load an image with OpenCV's `IMREAD_*` flags, and raise an InputError if it is damaged."""
+def _read_mask(path: Path) -> Mask:
+    """Load a mask, which is true wherever the image is neither black nor transparent."""
+    # A conversion to 8 bits of grey would round a person's number, such as 1, to black.
+    image = np.atleast_3d(_read_image(path)) > 0
+    is_coloured, is_visible = image[..., :3].any(-1), image[..., 3:].all(-1)
+    mask = is_coloured & is_visible
+    # A black shape on a transparent background has only its alpha channel.
+    return np.asarray(mask if mask.any() or is_visible.all() else is_visible)
+
+
+def _read_image(path: Path) -> np.ndarray:
+    """Load an image with all its bits and channels, and raise an InputError if it is damaged."""
     # On Windows, cv2.imread cannot open a path with letters outside ASCII.
     content = np.fromfile(path, np.uint8)
-    image = cv2.imdecode(content, flags) if content.size else None
+    image = cv2.imdecode(content, cv2.IMREAD_UNCHANGED) if content.size else None
     check(image is not None, path, "not a readable image", "replace the damaged file")
     return np.asarray(image)

@@ -9,17 +9,16 @@ import re
 import unicodedata
 from collections.abc import Sequence
 from contextlib import suppress
-from itertools import pairwise
 from pathlib import Path, PurePath
 
-from flowpose.errors import Message
+from flowpose.frames.video.frame_order import natural_sort_key, sort_frames
 from flowpose.io.storage.hashes import hash_file, hash_folder
 
 # The fingerprint is computed whenever a video is opened, so only samples are read. The sizes of two
 # compressed videos, and nearly all of their bytes, differ even if their images are very similar.
 _N_SAMPLES, _SAMPLE_BYTES = 16, 8192
 
-IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
+IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".pgm", ".png", ".pnm", ".ppm", ".tif", ".tiff", ".webp")
 VIDEO_SUFFIXES = (
     ".3gp",
     ".avi",
@@ -44,13 +43,6 @@ VIDEO_SUFFIXES = (
 def is_image_file(path: Path) -> bool:
     """Check whether a path has an image suffix such as .png or .JPG. The file need not exist."""
     return path.suffix.lower() in IMAGE_SUFFIXES
-
-
-def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
-    """Make a sort key that orders file names by their numbers, so "9.png" precedes "10.png"."""
-    # Text and numbers alternate, so Python never compares one with the other.
-    tokens = re.split(r"(\d+)", path.name.lower())
-    return [int(token) if n % 2 else token for n, token in enumerate(tokens)], path.name
 
 
 def name_video(video: Path | str) -> str:
@@ -104,7 +96,14 @@ def name_sequence(video: Path | str) -> str:
 
 def list_files(folder: Path | str) -> list[Path]:
     """List the non-hidden files and subfolders of a folder in natural order (9 before 10)."""
-    return sorted(Path(folder).glob("[!.]*"), key=natural_sort_key)
+    # macOS keeps its metadata in files that begin with "._", and in __MACOSX of a zip file.
+    paths = (path for path in Path(folder).glob("[!.]*") if path.name != "__MACOSX")
+    return sorted(paths, key=natural_sort_key)
+
+
+def list_images(folder: Path) -> list[Path]:
+    """List the images of a folder in the order of the frames."""
+    return sort_frames(filter(is_image_file, list_files(folder)))
 
 
 def list_frames(video: Path) -> list[Path]:
@@ -112,7 +111,7 @@ def list_frames(video: Path) -> list[Path]:
 
     For a path that is not a folder with images, the list contains only the path itself.
     """
-    return list(filter(is_image_file, list_files(video))) or [video]
+    return list_images(video) or [video]
 
 
 def hash_video(video: Path, cache: Path | None = None) -> str:
@@ -130,7 +129,7 @@ def hash_video(video: Path, cache: Path | None = None) -> str:
         The hash as 64 hexadecimal digits, or an empty string if the path does not exist.
     """
     if video.is_dir():
-        return hash_folder(video, list(filter(is_image_file, list_files(video))), cache)
+        return hash_folder(video, list_images(video), cache)
     return hash_file(video, cache)
 
 
@@ -164,41 +163,6 @@ def fingerprint_video(files: Sequence[Path], rotate: int) -> str:
                 stream.seek(start)
                 digest.update(stream.read(_SAMPLE_BYTES))
     return digest.hexdigest()[:16]
-
-
-def find_break(images: Sequence[Path]) -> Message:
-    """Find the first irregularity in the numbering of image files, such as a missing frame.
-
-    In a regular numbering, the names have the same text, and a counter grows in equal steps, as in
-    `f5.png`, `f10.png`, `f15.png`. If several numbers in a name change, the first is the counter.
-
-    Args:
-        images: The image files, sorted by their numbers.
-
-    Returns:
-        A text for a message, such as "its images are not numbered evenly: f7.png follows f5.png".
-        It is empty if the numbering is regular.
-    """
-    steps = [_find_step(*pair) for pair in pairwise(images)]
-    for n, step in enumerate(steps):
-        if step is None or step != steps[0]:
-            order = f"{images[n + 1].name} follows {images[n].name}"
-            return f"its images are not numbered evenly: {order}"
-    return ""
-
-
-def _find_step(first: Path, second: Path) -> tuple[int, int] | None:
-    """Find which number differs first between two file names, and by how much.
-
-    Returns:
-        The position of that number among the numbers in the name, and its increase. For "cam1_10"
-        and "cam1_15", this is (1, 5). None if the names differ in their text, or in no number.
-    """
-    old, new = (re.split(r"(\d+)", path.stem) for path in (first, second))
-    if old[::2] != new[::2]:
-        return None
-    changes = (int(b) - int(a) for a, b in zip(old[1::2], new[1::2], strict=True))
-    return next(((n, change) for n, change in enumerate(changes) if change), None)
 
 
 def drop_suffix(path: PurePath) -> PurePath:

@@ -3,26 +3,20 @@
 import logging
 import os
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 from functools import lru_cache
 from itertools import takewhile
 from pathlib import Path
 
 import numpy as np
-from PIL import ExifTags, Image, ImageOps
+from PIL import ExifTags, Image
 
 from flowpose.arrays import File, RgbImage, Size
-from flowpose.errors import DecodingError, check
-from flowpose.frames.video.file_names import (
-    IMAGE_SUFFIXES,
-    find_break,
-    fingerprint_video,
-    is_image_file,
-    list_files,
-)
+from flowpose.errors import check
+from flowpose.frames.video.file_names import IMAGE_SUFFIXES, fingerprint_video, list_images
+from flowpose.frames.video.frame_order import find_break
+from flowpose.frames.video.image_file import find_gain, read_image
 from flowpose.frames.video.rotation import rotate_image
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.io.storage.atomic import check_readable
 
 _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
 
@@ -30,7 +24,7 @@ _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
 class ImageFolder:
     """A folder of images that is read like a video, with the same methods as an open video file.
 
-    The frames are ordered by the numbers in their file names. Hidden files are ignored.
+    The frames are ordered by the counter or the time in their file names. Hidden files are ignored.
 
     Args:
         folder: The folder with the images, which must all have the same size.
@@ -53,14 +47,17 @@ class ImageFolder:
         self._files = _list_images(Path(folder), entries)
         problem = f"a folder without images ({', '.join(IMAGE_SUFFIXES)}) cannot be read as a video"
         check(bool(self._files), folder, problem, "give the folder that directly holds the images")
-        self.size = rotate_image(_read_image(self._files[0]), rotate).shape[1::-1]
+        fingerprint = fingerprint_video(self._files, rotate)
+        self._gain = _find_gain(tuple(self._files), fingerprint)
+        self.size = rotate_image(read_image(self._files[0], self._gain), rotate).shape[1::-1]
         names = tuple(path.name for path in self._files)
         with Image.open(self._files[0]) as first:
             focal_length_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH_TAG)
         focal_length = f"{focal_length_mm} mm" if focal_length_mm else None
         self.times = np.arange(len(names)) / fps
-        info = VideoInfo(self.size, fps, len(names), 1.0, names, focal_length)
-        self.info = replace(info, fingerprint=fingerprint_video(self._files, rotate))
+        self.info = VideoInfo(
+            self.size, fps, len(names), 1.0, names, focal_length, fingerprint=fingerprint
+        )
 
     def probe(self) -> FramesHeader:
         """Return the folder's metadata: the frame numbers, timestamps and size of all images."""
@@ -85,7 +82,7 @@ class ImageFolder:
         """
         first_name = self._files[0].name
         for index in takewhile(lambda n: n < len(self._files), indices):
-            image = rotate_image(_read_image(file := self._files[index]), self._rotate)
+            image = rotate_image(read_image(file := self._files[index], self._gain), self._rotate)
             actual = image.shape[1::-1]
             problem = "{} x {} px, but {} has {} x {}".format(*actual, first_name, *self.size)
             check(actual == self.size, file, problem, "all images of a folder need the same size")
@@ -102,20 +99,13 @@ def _list_images(folder: Path, names: frozenset[str]) -> list[Path]:
     the folder's entries, and serves only as a cache key that changes when files are added or
     removed.
     """
-    images = list(filter(is_image_file, list_files(folder)))
+    images = list_images(folder)
     if problem := find_break(images):
         logging.getLogger(__name__).warning("%s: %s", folder, problem)
     return images
 
 
-def _read_image(path: Path) -> RgbImage:
-    """Load an 8-bit image file as an RGB array (H, W, 3), with its EXIF orientation applied."""
-    try:
-        with Image.open(path) as image:
-            problem = f"the image has grey levels of more than 8 bits (mode {image.mode})"
-            remedy = "convert the images to 8 bits per channel"
-            check(not image.mode.startswith(("I", "F")), path, problem, remedy)
-            return np.asarray(ImageOps.exif_transpose(image).convert("RGB"))
-    except (OSError, SyntaxError, ValueError) as error:
-        check_readable(path)
-        raise DecodingError(f"{path}: not a readable image ({error}); replace it") from error
+@lru_cache(maxsize=4)
+def _find_gain(files: tuple[Path, ...], fingerprint: str) -> float | None:
+    """Cache the result of `find_gain`. As a key, `fingerprint` notices replaced images."""
+    return find_gain(files)

@@ -14,7 +14,6 @@ from flowpose.errors import check
 from flowpose.frames.video.file_names import (
     VIDEO_SUFFIXES,
     drop_suffix,
-    find_break,
     fold_name,
     is_image_file,
     list_files,
@@ -23,6 +22,7 @@ from flowpose.frames.video.file_names import (
     name_video,
     trim_name,
 )
+from flowpose.frames.video.frame_order import find_break
 from flowpose.io.storage.result_folder import ResultFolder
 
 # A subfolder with fewer images than this is not taken for the frames of a video.

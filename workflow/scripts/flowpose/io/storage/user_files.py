@@ -33,7 +33,7 @@ def suggest_path(path: str) -> str:
     while not missing.parent.exists():
         missing = missing.parent
     folder = missing.parent
-    names = [other.name for other in folder.iterdir()] if folder.is_dir() else []
+    names = [other.name for other in folder.glob("[!.]*")]
     similar = get_close_matches(missing.name, names, n=1, cutoff=0.5)
     return f"did you mean {folder / similar[0]}?" if similar else f"not in {folder.absolute()}"
 
