@@ -28,7 +28,7 @@ def test_the_message_has_the_file_the_key_and_both_lines(tmp_path, text, message
 
 
 def test_merges_aliases_and_later_files_may_override_a_key(tmp_path):
-    text = "a: &a {x: 1, self: *a}\nb: &b {x: 2}\nc: {<<: *a, <<: *b, x: 3}\nd: {<<: [*a, *b]}"
+    text = "a: &a {x: 1}\nb: &b {x: 2}\nc: {<<: *a, <<: *b, x: 3}\nd: {<<: [*a, *b]}"
     (path := tmp_path / "a.yaml").write_text(text)
     check_config_files([path, path, *ROOT.glob("config/*.yaml"), *ROOT.glob("benchmarks/*/*.yaml")])
 

@@ -152,13 +152,32 @@ def test_a_row_of_a_table_is_a_sequence_and_an_empty_cell_no_key(table, encoding
         ([["video", "crop"], ["a.mp4", "[1, 2"]], r"sequences.a.crop: .*\[x, y, width, height\]"),
         ([["video"], ["x/a.mp4"], [], ["y/a.mov"]], "clips.tsv, line 4: .*'a'"),
         ([["video"], ["a.mp4", "x"]], "clips.tsv, line 2: "),
-        ([["video,crop"], ["a.mp4,null"]], "clips.tsv: .*video.*UTF-8"),
+        ([["video|crop"], ["a.mp4|null"]], "clips.tsv: .*video.*commas"),
+        ([["video", "frames", "frames.end"], ["a.mp4", "{}", "2"]], "clips.tsv, line 2: .*frames"),
+        ([["video", "fps"], ["a.mp4", "1,200"]], "clips.tsv, line 2: .*1.200 or 1200"),
+        ([["video", "", "fps"], ["a.mp4", "2", "3"]], "clips.tsv, line 2: .*'2'"),
+        ([["sequence", "video"], ["a", ""]], "clips.tsv, line 2: .*video"),
         ([["video"]], "clips.tsv: .*sequences"),
     ],
 )
 def test_errors_in_a_table_are_named(table, rows, expected):
     (line,) = problems(table(*rows))
     assert re.match(expected, line)
+
+
+def test_a_spreadsheets_spelling_changes_values_but_not_names(table):
+    header = "Video;Action;Subject;Height;FPS;Trust Inputs;Frames.Step;Focal length;Note"
+    header += ";ESTIMATORS.MY-TOOL.Pose.Format;estimators.my-tool.pose.file"
+    config = table(
+        ["My clips"], [header], ["a.mp4;FALSE;1,5;1,64;29,970;TRUE;02;26,5 mm;x;npz;1.0"]
+    )
+    config |= {"estimators": {"My-Tool": {}}, "methods": [{"algorithm": "filter"}]}
+    sequence = read_dataset(config)["a"]
+    keys = sequence.settings
+    assert (sequence.entry["action"], sequence.entry["subject"]) == ("FALSE", "1,5")
+    assert (keys.height, keys.fps, keys.trust_inputs, keys.frames.step) == (1.64, 29.97, True, 2)
+    assert keys.focal_length == "26.5 mm"
+    assert keys.estimators["My-Tool"].pose == {"format": "npz", "file": "1.0"}
 
 
 def test_a_table_that_is_missing_is_refused(table):

@@ -203,7 +203,7 @@ def _parse_cuts(text: str) -> list[int] | str:
     The result is "auto", or the list of the frames at which shots begin. These are read from a text
     such as "120,345" or from a CSV file, and "none" gives an empty list.
     """
-    if text.lower().endswith(".csv"):
+    if text.lower().endswith((".csv", ".tsv", ".txt")):
         return flowpose.steps.read_first_frames(text)
     problem = f"expected frame numbers such as 120,345, a CSV file, auto or none, found {text!r}"
     check(re.fullmatch(r"auto|none|\d+(, ?\d+)*", text), "--cuts", problem)

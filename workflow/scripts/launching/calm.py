@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Literal, NoReturn
 
 from flowpose.home import SCRIPTS
+from planning.given_files import check_config_files, exit_on_input_error
 
 # With one of these, the user or a profile says how many cores there are.
 _CORE_OPTIONS = ("-c", "--cores", "-j", "--jobs", "--profile", "--workflow-profile")
@@ -32,7 +33,11 @@ def run_snakemake(
     parser = ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("-n", "--dry-run", "--dryrun", action="store_true")
     parser.add_argument(*_CORE_OPTIONS, dest="cores", nargs="?", const="all")
+    parser.add_argument("--configfile", "--configfiles", nargs="+", action="extend", default=[])
     given, _ = parser.parse_known_args(arguments)
+    # Snakemake parses these files before the workflow can, and would answer with a traceback.
+    with chdir(folder), exit_on_input_error():
+        check_config_files([*given.configfile, "config/config.yaml"])
     if not arguments or arguments[0].startswith("-"):
         # The rule `table` computes nothing. Forcing it prints the table even if it is up to date.
         forced = [] if given.dry_run else ["--forcerun", "table"]

@@ -13,7 +13,7 @@ from flowpose.errors import InputError, check
 from flowpose.home import HOME
 from flowpose.io.storage.user_files import suggest_path
 from flowpose.settings import merge
-from flowpose.settings.config_file import parse_config
+from flowpose.settings.config_file import parse_config, parse_value
 from flowpose.settings.merging import get_value
 from launching.calm import run_snakemake
 from launching.config_text import set_keys
@@ -157,7 +157,7 @@ def _list_changes(given: Namespace) -> list[dict[str, Any]]:
         name, is_key, text = item.partition("=")
         check(is_key, f"--config {item}", "expected KEY=VALUE", "name the videos before --config")
         try:
-            changes.append({name: yaml.safe_load(text)})
+            changes.append({name: parse_value(text, f"--config {name}")})
         except yaml.YAMLError:
             # Snakemake, too, takes such a value as text.
             changes.append({name: text})
@@ -166,7 +166,7 @@ def _list_changes(given: Namespace) -> list[dict[str, Any]]:
 
 def _validate(config: str) -> None:
     """Check a new config before it is written, so that the user can correct the command line."""
-    values = parse_config(config, CONFIG)
+    values = parse_config(config.encode(), CONFIG)
     problem = "no study has been set up in this folder"
     remedy = "name the videos first, as in flowpose study clips, or try flowpose study --demo"
     check(Config.names_videos(values), Path.cwd(), problem, remedy)

@@ -20,11 +20,11 @@ from flowpose._utils.validation import Model, expects, make_error
 from flowpose.errors import InputError, check
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.labels.datasets.h36m_names import ACTIVITIES
+from flowpose.limits import MAX_CYCLES
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.settings import (
     ALTERNATIVES,
     DEFAULT_DOWNLOADS,
-    Count,
     EstimateSettings,
     FilePath,
     FinetuningSettings,
@@ -36,6 +36,7 @@ from flowpose.settings import (
     fill_in_step,
     merge,
 )
+from flowpose.settings.fields import Cycles
 from flowpose.settings.merging import get_value
 from flowpose.settings.parts import (
     ESTIMATORS,
@@ -86,9 +87,9 @@ PartName = _matching(r"^[\w-]+$", 'a name of letters, digits and dashes, but not
 Names = Annotated[
     Text | Annotated[list[Text], Field(min_length=1)], expects("a name, or a list of names")
 ]
-Counts = Annotated[
-    Count | Annotated[list[Count], Field(min_length=1)],
-    expects("an integer of at least 1, or a list of them"),
+CycleCounts = Annotated[
+    Cycles | Annotated[list[Cycles], Field(min_length=1)],
+    expects(f"an integer from 1 to {MAX_CYCLES}, or a list of them"),
 ]
 Subject = Literal["S1", "S5", "S6", "S7", "S8", "S9", "S11"]
 Action = _matching(
@@ -291,7 +292,7 @@ class MethodEntry(Model):
     refinement: Names | None = None
     """The preset with the settings of the pose refinement."""
 
-    cycles: Counts | None = None
+    cycles: CycleCounts | None = None
     """The number of cycles of `paper`. A cycle updates the flow once and the pose once. With two or
     more cycles, the last update of the pose is skipped, as in the paper: `cycles: 2` updates the
     flow, the pose, and the flow again. With `finetuning: none`, the flow never changes, so only one
@@ -577,7 +578,10 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
         keys = values["sequences"] if adds_keys else {}
         spelled_out["sequences"] = sequences_from_videos(values["videos"], keys)
     elif "sequences" in sources and isinstance(values["sequences"], str):
-        spelled_out["sequences"] = sequences_from_table(str(Path(values["sequences"]).expanduser()))
+        table = str(Path(values["sequences"]).expanduser())
+        presets = spelled_out["estimators"]
+        estimators = list(map(str, presets)) if isinstance(presets, Mapping) else []
+        spelled_out["sequences"] = sequences_from_table(table, estimators)
     return spelled_out
 
 

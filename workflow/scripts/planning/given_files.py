@@ -14,7 +14,7 @@ from pathlib import Path
 from flowpose.errors import FlowposeError, InputError
 from flowpose.io.storage.hashes import hash_file
 from flowpose.io.storage.user_files import digest_network
-from flowpose.settings.config_file import check_unique_keys
+from flowpose.settings.config_file import parse_config
 
 _HASH_CACHE = Path(".snakemake/flowpose/sha256")
 
@@ -35,11 +35,10 @@ def exit_on_input_error() -> Iterator[None]:
 
 
 def check_config_files(paths: Iterable[Path | str]) -> None:
-    """Raise an InputError if a config file that Snakemake has read has the same key twice."""
+    """Raise an InputError if `parse_config` refuses one of Snakemake's config files."""
     # A workflow that has flowpose as a module may have changed its directory since.
     for path in filter(os.path.isfile, paths):
-        # JSON may be indented with tabs, which YAML forbids.
-        check_unique_keys(Path(path).read_bytes().replace(b"\t", b" "), path)
+        parse_config(Path(path).read_bytes(), path)
 
 
 def digest_file(path: Path | str) -> str:

@@ -4,8 +4,8 @@ The config calls a video with its settings a sequence. The functions return the 
 key `sequences`, which the caller then validates.
 """
 
-import csv
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +15,10 @@ from flowpose.errors import InputError, advise_key, check
 from flowpose.frames.video.file_names import name_sequence
 from flowpose.frames.video.search import list_sequences
 from flowpose.io.storage.user_files import suggest_path
+from flowpose.io.user_table import fold_heading, read_table
+
+# A cell of these keys is a name or a path, even if it looks like a number.
+_TEXT_KEYS = ("sequence", "video", "subject", "action", "camera", "file", "folder")
 
 
 def check_same_video(video: str, earlier: str, results: str) -> None:
@@ -66,8 +70,8 @@ def sequences_from_videos(path: str, keys: Mapping[str, Any]) -> dict[str, Any]:
     return sequences
 
 
-def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
-    """Read the list of videos to process, with their settings, from a tab-separated table.
+def sequences_from_table(table: str, estimators: Iterable[str]) -> dict[str, dict[str, Any]]:
+    """Read the list of videos to process, with their settings, from a table.
 
     Each row describes one video, which the config calls a sequence. Each column heading is a config
     key, with dots for nested keys, as in `truth.file`. The optional column `sequence` gives the
@@ -75,37 +79,41 @@ def sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     column `note` are ignored.
 
     Args:
-        table: The path of the table.
+        table: The path of the table, which `read_table` describes.
+        estimators: The names of the config's estimators, which a heading may have in any case.
 
     Returns:
         The settings of each video as nested dictionaries, by its name. All values are still
         strings.
 
     Raises:
-        InputError: The file is missing or empty, lacks the column `video`, has a row with too many
-            cells, or has a name twice.
+        InputError: The table cannot be read, has no rows, or has a name twice.
     """
     check(Path(table).is_file(), f"sequences: {table}", "no such file", suggest_path(table))
     sequences: dict[str, dict[str, Any]] = {}
-    # Spreadsheets begin files with a byte order mark.
-    with Path(table).open(encoding="utf-8-sig", errors="replace", newline="") as file:
-        rows = csv.DictReader(file, dialect="excel-tab")
-        remedy = "save the table as text in UTF-8, with tabs between the columns"
-        check("video" in (rows.fieldnames or ()), table, "the column `video` is missing", remedy)
-        for row in rows:
-            where = f"{table}, line {rows.line_num}"
-            check(None not in row, where, "more cells than the header has columns", "remove a tab")
-            cells = {column: cell.strip() for column, cell in row.items() if cell and cell.strip()}
-            cells.pop("note", None)
-            if not cells:
-                continue
-            name = cells.pop("sequence", "") or name_sequence(cells.get("video", ""))
-            check(name not in sequences, where, f"duplicate sequence {name!r}", "rename one")
-            sequences[name] = {}
-            for column, cell in cells.items():
-                update_config(sequences[name], _nested(column, cell))
+    for row in read_table(table, "video", partial(_name_column, estimators=estimators)):
+        name = row.cells.get("sequence") or name_sequence(row.cells["video"])
+        check(name not in sequences, row.where, f"duplicate sequence {name!r}", "rename one")
+        sequences[name] = {}
+        for column, cell in row.cells.items():
+            is_section = any(other.startswith(f"{column}.") for other in row.cells)
+            problem = f"the column {column} and one of its keys are both filled"
+            check(not is_section, row.where, problem, "empty one of the cells")
+            value = cell if column.rpartition(".")[2] in _TEXT_KEYS else row.spell_value(column)
+            update_config(sequences[name], _nested(column, value))
+        sequences[name].pop("sequence", None)
     check(bool(sequences), table, "the table has no sequences", "add a row for each video")
     return sequences
+
+
+def _name_column(heading: str, estimators: Iterable[str]) -> str | None:
+    """Spell a heading as a config key, or return None for the column of notes."""
+    keys = list(map(fold_heading, typed := heading.split(".")))
+    # The user has chosen the name of an estimator, which may have capitals and dashes.
+    if keys[0] == "estimators" and len(keys) > 1:
+        known = [name for name in estimators if fold_heading(name) == keys[1]]
+        keys[1] = known[0] if len(known) == 1 else typed[1]
+    return None if keys == ["note"] else ".".join(keys)
 
 
 def _nested(column: str, cell: str) -> dict[str, Any]:

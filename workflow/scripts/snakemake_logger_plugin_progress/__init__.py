@@ -12,7 +12,6 @@ import threading
 from collections import Counter
 from pathlib import Path
 
-import yaml
 from snakemake_interface_logger_plugins.base import LogHandlerBase
 from snakemake_interface_logger_plugins.common import LogEvent
 from tqdm import tqdm
@@ -184,29 +183,8 @@ def _describe_exit(message: str) -> str:
 
 
 def _shorten_error(message: str) -> str:
-    """Reduce one of Snakemake's error messages to the part that helps the user.
-
-    A traceback is cut to its last line. Snakemake's message about an invalid config names neither
-    the file nor the line, so it is replaced by the YAML parser's error.
-    """
-    if "not valid JSON or YAML" in message:
-        paths = (Path(word.rpartition("=")[2]) for word in [*sys.argv, "config/config.yaml"])
-        configs = (path for path in paths if path.suffix in (".yaml", ".yml") and path.is_file())
-        return next(filter(None, map(_find_yaml_error, configs)), message)
+    """Cut an error message of Snakemake to its last line if the message is a traceback."""
     return message.splitlines()[-1] if message.startswith("Traceback") else message
-
-
-def _find_yaml_error(path: Path) -> str:
-    """Describe the YAML syntax error in a file, with its line; return an empty string if none."""
-    try:
-        yaml.safe_load(path.read_bytes())
-    except yaml.MarkedYAMLError as error:
-        mark, start = error.problem_mark, error.context_mark
-        within = f" ({error.context} from line {start.line + 1})" if start else ""
-        return f"{path}, line {mark.line + 1}: not valid YAML: {error.problem}{within}"
-    except yaml.YAMLError as error:
-        return f"{path}: not valid YAML: {error}"
-    return ""
 
 
 def _show_exception(kind: type[BaseException], *details: object) -> None:

@@ -190,13 +190,13 @@ def _to_plain(value: Any) -> Any:
 
 
 def _parse_text(value: Any) -> Any:
-    """Parse a string, or each string in a list, as JSON or as a float; else return it unchanged."""
+    """Parse a string, or each string in a list, as JSON or a number; else return it unchanged."""
     # The command line and tables leave all values as text, and YAML 1.1 some numbers (`1e-5`).
     if isinstance(value, list):
         return [_parse_text(item) for item in value]
     if isinstance(value, str):
-        for read in (json.loads, float):
-            with suppress(ValueError):
+        for read in (json.loads, int, float):
+            with suppress(ValueError, RecursionError):
                 if not isinstance(parsed := read(value), str):
                     return parsed
     return value

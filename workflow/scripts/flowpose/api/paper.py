@@ -24,6 +24,7 @@ from flowpose.api.settings import FinetuningLike, FlowLike, Keys, parse_flow, pa
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
+from flowpose.limits import MAX_CYCLES
 from flowpose.paper.cycles import count_refinements
 from flowpose.settings import FinetuningSettings, FlowSettings, PaperSettings
 from flowpose.settings.parts import PAPER_METHOD
@@ -79,7 +80,7 @@ def bootstrap(
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
             their flow (docs/how-to/own-network.md). If given, it is used instead of the network
             that the argument `flow` selects. A copy is trained, so your module does not change.
-        cycles: The number of cycles, at least 1.
+        cycles: The number of cycles, from 1 to 100.
         flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
             "raft-int8" is a quantised version, which is faster on a CPU. "raft-exact" runs RAFT
             exactly as the authors did. You can also pass a dictionary or `FlowSettings` with keys
@@ -110,7 +111,8 @@ def bootstrap(
     """
     _check_clip("bootstrap", clip)
     # All settings are validated now, so that an error does not appear only after a long training.
-    check(cycles >= 1, "cycles", f"expected an integer of at least 1, found {cycles}")
+    problem = f"expected an integer from 1 to {MAX_CYCLES}, found {cycles}"
+    check(1 <= cycles <= MAX_CYCLES, "cycles", problem)
     finetuning = parse_part("finetuning", finetuning, FinetuningSettings)
     refinement = parse_part("refinement", refinement, PaperSettings)
     from flowpose.paper.user_terms import load_terms

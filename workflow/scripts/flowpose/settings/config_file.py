@@ -1,68 +1,118 @@
-"""Parse a YAML config, and refuse a key that is written twice, which YAML would let override."""
+"""Parse a YAML config, and refuse what YAML would misread, or what is past the limits."""
 
+import re
 from collections.abc import Iterator
-from contextlib import suppress
 from typing import Any
 
 import yaml
 
-from flowpose.errors import InputError, check
+from flowpose._utils.text import decode_text
+from flowpose.errors import InputError, Message, check
+from flowpose.limits import MAX_CONFIG_CHARACTERS, MAX_CONFIG_DEPTH
+
+_TOO_LARGE: Message = f"the config has more than {MAX_CONFIG_CHARACTERS:,} characters"
+_TOO_DEEP: Message = f"nested more than {MAX_CONFIG_DEPTH} levels deep, or within itself"
+# YAML reads a leading zero as octal. For 0 to 7, that makes no difference.
+_OCTAL = re.compile(r"[-+]?0[0_]*[1-7][0-7_]+")
 
 
-def parse_config(text: str | bytes, file: object) -> dict[str, Any]:
-    """Parse the text of a YAML config.
+def parse_config(content: bytes, file: object) -> dict[str, Any]:
+    """Parse a YAML or JSON config.
 
     Args:
-        text: The content of the config.
+        content: The bytes of the config, in UTF-8.
         file: The name of the config, for the messages.
 
     Raises:
-        InputError: The text is not YAML, has a key twice, or has no keys at its top level.
+        InputError: The config is not UTF-8 or not YAML, is too large or too deeply nested, has a
+            key twice or an octal number, or has no keys at its top level.
     """
-    check_unique_keys(text, file)
+    check(len(content) <= MAX_CONFIG_CHARACTERS, file, _TOO_LARGE, "list the videos in a table")
+    text = decode_text(content, file)
+    # JSON may be indented with tabs, which YAML forbids.
+    if text.lstrip().startswith("{"):
+        text = text.replace("\t", " ")
     try:
-        values = yaml.safe_load(text) or {}
+        values = parse_value(text, file) or {}
     except yaml.YAMLError as error:
-        raise InputError(f"{file}: not valid YAML: {' '.join(str(error).split())}") from None
+        raise InputError(_describe_syntax_error(error, file)) from None
     check(isinstance(values, dict), file, "expected keys with values, such as fps: 30")
     return dict(values)
 
 
-def check_unique_keys(text: str | bytes, file: object) -> None:
-    """Check that no section of a YAML or JSON config has the same key twice.
-
-    A key may override one that `<<:` has merged into the section.
-
-    Args:
-        text: The content of the config. Errors of syntax are left to the caller's own parser.
-        file: The name of the config, for the message.
+def parse_value(text: str, where: object) -> Any:
+    """Parse any value in YAML, with the checks of `parse_config`.
 
     Raises:
-        InputError: A key is repeated. The message has a line for each such key.
+        InputError: The value is refused. The message begins with `where`.
+        yaml.YAMLError: The text is not YAML.
     """
-    problems = []
-    with suppress(yaml.YAMLError):
-        problems = list(_find_repeats(yaml.compose(text, yaml.SafeLoader), [], set()))
+    try:
+        root = yaml.compose(text, yaml.SafeLoader)
+    except RecursionError:
+        raise InputError(f"{where}: {_TOO_DEEP}") from None
+    if root is None:
+        return None
+    _check_nodes(root, where)
+    try:
+        return yaml.constructor.SafeConstructor().construct_document(root)
+    except ValueError as error:
+        # For example, YAML takes the name 2024-13-01 for a date.
+        raise InputError(f"{where}: {error} (write a name in quotes)") from None
+
+
+def _describe_syntax_error(error: yaml.YAMLError, file: object) -> Message:
+    """Word an error of the YAML parser on one line, with its place."""
+    if not isinstance(error, yaml.MarkedYAMLError) or not error.problem_mark:
+        return f"{file}: not valid YAML: {' '.join(str(error).split())}"
+    start = error.context_mark
+    within = f" ({error.context} from line {start.line + 1})" if start else ""
+    return f"{file}, line {error.problem_mark.line + 1}: not valid YAML: {error.problem}{within}"
+
+
+def _check_nodes(root: yaml.Node, where: object) -> None:
+    """Check a document's size and depth, and report all that would be misread, one to a line."""
+    problems: dict[yaml.Node, Message] = {}
+    size = 0
+    for path, node in _walk(root, ()):
+        size += len(node.value) + 1
+        if len(path) > MAX_CONFIG_DEPTH:
+            raise InputError(f"{where}: {path[0]}: {_TOO_DEEP}")
+        if size > MAX_CONFIG_CHARACTERS:
+            raise InputError(f"{where}: {_TOO_LARGE} if its aliases are written out")
+        for culprit, problem in _find_misread(path, node):
+            problems.setdefault(culprit, f"{where}: {problem}")
     if problems:
-        remedy = "write the key once, with all its content"
-        raise InputError("\n".join(f"{file}: {problem} ({remedy})" for problem in problems))
+        raise InputError("\n".join(problems.values()))
 
 
-def _find_repeats(node: yaml.Node | None, path: list[str], visited: set[int]) -> Iterator[str]:
-    """Describe the repeated keys in and below a node, to which the keys in `path` lead."""
-    # An alias is the same node as its anchor, and may even be inside it.
-    if id(node) in visited:
-        return
-    visited.add(id(node))
+def _walk(node: yaml.Node, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], yaml.Node]]:
+    """Yield a node and all nodes below it with their keys, and an alias wherever it is used."""
+    yield path, node
     if isinstance(node, yaml.SequenceNode):
         for n, item in enumerate(node.value):
-            yield from _find_repeats(item, [*path, str(n)], visited)
+            yield from _walk(item, (*path, str(n)))
     elif isinstance(node, yaml.MappingNode):
-        lines: dict[str, int] = {}
         for key, value in node.value:
-            name, line = str(key.value), key.start_mark.line + 1
-            if name in lines and name != "<<":
-                where = ".".join([*path, name])
-                yield f"{where}: this key is written twice, in line {lines[name]} and line {line}"
-            lines[name] = line
-            yield from _find_repeats(value, [*path, name], visited)
+            name = key.value if isinstance(key, yaml.ScalarNode) else "?"
+            yield from _walk(key, (*path, name))
+            yield from _walk(value, (*path, name))
+
+
+def _find_misread(path: tuple[str, ...], node: yaml.Node) -> Iterator[tuple[yaml.Node, Message]]:
+    """Yield the node if it is an octal number, or else its keys that override an earlier one."""
+    if isinstance(node, yaml.MappingNode):
+        lines: dict[str, int] = {}
+        for key, _ in node.value:
+            if not isinstance(key, yaml.ScalarNode) or key.value == "<<":
+                continue
+            line = key.start_mark.line + 1
+            if key.value in lines:
+                problem = f"this key is written twice, in line {lines[key.value]} and line {line}"
+                remedy = "write the key once, with all its content"
+                yield key, f"{'.'.join([*path, key.value])}: {problem} ({remedy})"
+            lines[key.value] = line
+    elif node.tag.endswith(":int") and _OCTAL.fullmatch(str(node.value)):
+        problem = f"YAML would read {node.value} in line {node.start_mark.line + 1} as octal"
+        remedy = "leave out the leading zeros, or write it in quotes"
+        yield node, f"{'.'.join(path) or node.value}: {problem} ({remedy})"

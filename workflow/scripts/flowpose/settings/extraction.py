@@ -4,11 +4,12 @@ Three entry points share these settings: the function `video_poses`, the command
 workflow's rule `extract`, which processes a data set on a cluster.
 """
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
 from flowpose._utils.validation import Model
+from flowpose.limits import MAX_SHARDS
 from flowpose.settings.fields import Count, Height, Positive, Side, Text
 from flowpose.settings.merging import get_value
 from flowpose.settings.parts import DENSEFLOW_BOUND_PX, WORKING_SIDE_PX
@@ -126,4 +127,4 @@ class ShardSettings(ExtractionSettings):
 
     videos: Text
     out: Text
-    shards: Count = 20
+    shards: Annotated[Count, Field(le=MAX_SHARDS)] = 20

@@ -9,6 +9,7 @@ from typing import Annotated
 from pydantic import Field
 
 from flowpose._utils.validation import expects
+from flowpose.limits import MAX_CYCLES, MAX_SIDE_PX
 
 Count = Annotated[int, Field(ge=1), expects("an integer of at least 1")]
 Index = Annotated[int, Field(ge=0), expects("an integer of at least 0")]
@@ -20,7 +21,8 @@ FilePath = Annotated[str, Field(pattern=r"^[^{}]+$"), expects("a path without br
 FolderPath = Annotated[
     str, Field(pattern=r"^[^{}]*[^{}/]$"), expects("a folder without braces or a trailing slash")
 ]
-Side = Annotated[int, Field(ge=16), expects("an integer of at least 16")]
+Cycles = Annotated[int, Field(ge=1, le=MAX_CYCLES), expects(f"an integer from 1 to {MAX_CYCLES}")]
+Side = Annotated[int, Field(ge=16, le=MAX_SIDE_PX), expects(f"an integer from 16 to {MAX_SIDE_PX}")]
 Height = Annotated[float, Field(ge=0.4, le=2.6), expects("a height in m, from 0.4 to 2.6")]
 # A regular expression for a positive decimal number, for values that are written with a unit.
 ABOVE_0 = r"(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*)"

@@ -11,6 +11,7 @@ from pydantic import Field, model_validator
 
 from flowpose._utils.validation import Model, expects
 from flowpose.errors import check
+from flowpose.limits import MAX_SIDE_PX
 from flowpose.settings.downloads import DOWNLOADS
 from flowpose.settings.fields import Count, FilePath, Index, Positive, Width
 from flowpose.settings.flow_kinds import CUSTOM, FLOW_KINDS, FOLDER, FlowKind, parse_model
@@ -73,7 +74,7 @@ class FlowSettings(Model):
     Everything else runs as with `auto`.
     """
 
-    crop_area_px: Count | None = None
+    crop_area_px: Annotated[Count, Field(le=MAX_SIDE_PX**2)] | None = None
     """Only for the guided method's `crop_flow`: the area in pixels to which [the crop around the
     person](../docs/explanations/method.md#adapting-the-flow) is scaled. A larger area takes longer.
     By default, the area is 36 % of a processed frame, or 100 % if the key `crop` has already

@@ -10,6 +10,7 @@ from pydantic import Field, Strict, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from flowpose._utils.validation import Model, expects, make_error
+from flowpose.limits import MAX_SIDE_PX
 from flowpose.settings.fields import (
     ABOVE_0,
     Count,
@@ -30,9 +31,10 @@ FocalLength = Annotated[
 Intrinsics = Annotated[
     tuple[Positive, Positive, Positive, Positive], Strict(False), expects("[fx, fy, cx, cy] in px")
 ]
+_CropSide = Annotated[int, Field(ge=1, le=MAX_SIDE_PX)]
 CropField = Annotated[
-    Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
-    expects("[x, y, width, height] in whole px, or person"),
+    Annotated[tuple[Index, Index, _CropSide, _CropSide], Strict(False)] | Literal["person"],
+    expects(f"[x, y, width, height] in whole px up to {MAX_SIDE_PX}, or person"),
 ]
 Rotation = Annotated[
     int, Field(ge=0, le=270, multiple_of=90), expects("0, 90, 180 or 270 degrees, clockwise")

@@ -6,9 +6,12 @@ A user can correct the table, and pass it back to flowpose to set the cuts by ha
 import pandas as pd
 
 from flowpose.arrays import File
-from flowpose.errors import wrap_parse_errors
+from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import write_text
+from flowpose.io.user_table import fold_heading, read_table
+
+_FIRST_FRAME = "first_frame"
 
 
 def tabulate_shots(header: FramesHeader) -> pd.DataFrame:
@@ -47,13 +50,15 @@ def read_first_frames(path: File) -> list[int]:
     and pass the result as the argument `cuts` of `video_poses` or `video_flow`.
 
     Args:
-        path: A CSV file with a column `first_frame`, such as shots.csv. Other columns are ignored.
+        path: A table with a column `first_frame`, such as shots.csv. Other columns are ignored.
+            Commas, semicolons or tabs may separate the columns.
 
     Returns:
         The number of the first frame of each shot, counted from 0, in the order of the rows.
 
     Raises:
-        InputError: The file is missing, or has no column `first_frame` of integers.
+        InputError: The file is missing or not UTF-8, has no column `first_frame` of integers, or
+            has an ambiguous row. The message names the line.
 
     Examples:
         >>> import tempfile
@@ -66,5 +71,15 @@ def read_first_frames(path: File) -> list[int]:
         ...     steps.read_first_frames(path)
         [0, 120]
     """
-    with wrap_parse_errors(path, "a table with the column first_frame"):
-        return pd.read_csv(path, dtype={"first_frame": int})["first_frame"].tolist()
+    frames = []
+    for row in read_table(path, _FIRST_FRAME, _name_column):
+        text = row.spell_value(_FIRST_FRAME)
+        problem = f"{_FIRST_FRAME} is {row.cells[_FIRST_FRAME]!r}"
+        check(text.isdecimal(), row.where, problem, "write the frame's number with digits only")
+        frames.append(int(text))
+    return frames
+
+
+def _name_column(heading: str) -> str | None:
+    """Ignore every column of a table of shots but that of the first frames."""
+    return _FIRST_FRAME if fold_heading(heading) == _FIRST_FRAME else None
