@@ -6,7 +6,13 @@ BIN := .venv/bin
 # flowpose lists the errors of failed jobs itself.
 SNAKEMAKE = $(BIN)/snakemake --quiet rules host --cores $(CORES)
 CALM = $(BIN)/python -m launching.calm
-CONFIGFILE = $(if $(CONFIG),--configfile $(CONFIG))
+# A path reaches the shell through the environment, so that neither make nor the shell reads it as code.
+literal = $(if $(filter ~/%,$(firstword $1)),$(subst ^~/,$(HOME)/,^$1),$1)
+override CONFIG := $(call literal,$(value CONFIG))
+override VIDEO := $(call literal,$(value VIDEO))
+override DIRECTORY := $(call literal,$(value DIRECTORY))
+export CONFIG VIDEO DIRECTORY
+CONFIGFILE = $(if $(CONFIG),--configfile "$$CONFIG")
 ALL_KEYS = $(if $(DEVICE),device=$(DEVICE)) $(KEYS)
 SET_KEYS = $(if $(strip $(ALL_KEYS)),--config $(ALL_KEYS))
 
@@ -19,7 +25,7 @@ table: .venv/workflow ## Install flowpose and run the demo, or CONFIG=study.yaml
 
 # This must not update the packages under a run that is going on.
 status: $(if $(wildcard .venv/pose),,.venv/pose) ## Show the progress of a run, and its table so far.
-	@$(BIN)/python -m running.status "$(or $(DIRECTORY),.)"
+	@$(BIN)/python -m running.status "$${DIRECTORY:-.}"
 
 video: .venv/pose ## Show the flow and the poses in VIDEO=my.mp4 or a folder.
 	$(if $(VIDEO),,$(error name a video or a folder: make video VIDEO=my.mp4))

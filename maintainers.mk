@@ -122,10 +122,10 @@ BENCH_BUSY := $(BIN)/python -m benchmarks.bench_busy
 BENCH_VIDEO_FLOW := $(ONE_THREAD) -m benchmarks.bench_video_flow
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
 ifdef BASELINE
-	$(BIN)/python -m benchmarks.bench_baseline "$(BASELINE)" --video "$(VIDEO)" --study "$(STUDY)" \
+	$(BIN)/python -m benchmarks.bench_baseline "$(BASELINE)" --video "$$VIDEO" --study "$(STUDY)" \
 	  --baseline-study "$(BASELINE_STUDY)" --precision $(PRECISION)
 else ifdef VIDEO
-	$(BENCH_VIDEO_FLOW) "$(VIDEO)"
+	$(BENCH_VIDEO_FLOW) "$$VIDEO"
 else
 	$(SNAKEMAKE) fetch
 	$(BIN)/python -m benchmarks.bench_page

@@ -54,6 +54,22 @@ def empty_environment(tmp_path):
     (tmp_path / ".venv/bin/python").touch()
 
 
+@pytest.mark.parametrize(
+    ("target", "variable", "program"),
+    [("table", "CONFIG", "python"), ("video", "VIDEO", "flowpose")],
+)
+def test_a_path_arrives_as_it_was_typed(tmp_path, empty_environment, target, variable, program):
+    (stand_in := tmp_path / ".venv/bin" / program).write_text('#!/bin/sh\nprintf "%s\\n" "$@"\n')
+    stand_in.chmod(0o755)
+    name = "my  (1) [a], 'b' \"c\" $d $(error e) `f`; #g%.x"
+    command = ["make", "--old-file=.venv/pose", "--old-file=.venv/workflow", target]
+    options = {"cwd": tmp_path, "text": True, "env": {"PATH": os.environ["PATH"], "HOME": "/me"}}
+    for typed, path in (name, name), (f"~/{name}", f"/me/{name}"):
+        assert path in subprocess.check_output([*command, f"{variable}={typed}"], **options).split(
+            "\n"
+        )
+
+
 def test_an_installation_prints_one_line_unless_it_fails(tmp_path, empty_environment):
     def install(target, installer):
         command = ["make", "--no-print-directory", target, "PIP=echo", f"INSTALL={installer}"]

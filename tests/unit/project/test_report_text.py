@@ -30,5 +30,12 @@ def test_names_that_end_in_an_underscore_are_not_links():
     assert "walks_" in text and "clip _1_, läufer_" in text
 
 
+def test_a_methods_name_is_not_markup():
+    name = "a** `b <http://c.org>`_ |d| [1]_ :raw:`e` \\"
+    text = introduction(rows={f"{name}\n\n.. raw:: html": {"flow": "raft"}})
+    assert f"{name} .. raw:: html:" in text
+    assert text.count("<reference") == 1
+
+
 def test_the_data_and_the_methods_are_items_of_a_list():
     assert introduction().count("<list_item>") == 3

@@ -17,6 +17,7 @@ from flowpose.frames.video.file_names import fold_name
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, status
+from flowpose.io.storage.tables import format_csv
 
 # The columns of videos.csv, with their data types.
 _COLUMNS: dict[str, Any] = {
@@ -49,7 +50,7 @@ def gather(data: ClipCollection, errors: Mapping[str, str]) -> pd.DataFrame:
     with exclusive(data.out / HIDDEN / "lock"):
         rows = data.read_finished(data.tasks)
         table = _tabulate(data, rows, errors)
-        text = table.to_csv(index=False, lineterminator="\n")
+        text = format_csv(table)
         stamp = dict.fromkeys(map(fold_name, data.tasks), "")
         ResultFolder(data.out).write(TABLE, stamp, partial(write_text, text=text))
     if changed := [name for name in data.tasks if name not in rows and not errors.get(name)]:

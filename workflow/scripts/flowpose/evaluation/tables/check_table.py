@@ -17,7 +17,13 @@ from flowpose.errors import check, format_count
 from flowpose.evaluation.metrics.metric import Scores, pooled_mean
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.io.storage.atomic import write_text
-from flowpose.io.storage.tables import format_markdown_table, name_missing, read_csv, write_csv
+from flowpose.io.storage.tables import (
+    escape_markdown,
+    format_markdown_table,
+    name_missing,
+    read_csv,
+    write_csv,
+)
 
 # From the log that METRO's authors have published (EXP.md in microsoft/MeshTransformer).
 METRO_PUBLISHED = {"mpjpe_mm": 54.04, "pa_mpjpe_mm": 36.75}
@@ -81,7 +87,7 @@ def write_check(
     write_csv(table, csv)
     titles = {POOLED: "your files", PUBLISHED: "METRO's published result"}
     means = table[: len(lead)].replace({"sequence": titles}).rename(columns={"sequence": ""})
-    blocks = [f"**{name_missing(missing)}**"] if missing else []
+    blocks = [f"**{escape_markdown(name_missing(missing))}**"] if missing else []
     blocks += ["# The initial estimates", _format(means), *verdict]
     if shifts:
         found = [f"* {name}: {text}" for name, text in shifts.items()]

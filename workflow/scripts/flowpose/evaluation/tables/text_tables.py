@@ -5,7 +5,6 @@ compared with. The captions are generated, too: they say which videos the means 
 which settings the methods ran.
 """
 
-import textwrap
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -41,11 +40,15 @@ from flowpose.evaluation.tables.study import (
     StudyDescription,
     find_varied,
 )
-from flowpose.io.storage.tables import format_markdown_table, name_missing
+from flowpose.io.storage.tables import (
+    escape_markdown,
+    format_markdown_paragraph,
+    format_markdown_table,
+    name_missing,
+)
 
 # Markdown is also read in a terminal. The columns of a wider table continue in a block below.
 _MAX_LINE_LENGTH = 120
-_TEXT_WIDTH = 100
 _ABOUT_POOLED = (
     "Each value is the mean over all frames of {}, so a longer sequence counts more. The authors' "
     "protocol always divides the summed EPE by 32 joints; the standard EPE is about twice as large."
@@ -92,8 +95,8 @@ class TextTable:
             blocks = [self._format_block(columns.tolist()) for columns in parts]
             if max(block.index("\n") for block in blocks) <= _MAX_LINE_LENGTH:
                 break
-        caption = textwrap.fill(self.caption, _TEXT_WIDTH, break_on_hyphens=False)
-        return "\n\n".join([f"# {self.title}", *blocks, caption])
+        caption = format_markdown_paragraph(self.caption)
+        return "\n\n".join([f"# {escape_markdown(self.title)}", *blocks, caption])
 
     def _format_block(self, columns: Sequence[int]) -> str:
         """Format the row names and the numeric columns with these indices as one Markdown table.
@@ -265,8 +268,8 @@ def _join_markdown(study: StudyDescription, sections: list[str]) -> str:
     If videos are missing from the results, the text starts with a notice. It ends with up to ten
     of the warnings in `study.warnings`.
     """
-    missing = [f"**{name_missing(study.missing)}**"] if study.missing else []
-    sections = [*missing, *sections, *study.warnings[:_MAX_WARNINGS]]
+    missing = [f"**{escape_markdown(name_missing(study.missing))}**"] if study.missing else []
+    sections = [*missing, *sections, *map(escape_markdown, study.warnings[:_MAX_WARNINGS])]
     if (n_more := len(study.warnings) - _MAX_WARNINGS) > 0:
         sections.append(f"The logs have {format_count(n_more, 'more warning')} of this kind.")
     return "\n\n".join(sections) + "\n"
