@@ -22,7 +22,7 @@ import yaml
 from forked_snakemake import run_snakemake
 from miniature import compute_mpjpe, write_users_files
 from torchvision.models.optical_flow import raft_large
-from toy import ONE_THREAD, ROOT, TABLE, Run, copy_sources
+from toy import ONE_THREAD, ROOT, TABLE, Project, Run, copy_sources
 from web import serving
 
 from flowpose.labels.datasets.h36m_raw import read_raw, write_labels
@@ -155,6 +155,39 @@ def test_the_demo_lists_the_rules_of_the_paper_and_says_what_they_need(folder):
     assert {"prepare_videopose3d_npz", "fetch_metro", "fetch_dcpose"} <= set(listed)
     assert "flowpose study h36m" in run(folder, "fetch_metro").text
     assert "human36m.raw: " in run(folder, "prepare_videopose3d_npz").text
+
+
+@pytest.mark.release
+def test_the_remedies_for_a_failing_drive_work(folder, server):
+    copy, drive_id = folder / "unpacked", DOWNLOADS["metro"]["gdrive"]
+    for subject in SUBJECTS:
+        (copy / subject).mkdir(parents=True)
+        (copy / subject / "a.npz").write_text(subject)
+    move_to_drive(server, shutil.copytree(copy, folder / "drive"), drive_id)
+    paths = {content: path for path, content in server.files.items()}
+    listing = next(path for content, path in paths.items() if b"<title>S11" in content)
+    project = Project(folder)
+    project.edit("workflow/scripts/flowpose/io/storage/drive.py", "time.sleep(pause_s)", "pass")
+    wanted = "resources/downloads/metro/S11/a.npz"
+    command = f"{wanted} --configfile config/h36m.yaml"
+
+    whole, server.files[listing] = server.files[listing], b"<title>S11</title>"
+    failed = run(folder, command)
+    assert not failed.ok, failed.text
+    (folder / re.search(r"lacks a part, delete (\S+), ", failed.text)[1]).unlink()
+
+    server.files[listing] = whole
+    del server.files[paths[b"S11"]]
+    failed = run(folder, command)
+    assert not failed.ok and "1 of 2 files" in failed.text, failed.text
+    assert (folder / "resources/downloads/metro/fetched/S9/a.npz").read_text() == "S9"
+
+    key = re.search("replace `(.*?)` in the config", failed.text)[1]
+    project.edit("config/h36m.yaml", key, "folder: unpacked")
+    server.requests.clear()
+    done = run(folder, command)
+    assert done.ok and not server.requests, done.text
+    assert (folder / wanted).read_text() == (copy / "S11/a.npz").read_text() == "S11"
 
 
 def run_the_papers_experiment(folder, server, downloads) -> list[float]:

@@ -4,7 +4,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from web import cut, page
+from web import cut
 
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.download import fetch, fetch_download
@@ -90,10 +90,6 @@ def test_without_a_network_only_local_files_are_used(no_network, tmp_path):
     for name, source in sources.items():
         (tmp_path / name).write_bytes(CONTENT)
         assert fetch(tmp_path, **source) == [tmp_path / name]
-    with pytest.raises(
-        FlowposeError, match=rf"folders/{ROOT}: .*unreachable.*metro_estimates_h36m"
-    ):
-        fetch(tmp_path, gdrive=ROOT)
 
 
 @pytest.mark.slow
@@ -109,44 +105,6 @@ def test_a_package_is_downloaded_by_pip_and_verified(tiny_wheel, tmp_path, monke
     with pytest.raises(FlowposeError, match=r"(?s)tiny==2: .*No matching distribution"):
         fetch(folder, requirement="tiny==2", sha256=SHA256)
     assert list(folder.iterdir()) == [file]
-
-
-# Google Drive, simulated by a local server: gdown's own code reads its pages.
-ROOT, S9, S11, ONE, TWO = (letter * 33 for letter in "rabyz")
-LINK = '<a href="https://drive.google.com/file/d/{}/view">{}</a>'
-FOLDER = '<a href="https://drive.google.com/drive/folders/{}">{}</a>'
-QUOTA = (
-    '<html><p class="uc-error-caption">Sorry</p>\n<p class="uc-error-subcaption">'
-    "Too many users have viewed or downloaded this file recently.</p></html>"
-)
-
-
-@pytest.fixture
-def drive(web):
-    """A folder with two subfolders, of a file each."""
-    for folder_id, name, links in (
-        (ROOT, "metro", FOLDER.format(S9, "S9") + FOLDER.format(S11, "S11")),
-        (S9, "S9", LINK.format(ONE, "a &amp; 1.npz")),
-        (S11, "S11", LINK.format(TWO, "a &amp; 1.npz")),
-    ):
-        html = f"<title>{name}</title>{links}"
-        web.files[f"/drive.google.com/embeddedfolderview?id={folder_id}"] = html.encode()
-    for name in (ONE, TWO):
-        web.files[f"/drive.google.com/uc?id={name}"] = name.encode()
-    return web
-
-
-def test_a_folder_of_google_drive_is_completed_after_a_failure(drive, tmp_path):
-    """Google no longer hands out a file: the error says where to save it by hand."""
-    first, second = tmp_path / "S9" / "a & 1.npz", tmp_path / "S11" / "a & 1.npz"
-    drive.faults[f"/drive.google.com/uc?id={ONE}"] = [page(QUOTA)]
-    with pytest.raises(FlowposeError, match=rf"(?s)uc\?id={ONE}: .*Too many users.*{first}"):
-        fetch(tmp_path, gdrive=ROOT)
-    first.write_text("by hand")
-    drive.requests.clear()
-    assert fetch(tmp_path, gdrive=ROOT) == [first, second]
-    assert first.read_text() == "by hand" and second.read_text() == TWO
-    assert not any(ONE in path for path, _ in drive.requests)
 
 
 @pytest.mark.slow

@@ -17,6 +17,6 @@ The tools that these modules and other packages share:
 * `atomic` and `locks`: atomic writes, and locks between processes.
 * `hashes`: the hashes of files and settings, with their cache.
 * `result_folder`: an output folder in which the user's own files are never overwritten.
-* `download` and `manifest`: downloads, their checksums, and unpacking.
+* `download`, `drive` and `manifest`: downloads, their checksums, and unpacking.
 * `user_files`: finding and hashing the source files of a user's own model.
 """

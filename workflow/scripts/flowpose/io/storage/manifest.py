@@ -141,7 +141,10 @@ def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
                 if (name := source.relative_to(folder)).is_relative_to(member):
                     (target / name).parent.mkdir(parents=True, exist_ok=True)
                     copies.append(Path(shutil.copyfile(source, target / name)))
-    remedy = "check that path, and the source of the download in the config"
+    remedy = (
+        "check that path, and the source of the download in the config. If the download lacks a "
+        f"part, delete {manifest}, and run the same command again to fetch the rest"
+    )
     check(copies, manifest.parent, f"no file or folder {member} in this download", remedy)
     return copies
 
