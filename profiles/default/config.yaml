@@ -2,17 +2,20 @@
 # They override those of --profile, so they must have no default-resources.
 __use_yte__: true
 __definitions__:
-  - import re, sys
-  - from pathlib import Path
+  - import os, re, runpy, sys
   # It comes with Snakemake.
   - import psutil
-  # The memory limit of a container or a cluster job, on Linux.
-  - limit = Path("/sys/fs/cgroup/memory.max")
-  - limit = limit.read_text().strip() if limit.is_file() else "max"
-  - installed = psutil.virtual_memory().total
-  - memory = min(installed, int(limit)) if limit.isdecimal() else installed
+  - command = " ".join(sys.argv)
+  # The library knows the memory limit of a container or a cluster job. It is in this clone, or installed.
+  # An import would keep the Snakefile from loading its own copy of the library.
+  - files = [f"{folder}/flowpose/_utils/resources.py" for folder in ("workflow/scripts", *sys.path)]
+  - library = next(map(runpy.run_path, filter(os.path.isfile, files)), {})
+  - measure = library.get("measure_total_memory")
+  # Jobs that are submitted to a cluster do not share Snakemake's own limit, which is often tiny.
+  - submits = re.search(r" (--profile|--executor|-e)\b", command) or os.getenv("SNAKEMAKE_PROFILE")
+  - memory = measure() if measure and not submits else psutil.virtual_memory().total
   # Such as --dry-run, -n or -np.
-  - is_dry_run = bool(re.search(r" (--dry|-[a-zA-Z]*n)", " ".join(sys.argv)))
+  - is_dry_run = bool(re.search(r" (--dry|-[a-zA-Z]*n)", command))
 
 # Settings and code become files, whose dates stand for the other triggers (docs/reference/results.md).
 rerun-triggers: [mtime]
@@ -28,7 +31,7 @@ show-failed-logs: false
 # The default scheduler starts a solver whenever a job has ended.
 scheduler: greedy
 # One flow job at a time on the GPU. Without a GPU, flow jobs run in parallel on the cores.
-# All jobs together use at most the memory of this machine.
+# All jobs together use at most the memory of this machine, container or allocation.
 resources:
   - gpu=1
   - ?f"mem_mb={memory // 1_000_000}"

@@ -21,4 +21,6 @@ options = [
 ]
 if resources["gpu"]:
     options += [f"--gpus={resources['gpu']}", "--partition=gpu"]
-subprocess.run(["sbatch", "--parsable", *options, script], check=True)
+answer = subprocess.check_output(["sbatch", "--parsable", *options, script], text=True)
+# The answer is "id" or "id;cluster".
+print(answer.strip().partition(";")[0])

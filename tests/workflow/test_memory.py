@@ -33,7 +33,9 @@ def asked_by_rule(text):
 def machine(project):
     """A function that simulates a container with a limited memory, MB."""
     file = project.folder / "memory.max"
-    project.edit("profiles/default/config.yaml", "/sys/fs/cgroup/memory.max", str(file))
+    project.edit(
+        "workflow/scripts/flowpose/_utils/resources.py", "/sys/fs/cgroup", str(file.parent)
+    )
 
     def has(mb):
         file.write_text(f"{mb * 1_000_000}\n")
