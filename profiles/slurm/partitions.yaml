@@ -1,4 +1,5 @@
-# Rename these to the partitions of your cluster. A job goes to the first one that fits it.
+# Rename these to the partitions of your cluster. A job goes to the one whose limits it fills most,
+# whatever their order. So list only partitions whose GPUs you want.
 partitions:
   cpu:
     max_gpu: 0

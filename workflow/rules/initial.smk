@@ -27,6 +27,8 @@ rule run_pose_model:
         gpu=lambda w: RESOURCES.gpus_if(pose_model(w).gpu),
         mem_mb=per_attempt(USER_MODEL_MB),
         runtime=per_attempt(120),
+    params:
+        can_use_gpu=lambda w: pose_model(w).gpu,
     message:
         announce("{sequence}: running the pose model {model}")
     script:

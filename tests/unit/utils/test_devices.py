@@ -1,5 +1,8 @@
 import multiprocessing
 import os
+import re
+import shlex
+import sys
 import time
 from contextlib import ExitStack, nullcontext
 from types import SimpleNamespace
@@ -11,9 +14,13 @@ from filelock import FileLock, Timeout
 from flowpose._utils.devices import (
     compute_device,
     configure_torch,
+    find_gpu_problem,
     resolve_precision,
 )
-from flowpose.errors import FlowposeError
+from flowpose._utils.user_code import explain_errors
+from flowpose.errors import FlowposeError, describe_error
+from flowpose.flow.networks.ptlflow_models import run_model
+from flowpose.home import HOME
 from running.job import get_device
 
 
@@ -65,7 +72,16 @@ def test_the_cpu_is_used_without_a_gpu(monkeypatch):
         assert device == torch.device("cpu")
 
 
-@pytest.mark.parametrize(("configured", "reserved"), [("cuda", 1), ("auto", 1)])
+@pytest.mark.parametrize(
+    ("configured", "reserved"),
+    [
+        ("cuda", {"gpu": 1}),
+        ("cuda", {"gpu": 0, "slurm_extra": "--gpus-per-node=1"}),
+        ("cuda", {"gpu": 0, "gres": "gpu:a100:1"}),
+        ("auto", {"gpu": 1}),
+        ("auto", {"gpu": 0, "gres": "gpu:a100:1"}),
+    ],
+)
 @pytest.mark.parametrize(
     ("cuda", "message"),
     [
@@ -83,7 +99,10 @@ def test_a_gpu_that_is_asked_for_or_reserved_must_work(
         pass
 
 
-@pytest.mark.parametrize(("configured", "reserved"), [("cpu", 1), ("auto", 0), ("cuda", 0)])
+@pytest.mark.parametrize(
+    ("configured", "reserved"),
+    [("cpu", {"gpu": 1}), ("auto", {"gpu": 0}), ("auto", {"gpu": 0, "gres": "scratch:9G"})],
+)
 def test_a_job_uses_a_gpu_only_if_it_is_reserved_and_allowed(two_gpus, configured, reserved):
     with compute_device(choose_device(configured, reserved)) as device:
         assert device == torch.device("cpu")
@@ -154,10 +173,52 @@ def test_each_job_has_its_own_gpu_or_waits_until_a_killed_job_gives_one_back(two
     other.kill()
 
 
-def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
-    message = r"GPU.*Tried to allocate 9 GiB.*frames"
+def test_the_command_for_old_gpus_has_the_locked_versions_and_is_in_the_docs(two_gpus):
+    for gpu in two_gpus:
+        gpu.minor = 0
+    python, *words = shlex.split(re.search("`(.*)`", find_gpu_problem())[1])
+    lock = (HOME / "envs/requirements.txt").read_text()
+    locked = re.findall(r"^torch(?:vision)?==\S+", lock, re.MULTILINE)
+    assert python == sys.executable and words[-2:] == [f"{pin}+cu126" for pin in locked]
+    assert f"python {' '.join(words)}\n" in (HOME / "docs/how-to/cluster.md").read_text()
+
+
+@pytest.mark.parametrize(
+    ("kind", "text"),
+    [
+        (torch.OutOfMemoryError, "Tried to allocate 9 GiB"),
+        (torch.AcceleratorError, "CUDA error: out of memory"),
+        (RuntimeError, "CUDA error: CUBLAS_STATUS_ALLOC_FAILED when calling cublasCreate"),
+        (RuntimeError, "cuDNN error: CUDNN_STATUS_INTERNAL_ERROR_DEVICE_ALLOCATION_FAILED"),
+    ],
+)
+def test_the_error_for_a_full_gpu_says_what_to_do(two_gpus, kind, text):
+    def fail(*_):
+        raise kind(f"{text}\nand more")
+
+    message = rf"out of GPU memory: {text} \(see with nvidia-smi.*frames"
+    # Any network, and a user's own model.
+    for context in compute_device("cuda"), explain_errors("mine.py:build"):
+        with pytest.raises(FlowposeError, match=message), context:
+            fail()
     with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
-        raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
+        run_model(fail, "ptlflow:raft", torch.zeros(1, 2, 3, 8, 8))
+    # A worker keeps its networks open, so their errors do not pass through `compute_device`.
+    assert re.match(message, describe_error(kind(text), "walk.mp4"))
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        torch.AcceleratorError("CUDA error: an illegal memory access was encountered"),
+        RuntimeError("DefaultCPUAllocator: can't allocate memory"),
+        RuntimeError(),
+    ],
+)
+def test_other_errors_are_not_taken_for_a_full_gpu(two_gpus, error):
+    with pytest.raises(RuntimeError) as raised, compute_device("cuda"):
+        raise error
+    assert raised.value is error
 
 
 @pytest.mark.parametrize("fast", [True, False])
@@ -194,5 +255,5 @@ def test_a_cpu_computes_in_bfloat16_only_if_it_has_the_instructions(
 
 
 def choose_device(configured, reserved):
-    job = SimpleNamespace(config={"device": configured}, resources=SimpleNamespace(gpu=reserved))
+    job = SimpleNamespace(config={"device": configured}, resources=reserved)
     return get_device(job)

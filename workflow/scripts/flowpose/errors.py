@@ -5,6 +5,7 @@ The command and the workflow print these exceptions without a traceback. Most of
 """
 
 import os
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,6 +14,10 @@ from typing import SupportsInt
 # The type of a text for a warning or an error. Rewording such a text repeats no job of the
 # workflow, so code may test whether the text is empty, but must not depend on its words.
 Message = str
+
+# PyTorch raises its OutOfMemoryError only for a tensor. On a GPU that another program has filled,
+# CUDA, cuBLAS or cuDNN fails earlier, with an AcceleratorError or a plain RuntimeError.
+_FULL_GPU = re.compile(r"^OutOfMemoryError|(CUDA|HIP).*out of memory|_STATUS_\w*ALLOC\w*_FAILED")
 
 
 class FlowposeError(Exception):
@@ -126,6 +131,20 @@ def advise_key(key: str, value: object) -> str:
     return f"pass {key}={value!r}"
 
 
+def describe_full_gpu(error: BaseException) -> Message:
+    """Word the message for PyTorch's errors about GPU memory. For any other error, return ""."""
+    problem = str(error).partition("\n")[0]
+    if not (
+        isinstance(error, RuntimeError) and _FULL_GPU.search(f"{type(error).__name__}: {problem}")
+    ):
+        return ""
+    remedy = (
+        "see with nvidia-smi whether another program fills the GPU, or use a larger GPU. "
+        "Smaller frames need less memory, too, but give other results"
+    )
+    return f"out of GPU memory: {problem} ({remedy})"
+
+
 def describe_error(error: Exception, video: str) -> str:
     """Turn any exception from processing a video into a message for the user, without a traceback.
 
@@ -135,13 +154,15 @@ def describe_error(error: Exception, video: str) -> str:
 
     Returns:
         For an error of the file system, the file and the reason. For a `FlowposeError`, its own
-        message. For any other exception, the video, the type and text of the exception, and how to
-        get the traceback.
+        message. For a full GPU, the remedy. For any other exception, the video, the type and text
+        of the exception, and how to get the traceback.
     """
     if isinstance(error, OSError) and error.filename:
         return f"{error.filename}: {error.strerror}"
     if isinstance(error, FlowposeError):
         return str(error)
+    if message := describe_full_gpu(error):
+        return message
     remedy = "for the traceback, call flowpose.steps.extract_video in Python"
     return f"{video}: {type(error).__name__}: {error} ({remedy})"
 

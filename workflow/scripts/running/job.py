@@ -224,13 +224,20 @@ def get_cache(snakemake, frames=None):
     return Cache(Path(snakemake.config["results"], ".cache"), code, frames)
 
 
-def get_device(snakemake) -> str:
-    """Choose a job's PyTorch device: "cuda" if the job has reserved a GPU, and otherwise "cpu".
+def get_device(snakemake, configured: str | None = None) -> str:
+    """Choose the PyTorch device of a job's networks: "cpu" or "cuda".
 
-    Checking for a visible GPU is not enough, as a cluster node may show GPUs that are reserved for
-    other jobs. The config's `device: cpu` always gives "cpu".
+    `device: cuda` always gives "cuda", because a cluster has many ways to reserve a GPU. "auto"
+    gives "cuda" only if the job has reserved one, as a node may show the GPUs of other jobs.
+
+    Args:
+        snakemake: The object that Snakemake defines in a rule's script.
+        configured: A value that takes the place of the config's `device`.
     """
-    return "cuda" if snakemake.resources.gpu and snakemake.config["device"] != "cpu" else "cpu"
+    device, resources = configured or snakemake.config["device"], snakemake.resources
+    if device != "auto":
+        return device
+    return "cuda" if resources.get("gpu") or "gpu" in str(resources.get("gres")) else "cpu"
 
 
 def keep_freed_memory() -> None:

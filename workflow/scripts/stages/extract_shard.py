@@ -13,15 +13,16 @@ from flowpose.command.videos import extract_clips
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.atomic import write_text
 from flowpose.settings.extraction import ShardSettings
-from running.job import logged
+from running.job import get_device, logged
 
 # The worker processes import this script, too, and must not run it again.
 if __name__ == "__main__":
     with logged(snakemake):
         os.environ["FLOWPOSE_COMMAND"] = "extract"
-        # A node may show GPUs that are reserved for other jobs.
-        device = {} if snakemake.resources.gpu else {"device": "cpu"}
-        keys = ShardSettings.parse(snakemake.config["extract"] | device)
+        section = snakemake.config["extract"]
+        can_use_gpu = ShardSettings.parse(section).has_other_network
+        device = get_device(snakemake, section.get("device")) if can_use_gpu else "cpu"
+        keys = ShardSettings.parse(section | {"device": device})
         data = ClipCollection.from_section(keys)
         data.check_folder()
         names = data.select_shard(int(snakemake.wildcards.shard), keys.shards)

@@ -22,7 +22,7 @@ with job(snakemake) as provenance, print_to_log(snakemake):
         chosen=[values["person"]],
         frames=values["frames"] and FrameSettings(**values["frames"]),
         fps=values["fps"],
-        device=get_device(snakemake),
+        device=get_device(snakemake) if snakemake.params.can_use_gpu else "cpu",
         progress=bar,
     )
     write_people(snakemake.output[0], outputs, provenance)

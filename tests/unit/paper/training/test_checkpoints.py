@@ -101,7 +101,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
         np.testing.assert_allclose(losses, whole[1], rtol=tolerance)
 
 
-def make_small_gpu(failing_step, fits_with_recomputation=True):
+def make_small_gpu(failing_step, fits_with_recomputation=True, error=None):
     """Make a small RAFT with BatchNorm, whose backward pass runs out of memory from a step on."""
     torch.manual_seed(0)
     model, steps = raft_small().eval(), iter(range(99))
@@ -112,7 +112,7 @@ def make_small_gpu(failing_step, fits_with_recomputation=True):
 
     def allocate(_):
         if next(steps) >= failing_step and not (forward.recompute and fits_with_recomputation):
-            raise torch.OutOfMemoryError("Tried to allocate 9 GiB")
+            raise error or torch.OutOfMemoryError("Tried to allocate 9 GiB")
 
     # The other layers have their gradients by then.
     model.feature_encoder.convnormrelu[0].weight.register_hook(allocate)
@@ -140,6 +140,14 @@ def test_after_running_out_of_memory_a_training_goes_on_with_recomputation(tmp_p
         run_finetuning("exact", make_small_gpu(99), options)
     run_finetuning("exact", network, TrainingOptions(file.read()))
     torch.testing.assert_close(network.model.state_dict(), whole[0], rtol=0, atol=0)
+
+
+@pytest.mark.slow
+def test_only_cudas_own_error_about_memory_leads_to_recomputation():
+    full, other = (torch.AcceleratorError(f"CUDA error: {text}") for text in ("out of memory", "?"))
+    assert run_finetuning("exact", make_small_gpu(5, error=full), TrainingOptions()).size == 6
+    with pytest.raises(torch.AcceleratorError):
+        run_finetuning("exact", make_small_gpu(0, error=other), TrainingOptions())
 
 
 def test_a_training_that_does_not_fit_with_recomputation_either_fails():

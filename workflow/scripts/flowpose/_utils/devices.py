@@ -8,6 +8,7 @@ import logging
 import os
 import re
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
@@ -19,14 +20,19 @@ from typing import Any, Literal
 import torch
 from filelock import BaseFileLock, FileLock, Timeout
 
-from flowpose.errors import FlowposeError, Message
+from flowpose.errors import FlowposeError, Message, describe_full_gpu
 
 Device = Literal["auto", "cpu", "cuda"]
 # The precisions in which PyTorch runs a network. tf32 is float32 with matrix products in TF32, and
 # bfloat16 is mixed precision with float32.
 Precision = Literal["float32", "tf32", "bfloat16"]
 
-_OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, with the command from pytorch.org"
+# 2.14 is the last PyTorch with a build for CUDA 12.6. Without "+cu126", pip would keep the
+# installed build of the same version.
+_OLDER_BUILD = (
+    "--index-url https://download.pytorch.org/whl/cu126 "
+    "torch==2.14.1+cu126 torchvision==0.29.1+cu126"
+)
 # How often a waiting job asks for a free GPU.
 _POLL_INTERVAL_S = 5
 
@@ -89,13 +95,10 @@ def select_device(device: torch.device) -> Iterator[None]:
     try:
         with torch.cuda.device(device.index) if device.type == "cuda" else nullcontext():
             yield
-    except torch.OutOfMemoryError as error:
-        problem = str(error).splitlines()[0]
-        remedy = (
-            "see with nvidia-smi whether another program fills the GPU, or use a larger GPU. "
-            "Smaller frames need less memory, too, but give other results"
-        )
-        raise FlowposeError(f"out of GPU memory: {problem} ({remedy})") from error
+    except RuntimeError as error:
+        if message := describe_full_gpu(error):
+            raise FlowposeError(message) from error
+        raise
 
 
 def find_gpu_problem() -> Message:
@@ -105,18 +108,20 @@ def find_gpu_problem() -> Message:
         An empty string if a GPU is usable. Otherwise, a message with the cause (no GPU, no
         CUDA, or a driver or GPU that is too old) and a remedy.
     """
+    python = subprocess.list2cmdline([sys.executable])
+    install = f"install PyTorch's build for CUDA 12.6 with `{python} -m pip install {_OLDER_BUILD}`"
     if not torch.cuda.is_available():
         if torch.version.cuda is None:
             return "PyTorch finds no GPU: it was built without CUDA (install a build with CUDA)"
         reason = f"the machine has none, or its driver is too old for CUDA {torch.version.cuda}"
-        remedy = f"check nvidia-smi, then update the driver or {_OLDER_BUILD_REMEDY}"
+        remedy = f"check nvidia-smi, then update the driver or {install}"
         return f"PyTorch finds no GPU: {reason} ({remedy})"
     if _list_supported_gpus():
         return ""
     gpu, oldest = torch.cuda.get_device_properties(0), _find_oldest_capability()
     return (
         f"{gpu.name} has compute capability {gpu.major}.{gpu.minor}, and this build of "
-        f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {_OLDER_BUILD_REMEDY})"
+        f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {install})"
     )
 
 

@@ -19,7 +19,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from flowpose.errors import FlowposeError, ModelError, check
+from flowpose.errors import FlowposeError, ModelError, check, describe_full_gpu
 
 # The folder of the user's file is imported as a package of this name.
 _PACKAGE = "_user_network"
@@ -104,7 +104,8 @@ def explain_errors(where: str) -> Iterator[None]:
             if _is_users_file(call.filename)
         ]
         last_line = own_lines[-1] if own_lines else ""
-        raise ModelError(f"{where}: {type(error).__name__}: {error}{last_line}") from error
+        problem = describe_full_gpu(error) or f"{type(error).__name__}: {error}"
+        raise ModelError(f"{where}: {problem}{last_line}") from error
 
 
 def is_users_object(value: object) -> bool:

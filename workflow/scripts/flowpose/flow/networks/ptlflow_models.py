@@ -12,13 +12,12 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-import torch
 from jaxtyping import Float
 from torch import Tensor
 
 from flowpose._utils.extras import advise_installing
 from flowpose._utils.stderr import silence_stderr
-from flowpose.errors import InputError, check
+from flowpose.errors import InputError, check, describe_full_gpu
 from flowpose.flow.networks.weight_files import download_weights
 
 
@@ -60,9 +59,9 @@ def run_model(model: Any, name: str, pair: Float[Tensor, "1 2 3 h w"]) -> Any:
     """
     try:
         return model({"images": pair})["flows"][:, 0]
-    except torch.OutOfMemoryError:
-        raise
     except (RuntimeError, AssertionError, IndexError) as error:
+        if describe_full_gpu(error):
+            raise
         problem = f"failed on two frames of {pair.shape[-1]} x {pair.shape[-2]} px: {error}"
         remedy = "some models need larger frames; those that need three frames cannot be used"
         raise InputError(f"flow.model: {name}: {problem} ({remedy})") from error

@@ -7,7 +7,6 @@ Changing the code of this module makes the workflow repeat all finetunings.
 import gc
 import logging
 import math
-from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
 from functools import partial
@@ -20,7 +19,7 @@ from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flows, Losses
-from flowpose.errors import check
+from flowpose.errors import check, describe_full_gpu
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.tensors import preserve_buffers, upload
 from flowpose.paper.training.checkpoints import Checkpoint, TrainingOptions
@@ -96,8 +95,11 @@ def train(
         options.save(checkpoint)
         latest = deepcopy(checkpoint)
 
-    with suppress(torch.OutOfMemoryError):
+    try:
         return take_steps(replace(options, save=save_and_keep))
+    except RuntimeError as error:
+        if not describe_full_gpu(error):
+            raise
     message = "out of GPU memory; continuing after step %d with gradient checkpointing"
     _log.warning(message, len(latest.losses))
     # The activations of the failed step may hang in a reference cycle with its traceback.
