@@ -4,7 +4,7 @@ import atexit
 import time
 from urllib.parse import quote
 
-from running.records import RUNS, Recorder
+from running.records import RUNS, Recorder, read_records
 from running.end_of_run import (
     describe_results,
     is_calm,
@@ -70,6 +70,8 @@ def stop_polling():
 onstart:
     stop_polling()
     with exit_on_input_error():
+        # A record of a newer flowpose stops the run here, before any result is replaced.
+        read_records(map(Path, list_log_folders(dataset)))
         shards.prepare()
     for warning in list_warnings(dataset, KEYS_WITH_METHODS or USER_KEYS):
         print(warning, file=sys.stderr)

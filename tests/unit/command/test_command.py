@@ -195,21 +195,14 @@ def test_a_flow_stays_until_a_run_has_another_value_of_one_of_its_inputs(searche
 
 
 @pytest.mark.parametrize("options", ["", "--overwrite", "copy.mkv"])
-def test_a_folder_from_before_the_stamps_is_refused_and_stays_as_it_is(options):
+def test_a_folder_of_a_newer_flowpose_is_refused_and_stays_as_it_is(options):
     run("--end 0.2")
     entry = OUT / ".flowpose/tracks.h5.json"
-    entry.write_text(entry.read_text().replace('"stamp"', '"video": "two.mkv", "record"'))
+    entry.write_text(json.dumps(json.loads(entry.read_text()) | {"format_version": 99}))
     before = list_dates()
     shutil.copy("two.mkv", "copy.mkv")
-    assert re.search(f"{OUT}: .*earlier.*another folder", run(f"--end 0.3 {options}", status=1))
+    assert re.search(f"{entry}: .*newer.*format 99", run(f"--end 0.3 {options}", status=1))
     assert list_dates() == before
-
-
-def test_a_data_set_from_before_the_stamps_does_not_keep_out_a_new_video():
-    Path("results/.flowpose").mkdir(parents=True)
-    Path("results/.flowpose/videos.csv.json").write_text('{"record": {}}')
-    run("--end 0.2")
-    assert (OUT / "people/1/pose.npz").exists()
 
 
 def test_the_files_of_another_tool_count_with_their_names():

@@ -40,6 +40,7 @@ _IGNORED_FILES = (
     "flowpose/io/storage/atomic.py",
     "flowpose/io/storage/hashes.py",
     "flowpose/io/storage/locks.py",
+    "flowpose/io/storage/versions.py",
     "planning/*.py",
     "running/*.py",
     # Restyling people.png should not rerun the tracker and every job after it.

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from flowpose.errors import FlowposeError, InputError
+from flowpose.errors import FlowposeError
 from flowpose.io.storage.hashes import hash_file
 from flowpose.io.storage.user_files import digest_network
 from flowpose.settings.config_file import parse_config
@@ -23,11 +23,11 @@ _HASH_CACHE = Path(".snakemake/flowpose/sha256")
 def exit_on_input_error() -> Iterator[None]:
     """Exit with a short message instead of a traceback if the enclosed code finds bad input.
 
-    This handles `InputError`, and the `OSError` or `SyntaxError` of a file that cannot be read.
+    This handles `FlowposeError`, and the `OSError` or `SyntaxError` of a file that cannot be read.
     """
     try:
         yield
-    except InputError as error:
+    except FlowposeError as error:
         # In an input function, Snakemake would ignore an exception if there are results already.
         sys.exit(str(error))
     except (SyntaxError, OSError) as error:

@@ -16,6 +16,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from flowpose.io.storage.versions import VERSION_ITEM, upgrade_job_record
+
 # The records of Snakemake's runs, one for each data set. A job's record is beside its log.
 RUNS = Path(".snakemake/flowpose/runs")
 
@@ -42,7 +44,7 @@ class Recorder:
         # With --directory, Snakemake returns to the caller's directory before it exits.
         self._path, self._has_ended = path.absolute(), threading.Event()
         process = {"host": _name_host(), "pid": os.getpid(), "started": time.time()}
-        self._write("w", process | {"facts": facts})
+        self._write("w", VERSION_ITEM | process | {"facts": facts})
         threading.Thread(target=self._keep_touching, daemon=True).start()
 
     def end(self, error: str = "") -> None:
@@ -134,7 +136,11 @@ def has_record(log: Path) -> bool:
 
 
 def read_records(folders: Iterable[Path]) -> list[Record]:
-    """Read all records in and below some folders, in the order in which their processes started."""
+    """Read all records in and below some folders, in the order in which their processes started.
+
+    Raises:
+        FlowposeError: A newer flowpose has written a record.
+    """
     records = []
     for path in (path for folder in folders for path in folder.rglob("*.jsonl")):
         # A record is incomplete while it is written, or if the disk is full.
@@ -142,7 +148,7 @@ def read_records(folders: Iterable[Path]) -> list[Record]:
             content = {"folder": path.parent, "last_seen": path.stat().st_mtime}
             for line in path.read_bytes().splitlines():
                 content |= json.loads(line)
-            records.append(Record(**content))
+            records.append(Record(**upgrade_job_record(path, content)))
     return sorted(records, key=lambda record: record.started)
 
 

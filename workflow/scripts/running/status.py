@@ -24,6 +24,7 @@ from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import format_main_table
 from planning.cost import read_extent
 from planning.duration import format_duration
+from planning.given_files import exit_on_input_error
 from running.records import RUNS, Record, map_makers, read_records, trace_jobs
 
 FINISHED, RUNNING, FAILED, WAITING = STATES = "finished", "running", "failed", "waiting"
@@ -198,6 +199,7 @@ def _tabulate_finished(state: RunState) -> str:
     return table
 
 
+@exit_on_input_error()
 def main(folder: str = ".") -> None:
     """Print the state of the runs that are going on in a working directory, or of the latest."""
     runs = read_records([Path(folder, RUNS)])

@@ -21,12 +21,13 @@ from flowpose.command.stamps import (
     list_results,
     stamp_inputs,
 )
-from flowpose.errors import InputError, advise_key, check
+from flowpose.errors import advise_key, check
 from flowpose.frames.video.file_names import fold_name
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, Stamp, status
+from flowpose.io.storage.versions import RETIRED_RESULTS, VERSION_ITEM, check_version
 
 # This marker file asks for a clip's results to be overwritten. It stays until the earlier results
 # are deleted, so that the request survives an interrupted run.
@@ -56,9 +57,14 @@ class Summary(NamedTuple):
 
 
 def read_summary(folder: Path) -> Summary | None:
-    """Read the summary in a video's output folder, or return None if the folder is unfinished."""
+    """Read the summary in a video's output folder, or return None if the folder is unfinished.
+
+    Raises:
+        FlowposeError: A newer flowpose has written the summary.
+    """
+    path = folder / _SUMMARY
     with suppress(OSError, ValueError, TypeError):
-        return Summary(**json.loads((folder / _SUMMARY).read_bytes()))
+        return Summary(**check_version(path, json.loads(path.read_bytes())))
     return None
 
 
@@ -172,7 +178,7 @@ class ClipFolder(ResultFolder):
         self.delete(*self._list_outdated())
         summary = Summary(self._inputs["version"], self._files, row)
         self._save_video_path()
-        write_text(self.path / _SUMMARY, json.dumps(summary._asdict()))
+        write_text(self.path / _SUMMARY, json.dumps(VERSION_ITEM | summary._asdict()))
 
     def open_checkpoints(self, name: str, **more: str) -> Path:
         """Return the folder for the checkpoints from which an interrupted computation can resume.
@@ -259,7 +265,7 @@ class ClipFolder(ResultFolder):
 
     def _list_stored(self) -> set[str]:
         """List this video's results. The folder of a video can also be that of a data set."""
-        return self.entries.keys() - {TABLE}
+        return self.entries.keys() - {TABLE, *RETIRED_RESULTS}
 
     def _list_changes(self, name: str) -> set[str]:
         """List the inputs that have changed since the result `name` was made.
@@ -289,11 +295,8 @@ class ClipFolder(ResultFolder):
 def _delete_table(out: Path, clip: str) -> None:
     """Delete the videos.csv in the folder `out` if that table lists the clip."""
     with exclusive(out / HIDDEN / "lock", quiet=True):
-        try:
-            data_set = ResultFolder(out)
-        except InputError:
-            # The table of an earlier flowpose must not keep a new video out of a subfolder.
-            return
-        if TABLE in data_set.entries and fold_name(clip) in data_set.entries[TABLE].stamp:
+        data_set = ResultFolder(out)
+        names = data_set.entries[TABLE].stamp if TABLE in data_set.entries else ()
+        if fold_name(clip) in map(fold_name, names):
             status.info("Deleted, as it lists a changed clip: %s", out / TABLE)
             data_set.delete(TABLE)

@@ -9,14 +9,16 @@ from flowpose.api.networks import count_threads
 from flowpose.command.clip_collection import warn_of_missing_locks
 from flowpose.command.clip_folder import ClipFolder, read_summary
 from flowpose.command.plan import VERSION, Plan, read_version
-from flowpose.command.stamps import Task, list_inputs
+from flowpose.command.stamps import Task, collect_settings, list_inputs, stamp_inputs
 from flowpose.errors import advise_key, check
+from flowpose.frames.video.file_names import list_frames
 from flowpose.frames.video.snapshot import Snapshot
 from flowpose.io.storage.hashes import hash_file
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.provenance import Provenance, get_software_versions
-from flowpose.io.storage.result_folder import HIDDEN, status
+from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, Stamp, status
 from flowpose.io.storage.user_files import delete_bytecode
+from flowpose.io.storage.versions import Content, make_format_1_record, upgrade_clip_folder
 
 # Checkpoints are temporary, so their files need not say how they were made.
 NO_PROVENANCE = Provenance("part", {}, 0, "", {})
@@ -66,6 +68,7 @@ class Extraction:
         with exclusive(folder / HIDDEN / "lock") as is_locked:
             if not is_locked:
                 warn_of_missing_locks(folder)
+            self._upgrade_folder()
             results = ClipFolder(self.task, self.plan.files, VERSION, overwrite=overwrite)
             results.begin()
             if reason := results.explain_outdated():
@@ -120,6 +123,7 @@ class Extraction:
         if not (self.task.folder / HIDDEN).is_dir():
             return False
         with exclusive(self.task.folder / HIDDEN / "lock"):
+            self._upgrade_folder()
             if not (summary := read_summary(self.task.folder)):
                 return False
             results = ClipFolder(self.task, self.plan.files, summary.version)
@@ -133,6 +137,19 @@ class Extraction:
         inputs = {str(self.video.source): self.video.digest} | self.hashes
         versions = get_software_versions()
         return Provenance("flowpose", settings, count_threads(), VERSION, inputs, versions)
+
+    def _upgrade_folder(self) -> None:
+        """Bring the records in the locked output folder into the current format."""
+
+        def describe_run() -> tuple[Stamp, Content]:
+            video, plan = self.task.video, self.plan
+            stamp = stamp_inputs(self.task, plan.files, VERSION)
+            settings = collect_settings(self.task) | {"video": stamp["video"]}
+            images = list_frames(video) if video.is_dir() else []
+            models = plan.poses.estimator.models
+            return stamp, make_format_1_record(settings, images, plan.single_files, models)
+
+        upgrade_clip_folder(ResultFolder(self.task.folder).hidden, describe_run)
 
     def _note(self, message: str) -> None:
         """Log a message, and keep it for the main process, which prints the workers' notes."""

@@ -50,6 +50,7 @@ class Plan:
         flow: The settings of the optical flow estimator.
         files: The files and folders that each input of the stamps names: for example, weights, the
             code of a model, and the estimates of another tool.
+        single_files: The name of the input and the path, for each file in `files` or its folders.
 
     Raises:
         InputError: A setting is not valid or has no effect, or a file that it names is missing.
@@ -64,7 +65,9 @@ class Plan:
             problem = f"no effect unless you export {exports}"
             check(has_effect or key not in given, key, problem, "remove this setting")
 
-        self.files = {"flow": [*self.flow.files, *list_network_files(self.flow)]}
+        network_files = list_network_files(self.flow)
+        self.files = {"flow": [*self.flow.files, *network_files]}
+        self.single_files = [("flow", file) for file in network_files]
         detector, lifter = self.poses.video.detector, self.poses.refinement.network
         has_folder = isinstance(detector, str) and "/" in detector and Path(detector).is_dir()
         self._add("detector", detector, [str(detector)] if has_folder else [])
@@ -140,6 +143,7 @@ class Plan:
         # A folder is hashed as a whole, so only Python files need their own paths.
         own = paths + [file for file in files if file.endswith(".py")]
         self.files.setdefault(name, []).extend(own)
+        self.single_files += [(name, file) for file in files]
 
 
 def read_version() -> str:

@@ -118,7 +118,7 @@ def stamp_inputs(task: Task, files: InputFiles, version: str) -> Stamp:
     Raises:
         FlowposeError: A file cannot be read.
     """
-    cache, settings = task.folder / HIDDEN / "sha256", _collect_settings(task)
+    cache, settings = task.folder / HIDDEN / "sha256", collect_settings(task)
     stamp = {"version": version, "video": hash_video(task.video, cache)}
     for name in list_inputs(*CHAIN, *_CHEAP):
         # Only the estimates belong to this video. All videos share the other files.
@@ -133,7 +133,7 @@ def stamp_inputs(task: Task, files: InputFiles, version: str) -> Stamp:
     return stamp
 
 
-def _collect_settings(task: Task) -> dict[str, Any]:
+def collect_settings(task: Task) -> dict[str, Any]:
     """Collect the settings that differ from their defaults, and the other inputs, as JSON."""
     keys, defaults = task.keys, ExtractionSettings().model_dump(mode="json")
     values = keys.model_dump(mode="json", exclude_unset=True)

@@ -22,6 +22,7 @@ from flowpose.geometry.peaks import find_seen_angles, summarise_peaks
 from flowpose.geometry.skeletons import BODY_25, COCO_17, HIPS, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.storage.atomic import atomic_write, write_text
+from flowpose.io.storage.versions import VERSION_ITEM
 from flowpose.people.person import Person
 
 # COCO's visibility flag for "labelled and visible". 0 is "not labelled".
@@ -74,6 +75,7 @@ def write_npz(path: File, person: Person) -> None:
     """
     header, camera = person.header, person.pose.camera_estimate
     arrays: dict[str, Any] = {
+        **VERSION_ITEM,
         "joints": person.joints,
         "frame": header.index,
         "time_s": header.time,

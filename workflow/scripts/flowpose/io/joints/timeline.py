@@ -73,8 +73,8 @@ class Timeline:
         elif fingerprint or own:
             message = (
                 "%s: flowpose cannot verify that this file was made from this video, because the "
-                "file is of an older version or the frames were given as arrays. The file is used "
-                "anyway, so make sure that it belongs to this video"
+                "frames of one of them were given as arrays. The file is used anyway, so make sure "
+                "that it belongs to this video"
             )
             report_doubt("estimate", message, source)
 

@@ -26,6 +26,7 @@ from flowpose.doubts import Doubt
 from flowpose.errors import check
 from flowpose.io.storage.atomic import DeferredErrorFile, atomic_write, wrap_read_errors
 from flowpose.io.storage.provenance import Provenance
+from flowpose.io.storage.versions import VERSION_ITEM, upgrade_attributes
 
 # Small rows share a chunk of about this size, because tiny chunks are slow and compress badly.
 _CHUNK_BYTES = 2**16
@@ -84,6 +85,7 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
             h5 = h5py.File(stream, "w", libver=("v108", "v108"))
             stack.callback(_close, h5)
         write_text_attribute(h5, "flowpose_version", __version__)
+        h5.attrs.update(VERSION_ITEM)
         yield h5
         # Only now are all doubts known, because a result may be computed while it is written.
         for name, value in asdict(provenance).items():
@@ -98,8 +100,16 @@ def read_doubts(path: File) -> tuple[Doubt, ...]:
         InputError: The file is damaged.
     """
     with wrap_read_errors(path), open_unlocked(path) as h5:
-        stored = read_text_attribute(h5, "doubts") if "doubts" in h5.attrs else "[]"
-        return tuple(Doubt(*doubt) for doubt in json.loads(stored))
+        return tuple(Doubt(*doubt) for doubt in json.loads(read_attributes(h5)["doubts"]))
+
+
+def read_attributes(h5: h5py.File) -> dict[str, Any]:
+    """Read all attributes of an open result file, as the current format has them.
+
+    Raises:
+        FlowposeError: A newer flowpose has written the file.
+    """
+    return upgrade_attributes(h5.filename, h5.attrs)
 
 
 def open_unlocked(path: Path | str) -> h5py.File:
@@ -125,6 +135,7 @@ def open_file(path: File) -> Iterator[h5py.File]:
 
     Raises:
         InputError: The file is missing or damaged.
+        FlowposeError: A newer flowpose has written the file.
     """
     check(Path(path).is_file(), path, "no such file", "run the workflow to make it")
     with wrap_read_errors(path):
@@ -132,7 +143,8 @@ def open_file(path: File) -> Iterator[h5py.File]:
     with h5:
         # HDF5 checks the metadata of an item only when it is read, so read all of them now.
         with wrap_read_errors(path):
-            names = ["/"]
+            read_attributes(h5)
+            names: list[str] = []
             h5.visit(names.append)
             for name in names:
                 list(h5[name].attrs)

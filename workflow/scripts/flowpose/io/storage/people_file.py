@@ -23,9 +23,7 @@ from flowpose.io.storage.provenance import Provenance
 from flowpose.types.people import People, Shot
 
 # These fields are stored as attributes, in JSON.
-_VALUES = ("source", "axes", "estimator")
-# Files of older versions have only the first of these flags. Its value then holds for all three.
-_FLAGS = ("needs_checks", "clamped_to_image", "may_have_bad_frames")
+_VALUES = ("source", "axes", "estimator", "needs_checks", "clamped_to_image", "may_have_bad_frames")
 _TUPLES = ("ending_at_crossing", "spectators", "motionless", "prominence")
 
 
@@ -63,7 +61,7 @@ def read_groups(path: File, *required: str) -> dict[str, People]:
     """
     with hdf5.open_file(path) as h5:
         for name in required:
-            remedy = "an older flowpose may have written it: delete it, and run the command again"
+            remedy = "delete the file, and run the command again"
             check(name in h5, path, f"the file has no {name} group", remedy)
         header = read_header(path)
         names = ("tracks", "pose", "keypoints")
@@ -110,7 +108,6 @@ def _read_people(h5: h5py.Group, header: FramesHeader) -> People:
         shots=tuple(Shot(range(*frames), (width, height)) for *frames, width, height in shots),
         doubts=dict(read_json("doubts")),
         **{name: read_json(name) for name in _VALUES},
-        **{name: read_json(name if name in h5.attrs else _FLAGS[0]) for name in _FLAGS},
         **{name: tuple(read_json(name)) for name in _TUPLES},
     )
 
@@ -139,5 +136,5 @@ def _add_people(h5: h5py.Group, people: People) -> None:
     shots = [(used.start, used.stop, used.step, *bars) for used, bars in people.shots]
     h5.attrs["shots"] = np.array(shots, int)
     hdf5.write_text_attribute(h5, "doubts", json.dumps(list(people.doubts.items())))
-    for name in *_VALUES, *_FLAGS, *_TUPLES:
+    for name in *_VALUES, *_TUPLES:
         hdf5.write_text_attribute(h5, name, json.dumps(getattr(people, name)))

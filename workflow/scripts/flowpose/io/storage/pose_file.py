@@ -100,6 +100,7 @@ def read_pose(path: File) -> Pose:
     with hdf5.open_file(path) as h5:
         rotation = hdf5.read_optional(h5, "camera_rotation")
         travels = hdf5.read_optional(h5, "camera_travels")
+        attributes = hdf5.read_attributes(h5)
         return hdf5.read_fields(
             h5,
             Pose,
@@ -110,7 +111,7 @@ def read_pose(path: File) -> Pose:
             paper=_read_paper_variables(h5),
             loss=None,
             terms=None,
-            **{name: bool(h5.attrs.get(name)) for name in _FLAGS},
+            **{name: bool(attributes[name]) for name in _FLAGS},
         )
 
 

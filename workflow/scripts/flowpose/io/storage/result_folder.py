@@ -20,6 +20,7 @@ from flowpose._utils.messages import collect_warnings
 from flowpose.errors import InputError, check
 from flowpose.io.storage.atomic import check_closed, write_text
 from flowpose.io.storage.hashes import sha256
+from flowpose.io.storage.versions import VERSION_ITEM, upgrade_entry
 
 HIDDEN = ".flowpose"
 # A result's entry has this suffix while its files are moved in or deleted. If the process is
@@ -67,7 +68,8 @@ class ResultFolder:
         entries: The stored description of each result in the folder, by the result's name.
 
     Raises:
-        InputError: The stored description of a result is damaged, or has an earlier format.
+        InputError: The stored description of a result is damaged.
+        FlowposeError: A newer flowpose has written the folder.
     """
 
     def __init__(self, path: Path) -> None:
@@ -75,14 +77,11 @@ class ResultFolder:
         self.entries: dict[str, Entry] = {}
         for file in [*self.hidden.glob("[!.]*.json"), *self.hidden.glob(f"[!.]*{_INCOMPLETE}")]:
             try:
-                content = json.loads(file.read_bytes())
-                problem = "an earlier flowpose has recorded these results in another way"
-                check("record" not in content, path, problem, "use another folder for the results")
-                entry = Entry(**content)
+                entry = Entry(**upgrade_entry(file, json.loads(file.read_bytes())))
             except FileNotFoundError:
                 # Another process has just deleted it.
                 continue
-            except (ValueError, TypeError) as error:
+            except (ValueError, TypeError, KeyError) as error:
                 remedy = "delete this file, and run the same command again"
                 raise InputError(f"{file}: the record of a result is damaged ({remedy})") from error
             self.entries[file.stem] = entry if file.suffix == ".json" else entry._replace(stamp={})
@@ -214,7 +213,7 @@ class ResultFolder:
         """
         self.begin_change()
         incomplete = self.hidden / f"{name}{_INCOMPLETE}"
-        write_text(incomplete, json.dumps(entry._asdict()))
+        write_text(incomplete, json.dumps(VERSION_ITEM | entry._asdict()))
         for file in entry.files:
             (self.path / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.move(draft / file, self.path / file)

@@ -20,6 +20,7 @@ from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.networks.weight_files import load_tensors
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.locks import exclusive
+from flowpose.io.storage.versions import VERSION_ITEM, check_version
 
 _log = logging.getLogger(__name__)
 
@@ -91,8 +92,8 @@ class CheckpointFile:
             warning.
 
         Raises:
-            FlowposeError: The operating system cannot read the file. The content may be intact, so
-                the training should not start over and replace it.
+            FlowposeError: The operating system cannot read the file, or a newer flowpose has
+                written it. The content may be intact, so the training should not replace it.
         """
         if not self.path.is_file():
             return None
@@ -113,8 +114,9 @@ class CheckpointFile:
         self.hardware = self._own_hardware
         try:
             if not self._is_finished():
+                content = VERSION_ITEM | vars(checkpoint) | {"hardware": self.hardware}
                 with atomic_write(self.path) as temporary:
-                    torch.save(vars(checkpoint) | {"hardware": self.hardware}, temporary)
+                    torch.save(content, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
             _log.warning(
                 "cannot save the checkpoint, so an interruption would lose all progress: %s", error
@@ -142,7 +144,7 @@ class CheckpointFile:
         A missing or damaged file raises an InputError.
         """
         with wrap_parse_errors(self.path, "a checkpoint"):
-            content = load_tensors(self.path)
+            content = check_version(self.path, load_tensors(self.path))
             hardware = content.pop("hardware")
             return Checkpoint(**content), hardware
 

@@ -1,0 +1,204 @@
+"""The version of the format in which flowpose stores results, and the upgrades of older formats.
+
+This is the only module that knows an older format. Every reader passes what it has loaded through
+a function of this module, and then sees the current layout.
+
+* Format 1 has no number. Each of the command's entries has a `record` of the settings themselves.
+* Format 2 has no number. An entry has a `stamp` of hashes. All other files are as in format 1.
+* Format 3 adds its number, the doubts and two flags of a pose. A job's record has no warnings.
+
+Snakemake and every job import this module, so it must not import NumPy or any stage.
+"""
+
+import hashlib
+import json
+import os
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from flowpose.errors import FlowposeError
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.storage.hashes import digest_value, hash_file
+
+FORMAT_VERSION = 3
+# A writer adds this item to a file's attributes, its arrays or its top-level dictionary.
+VERSION_ITEM = {"format_version": FORMAT_VERSION}
+# The results of format 1 that flowpose can no longer make, and therefore never deletes.
+RETIRED_RESULTS = ("lists", "rgb", "skeletons.npz")
+
+# A stamp's value has this prefix if it is a hash as format 1 would compute it.
+_AS_FORMAT_1 = "format 1: "
+# For each input that names files, the key of their hash in a record of format 1.
+_FILE_KEYS = {
+    "detector": "detector files",
+    "landmarks": "detector files",
+    "models": "models",
+    "estimator": "estimates",
+    "refinement": "lifter",
+    "flow": "flow files",
+}
+_SETTINGS = (
+    *("video", "title", "fps", "rotate", "frames", "cuts", "crop", "people", "person", "heights"),
+    *("focal_length", "intrinsics", "max_side", "bound"),
+)
+# The hash of a user's pose model covers these of its settings.
+_MODEL_KEYS = (
+    *("model", "skeleton", "axes", "boxes", "only_used_frames"),
+    *("gpu", "weights", "files", "conda"),
+)
+
+Content = dict[str, Any]
+
+
+def check_version(path: Path | str, content: Mapping[str, Any]) -> Content:
+    """Refuse what a newer flowpose has stored, and return any other content without its version.
+
+    Raises:
+        FlowposeError: The format is newer than ours. This is no `InputError`, which callers take
+            for damage, and answer by replacing the file.
+    """
+    content = {**content}
+    if (version := int(content.pop("format_version", 0))) > FORMAT_VERSION:
+        raise FlowposeError(
+            f"{path}: a newer flowpose has written this file in format {version}, but this one "
+            f"reads only formats up to {FORMAT_VERSION} (update flowpose, or use another folder)"
+        )
+    return content
+
+
+def upgrade_attributes(path: Path | str, attributes: Mapping[str, Any]) -> Content:
+    """Return the attributes of an HDF5 file with those that an older format lacks."""
+    added = {"doubts": b"[]", "has_given_height": False, "has_doubtful_slope": False}
+    return added | check_version(path, attributes)
+
+
+def upgrade_job_record(path: Path, content: Mapping[str, Any]) -> Content:
+    """Return the record of a job, or of a run of Snakemake, in the current format."""
+    return {key: value for key, value in check_version(path, content).items() if key != "warnings"}
+
+
+def upgrade_entry(path: Path, content: Mapping[str, Any]) -> Content:
+    """Return the entry of one of the command's results in the current format.
+
+    A stamp of format 1 matches no current stamp until `upgrade_clip_folder` has renewed it.
+    """
+    content = check_version(path, content)
+    if "record" in content:
+        record, _ = content.pop("record"), content.pop("video")
+        if path.stem == "page.html":
+            record = {"exports": []} | record
+        is_table = "names" in record
+        content["stamp"] = dict.fromkeys(record["names"], "") if is_table else _stamp(record)
+    return content
+
+
+def upgrade_clip_folder(
+    hidden: Path, describe_run: Callable[[], tuple[Mapping[str, str], Content]]
+) -> None:
+    """Rewrite the records that format 1 has left in the hidden folder of one video's results.
+
+    Format 1 has hashed files in another way, and one hash cannot be converted into the other. So
+    the inputs of this run are hashed in both ways. Where the old hash is the stored one, the new
+    hash replaces it. Any other old hash stays, for a later run with the earlier settings.
+
+    Args:
+        hidden: The folder `.flowpose`. The caller holds its lock, and has read all its entries
+            once, so none is damaged or of a newer format.
+        describe_run: A function that returns the stamp of all inputs of this run, and the result of
+            `make_format_1_record` for them. It is called only for a folder with old hashes.
+    """
+    stored = {path: json.loads(path.read_bytes()) for path in hidden.glob("[!.]*.json")}
+    poses = stored.get(hidden / "poses.json", {})
+    # The poses are rewritten last, so that an interrupted upgrade can be repeated.
+    paths = sorted(stored, key=lambda path: path.stem == "poses")
+    entries = {path: upgrade_entry(path, _add_poses(stored[path], poses)) for path in paths}
+    old = {path: entry for path, entry in entries.items() if _has_old_hash(entry["stamp"])}
+    if not old:
+        return
+    stamp, record = describe_run()
+    renewed = {item: stamp.get(item[0]) for item in _stamp(record).items()}
+    _upgrade_summary(hidden, [stored[path]["video"] for path in old if "video" in stored[path]])
+    for path, entry in old.items():
+        items = ((key, renewed.get((key, value), value)) for key, value in entry["stamp"].items())
+        entry["stamp"] = {key: value for key, value in items if value}
+        write_text(path, json.dumps(VERSION_ITEM | entry))
+
+
+def make_format_1_record(
+    settings: Mapping[str, Any],
+    images: Iterable[Path],
+    files: Iterable[tuple[str, str]],
+    models: Mapping[str, Any],
+) -> Content:
+    """Describe the inputs of a run of the command as format 1 would.
+
+    Args:
+        settings: The settings that differ from their defaults, as a stamp hashes them. For a video
+            file, "video" is its hash.
+        images: The frames of the video if it is a folder of images, and otherwise none.
+        files: The name of the input and the path, for each single file that the settings name.
+        models: The settings of the user's pose models, by their kinds.
+    """
+    record, groups = dict(settings), dict[str, list[Path]]()
+    record["exports"], record["the page's max_side"] = settings["exports"]
+    if images := list(images):
+        groups["video"] = images
+    for name, path in files:
+        groups.setdefault(_FILE_KEYS[name], []).append(Path(path))
+    for key, paths in groups.items():
+        listing = "".join(f"{hash_file(path)}  {path.name}\n" for path in paths)
+        record[key] = hashlib.sha256(os.fsencode(listing)).hexdigest()
+    if models:
+        keys = {kind: {key: getattr(models[kind], key) for key in _MODEL_KEYS} for kind in models}
+        _, chosen = settings["models"]
+        record["models"] = digest_value([record["models"], keys, chosen])
+    return record
+
+
+def _stamp(record: Mapping[str, Any]) -> dict[str, str]:
+    """Convert a record of format 1 into a stamp with old hashes."""
+    if not record:
+        return {}
+    values = {name: record[name] for name in _SETTINGS if name in record}
+    if "exports" in record:
+        values["exports"] = [record["exports"], record.get("the page's max_side") or None]
+    for name, key in _FILE_KEYS.items():
+        if name in record or key in record:
+            values[name] = [record.get(name), record.get(key)]
+    stamp = {name: _AS_FORMAT_1 + digest_value(value) for name, value in values.items()}
+    return stamp | {"version": record.get("version", "")}
+
+
+def _has_old_hash(stamp: Mapping[str, str]) -> bool:
+    """Tell whether any value of a stamp is still a hash of format 1."""
+    return any(value.startswith(_AS_FORMAT_1) for value in stamp.values())
+
+
+def _add_poses(entry: Content, poses: Content) -> Content:
+    """Add the poses' inputs to a flow's record of format 1, which has only hashes of the poses."""
+    if "record" not in entry or "record" not in poses:
+        return entry
+    record = entry["record"]
+    inputs = {key: value for key, value in poses["record"].items() if key != "version"}
+    files = {file: sha for file, (*_, sha) in poses["files"].items()}
+    is_guided = record.get("pose settings") == digest_value(inputs)
+    is_guided |= record.get("pose files") == digest_value(files)
+    return entry | {"record": inputs | record} if is_guided else entry
+
+
+def _upgrade_summary(hidden: Path, videos: list[str]) -> None:
+    """Rewrite a clip's summary of format 1, and store the video's path in a file of its own."""
+    try:
+        summary = json.loads((hidden / "summary").read_bytes())
+    except (FileNotFoundError, ValueError):
+        summary = {}
+    if is_old := "digests" in summary:
+        # The summary has the latest path of a video that has been moved.
+        videos = summary["video"]
+    if videos:
+        write_text(hidden / "video", json.dumps(videos[0]))
+    if is_old:
+        # Without its files, a clip counts as unfinished until a worker has compared them.
+        content = {"version": summary["digests"]["version"], "files": {}, "row": summary["row"]}
+        write_text(hidden / "summary", json.dumps(VERSION_ITEM | content))
