@@ -135,6 +135,25 @@ def test_an_edit_of_the_detector_tracks_again_and_a_model_can_do_without_a_gpu(b
 
 
 @pytest.mark.release
+def test_with_device_cuda_only_a_model_without_a_gpu_runs_on_the_cpu(boxed, tmp_path, monkeypatch):
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
+    project = boxed.copy(tmp_path / "project")
+    options = [
+        "--forcerun",
+        "run_pose_model",
+        "--until",
+        "run_pose_model",
+        "--config",
+        "device=cuda",
+    ]
+    run = project.snakemake("--set-resources", "run_pose_model:gpu=0", *options)
+    assert not run.ok and "this job needs a GPU" in run.text, run.text
+    project.set("estimators.mine.keypoints.gpu", False)
+    run = project.snakemake(*options)
+    assert run.ok and "run_pose_model" in run.jobs(), run.text
+
+
+@pytest.mark.release
 def test_a_single_pose_is_never_given_to_two_people(study):
     video = CONFIG["sequences"]["right"]["video"]
     study.set("sequences", {f"p{n}": {"video": video, "person": n} for n in (1, 2)})
