@@ -4,6 +4,8 @@ import sys
 from pathlib import Path
 from types import SimpleNamespace
 
+from running.job import check_terms
+
 import numpy as np
 import pytest
 import torch
@@ -16,7 +18,6 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.paper.user_terms import UserTerm
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints
-from running.job import check_terms
 
 T = 8
 SCENE = make_scene(T)

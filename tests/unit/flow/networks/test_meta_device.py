@@ -23,6 +23,7 @@ from flowpose.flow.networks.raft.recomputation import should_recompute
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import predict_flow
 from flowpose.flow.networks.tensors import upload
+from flowpose.paper import adam
 from flowpose.paper.finetune import finetune
 from flowpose.paper.training import finetuning
 from flowpose.paper.training.checkpoints import TrainingOptions
@@ -80,16 +81,19 @@ def test_the_fast_finetuning_fits_into_3_gb_and_never_waits():
 def test_adam_updates_all_tensors_at_once_on_a_device_and_several_threads_load(
     model, monkeypatch, two_threads
 ):
-    scene, saved, threads = make_scene(2), [], []
+    scene, foreach, threads = make_scene(2), [], []
+    step = adam.adam
+    monkeypatch.setattr(
+        adam, "adam", lambda *x, **how: foreach.append(how["foreach"]) or step(*x, **how)
+    )
     monkeypatch.setattr(
         finetuning, "prefetch_map", lambda f, x, **how: threads.append(how) or map(f, x)
     )
     for raft in (RaftNetwork(raft_large(), 1), RaftNetwork(model, 1)):
         with Audit():
-            options, settings = TrainingOptions(save=saved.append), FinetuningSettings(epochs=2)
+            options, settings = TrainingOptions(), FinetuningSettings(epochs=2)
             finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
-    groups = [item.optimizer["param_groups"][0] for item in saved[::2]]
-    assert [group["foreach"] for group in groups] == [False, True]
+    assert foreach == [False, False, True, True]
     assert threads == [{"threads": 1}, {"threads": 2}]
 
 
@@ -145,7 +149,7 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
         run_finetuning(model, 3, TrainingOptions(saved[0], saved.append))
     assert [len(item.losses) for item in saved[:2]] == [1, 2] and not audit.mixed
     assert all(state["exp_avg"].is_meta for state in saved[2].optimizer["state"].values())
-    assert len(saved[3].losses) == 3 and saved[2].optimizer["param_groups"][0]["foreach"]
+    assert len(saved[3].losses) == 3
 
 
 @pytest.mark.release

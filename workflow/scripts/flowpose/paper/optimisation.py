@@ -21,6 +21,7 @@ from flowpose.geometry.camera import solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import WeakCamera
+from flowpose.paper.adam import Adam
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
 from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import PaperSettings
@@ -150,7 +151,7 @@ def _minimize(
         InputError: The loss is not finite.
     """
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
-    optimizer = torch.optim.Adam(variables, lr=settings.learning_rate)
+    optimizer = Adam(variables)
     remedy = "lower refinement.learning_rate or refinement.weights"
     losses: list[float] = []
     for step in progress(range(1, settings.steps + 1)):
@@ -163,7 +164,7 @@ def _minimize(
         optimizer.zero_grad()
         # A user's term may have a network, whose weights need no gradients.
         loss.backward(inputs=variables)
-        optimizer.step()
+        optimizer.step(settings.learning_rate)
         if _has_converged(losses):
             break
     values = {name: (first_terms[name].item(), terms[name].item()) for name in terms}

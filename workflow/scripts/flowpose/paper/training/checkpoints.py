@@ -21,6 +21,7 @@ from flowpose.flow.networks.weight_files import load_tensors
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.versions import VERSION_ITEM, check_version
+from flowpose.paper.adam import Adam
 
 _log = logging.getLogger(__name__)
 
@@ -47,20 +48,17 @@ class Checkpoint:
     optimizer: dict[str, Any] = field(default_factory=dict)
     untrained_losses: list[float] = field(default_factory=list)
 
-    def restore(self, model: nn.Module, optimizer: torch.optim.Optimizer) -> None:
+    def restore(self, model: nn.Module, optimizer: Adam) -> None:
         """Load the checkpoint's weights into a network, and its Adam state into the optimiser.
 
         Args:
             model: The network whose weights are overwritten. It stays on its device.
-            optimizer: The optimiser of that network. Its moment estimates are restored, but not its
-                options, such as the learning rate. The checkpoint of a finished training leaves it
-                unchanged.
+            optimizer: The optimiser of that network. The checkpoint of a finished training leaves
+                the optimiser unchanged.
         """
         model.load_state_dict(self.weights)
         if self.optimizer:
-            # The options of Adam depend on the device, which may have changed.
-            groups = optimizer.state_dict()["param_groups"]
-            optimizer.load_state_dict(self.optimizer | {"param_groups": groups})
+            optimizer.load_state_dict(self.optimizer)
 
 
 class CheckpointFile:

@@ -22,6 +22,7 @@ from flowpose.arrays import Flows, Losses
 from flowpose.errors import check, describe_full_gpu
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.tensors import preserve_buffers, upload
+from flowpose.paper.adam import Adam
 from flowpose.paper.training.checkpoints import Checkpoint, TrainingOptions
 from flowpose.paper.training.loss_log import LossLog, check_gradients
 from flowpose.paper.training.schedule import count_steps
@@ -121,8 +122,7 @@ def _take_steps(
     earlier_losses = checkpoint.losses if checkpoint else []
     steps = range(len(earlier_losses), len(order))
     log = LossLog(order, n_pairs, earlier_losses, options)
-    # On a CPU, the foreach and fused versions of Adam would round unlike the authors' code.
-    adam = torch.optim.Adam(model.parameters(), foreach=not on_cpu, fused=False)
+    adam = Adam(model.parameters())
 
     def load_example(step: int) -> tuple[Any, Tensor]:
         t = order[step]
@@ -146,12 +146,11 @@ def _take_steps(
     # A GPU may finish a step faster than a single thread can load the next example.
     examples = prefetch_map(load_example, steps, threads=1 if on_cpu else torch.get_num_threads())
     for step, (inputs, target) in zip(log.show(steps), examples, strict=True):
-        adam.param_groups[0]["lr"] = learning_rates[step]
         adam.zero_grad()
         loss = compute_loss(inputs, target)
         if loss.requires_grad:
             loss.backward()
-        adam.step()
+        adam.step(learning_rates[step])
         log.add(loss.detach())
         if log.ends_epoch(step):
             log.check_weights(model)

@@ -17,6 +17,7 @@ from flowpose.doubts import report_doubt
 from flowpose.errors import check
 from flowpose.flow.networks.weight_files import has_finite_weights
 from flowpose.io.storage.atomic import wrap_disk_full
+from flowpose.paper.adam import Adam
 from flowpose.paper.training.checkpoints import DivergenceError, TrainingOptions
 
 # Reading a loss waits for a GPU. So its losses are read this many at a time, and after each epoch.
@@ -157,7 +158,7 @@ class LossLog:
                 file.write(text)
 
 
-def check_gradients(model: nn.Module, adam: torch.optim.Adam) -> None:
+def check_gradients(model: nn.Module, adam: Adam) -> None:
     """Check that at least 1 % of a network's weights have received a gradient during training.
 
     This catches a user's network that is accidentally frozen or detached. Call the function after
