@@ -1,7 +1,7 @@
 # The input functions of the rules. The argument `w` is a job's wildcards. methods.smk defines
 # `study`, which has the methods, and `dataset`, which has the sequences.
 from flowpose.errors import check
-from flowpose.paper.cycles import continues_flow, finetuning_reads_flow
+from flowpose.paper.cycles import changes_network, continues_flow, finetuning_reads_flow
 from planning.networks import locate_weights
 from planning.resources import name_flow, rank_sequences, share_cores
 from planning.rows import choose_examples, choose_finetuned, choose_sequence, describe_cycles
@@ -59,6 +59,15 @@ def pretrained(flow):
 def training_reads_flow(w):
     """Tell whether the job's finetuning reads the flow of the previous cycle."""
     return finetuning_reads_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
+
+
+def finetuned(w):
+    """Return the weights after the job's cycle, and the file with the doubts about them."""
+    # A control without training needs no finetuning jobs, which would only copy the weights.
+    if not changes_network(CONFIG.finetunings[w.finetuning]):
+        return pretrained(w.flow)
+    paths = {"weights": PAPER_WEIGHTS, "loss": PAPER_LOSS}
+    return {name: path.after(int(w.get("cycle", 1))).format(**w) for name, path in paths.items()}
 
 
 def is_continued(w):

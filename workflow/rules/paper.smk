@@ -64,14 +64,12 @@ rule finetune:
 rule estimate_finetuned_flow:
     """Estimate the dense optical flow with the finetuned weights."""
     input:
+        unpack(finetuned),
         code=code("paper/estimate_finetuned_flow"),
         step=settings("flow_step"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
-        weights=f"{PAPER_1}/weights_1.pt",
-        # This file has the doubts about the weights, such as a risen loss.
-        loss=f"{PAPER_1}/weights_1.h5",
         flow=branch(is_continued, then=INITIAL_FLOW),
         estimate=branch(is_continued, then=INITIAL_POSE),
         keypoints=branch(is_continued, then=KEYPOINTS),
@@ -149,13 +147,12 @@ use rule finetune as finetune_again with:
 
 use rule estimate_finetuned_flow as estimate_finetuned_flow_again with:
     input:
+        unpack(finetuned),
         code=code("paper/estimate_finetuned_flow"),
         step=settings("flow_step"),
         network=settings("flows/{flow}"),
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
-        weights=PAPER_WEIGHTS.current,
-        loss=PAPER_LOSS.current,
         flow=branch(is_continued, then=PAPER_FLOW.previous),
         estimate=branch(is_continued, then=INITIAL_POSE),
         keypoints=branch(is_continued, then=KEYPOINTS),

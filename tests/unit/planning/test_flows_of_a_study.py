@@ -35,6 +35,14 @@ def test_a_job_declares_the_earlier_flow_only_if_it_reads_it(flow, finetuning, r
     assert found == {"refine_pose_paper", *readers, *(f"{rule}_again" for rule in readers)}
 
 
+@pytest.mark.parametrize(("finetuning", "n_jobs"), [("no-steps", 0), ("exact-no-steps", 2)])
+def test_a_control_has_finetuning_jobs_only_if_it_adapts_batch_norm(finetuning, n_jobs):
+    config = {"videos": "a.mp4", "methods": [{"algorithm": "paper", "finetuning": finetuning}]}
+    jobs = plan(config, [flow := f"{PAPER.format('raft', finetuning)}/paper/flow_2.h5"])
+    assert sum(job.rule.startswith("finetune") for job in jobs.values()) == n_jobs
+    assert any(path.endswith("raft-sintel.pth") for path in jobs[flow].inputs) == (not n_jobs)
+
+
 @pytest.mark.parametrize(("step", "note"), [("1/128", ""), (0, ""), ("1/16", "1/16 px")])
 def test_the_tables_name_a_step_that_is_coarser_than_the_default(step, note):
     text = read_dataset({"videos": "a.mp4", "flow_step_px": step}).describe_tables()["note"]

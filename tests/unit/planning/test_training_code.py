@@ -4,6 +4,8 @@ import json
 import shutil
 from types import SimpleNamespace
 
+from running.job import digest_training_code
+
 import pytest
 
 from flowpose._utils.user_code import allow_imports, load_function
@@ -12,7 +14,6 @@ from planning import code_digest
 from planning.code_digest import SCRIPTS, digest_training
 from planning.given_files import digest_user_code
 from planning.networks import digest_library_code
-from running.job import digest_training_code
 
 INT8, PTLFLOW = FlowSettings(precision="int8"), FlowSettings(model="ptlflow:gma")
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from statistics import mean
 
 from flowpose.errors import format_count
+from flowpose.paper.cycles import changes_network
 from flowpose.paper.training.schedule import count_steps
 from flowpose.settings import FlowSettings
 from planning.cost import COSTS, Extent, guess_exact_finetuning, measure_frames, read_extent
@@ -130,7 +131,8 @@ def _list_steps(
         training_s = guess_exact_finetuning(training, extent)
     else:
         training_s, flow_s = n_steps * _FAST_STEP_S * mpx, extent.n_pairs * _CONTINUED_FLOW_S * mpx
-    yield study.locate(method, "losses", sequence.name)[-1], training_s
+    if changes_network(training):
+        yield study.locate(method, "losses", sequence.name)[-1], training_s
     yield path, flow_s
 
 

@@ -72,6 +72,8 @@ def _name_finetuned(dataset: Dataset, sequence: str) -> list[str]:
         "weights": Path(study.locate(rows[-1], "losses", sequence)[-1]).with_suffix(".pt"),
         "refined pose": Path(study.locate(rows[-1], "pose", sequence)),
     }
+    # A control without training has no weights of its own.
+    files = {name: path for name, path in files.items() if path.exists()}
     heading = f"Each sequence has these results of {rows[-1].name!r}, here {sequence}:"
     return [heading, *(f"  {f'{name}:':<16}{_show(path)}" for name, path in files.items())]
 

@@ -6,12 +6,6 @@ RAFT also needs the earlier flow, and the initial estimate to know where the per
 
 from contextlib import nullcontext
 
-from flowpose.flow.networks.network import open_network
-from flowpose.io.storage.flow_file import open_flows, write_flows
-from flowpose.io.storage.frames_file import open_frames
-from flowpose.io.storage.pose_file import read_initial_estimate
-from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow
-from flowpose.settings import FinetuningSettings, FlowSettings
 from running.job import (
     get_cache,
     get_device,
@@ -21,6 +15,13 @@ from running.job import (
     read_settings,
     timed,
 )
+
+from flowpose.flow.networks.network import open_network
+from flowpose.io.storage.flow_file import open_flows, write_flows
+from flowpose.io.storage.frames_file import open_frames
+from flowpose.io.storage.pose_file import read_initial_estimate
+from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow
+from flowpose.settings import FinetuningSettings, FlowSettings
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 keep_freed_memory()
@@ -34,7 +35,7 @@ with (
     finetuning = FinetuningSettings(**read_settings(inputs.finetuning))
     initial = read_initial_estimate(inputs.estimate, inputs.keypoints) if inputs.flow else None
     cache = get_cache(snakemake, frames)
-    with open_network(flow, inputs.weights, device, threads, cache) as network, timed():
+    with open_network(flow, inputs.weights or None, device, threads, cache) as network, timed():
         flows = estimate_finetuned_flow(
             frames, earlier_flows, initial, network, flow, finetuning, threads=threads
         )

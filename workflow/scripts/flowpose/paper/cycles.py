@@ -43,3 +43,8 @@ def continues_flow(flow: FlowSettings, finetuning: FinetuningSettings) -> bool:
     Only RAFT can continue a flow, and only if it is both trained and run in the fast mode.
     """
     return flow.kind.is_optimised and flow.inference == finetuning.mode == "fast"
+
+
+def changes_network(finetuning: FinetuningSettings) -> bool:
+    """Tell whether a finetuning changes any weight, or the statistics of BatchNorm."""
+    return finetuning.max_steps != 0 or finetuning.batch_norm == "train"
