@@ -19,6 +19,8 @@ from collections.abc import Iterator
 # Snakemake sets this for jobs with one thread. NumPy reads it when it is imported.
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
 
+from running.job import keep_freed_memory
+
 import cv2
 import numpy as np
 import torch
@@ -34,7 +36,6 @@ from flowpose.paper.optimisation import refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
-from running.job import keep_freed_memory
 
 SIDE_PX = 256
 # The number of Adam steps in one measurement. The authors' way gets fewer, as it is much slower.

@@ -9,13 +9,14 @@ import multiprocessing
 import time
 from functools import partial
 
+from running.job import keep_freed_memory
+
 import torch
 
 from benchmarks.bench_finetuning import read_peak_mb
 from benchmarks.bench_flow import make_model, moving_frames, train_step, zero_flows
 from benchmarks.measure import make_row, time_alternately, write_rows
 from benchmarks.reference_flow import finetune_step_by_step
-from running.job import keep_freed_memory
 from tools.pages import make_table, write_results
 
 SIDE_PX = 1000

@@ -13,6 +13,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from running.job import keep_freed_memory
+
 import numpy as np
 import torch
 from exact_raft import estimate_flow, finetune_toward
@@ -52,7 +54,6 @@ from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths
 from flowpose.paper.sampling import FlowSampler
 from flowpose.paper.targets import _sample_bones
 from flowpose.types.pose import Keypoints, PaperVariables, Pose
-from running.job import keep_freed_memory
 
 
 class Case(Mapping):

@@ -14,6 +14,8 @@ import argparse
 from collections import deque
 from pathlib import Path
 
+from running.job import keep_freed_memory
+
 import cv2
 import numpy as np
 import torch
@@ -26,7 +28,6 @@ from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.guided.adaptation.fusion import WEIGHTS, Candidates, Chooser, Features
-from running.job import keep_freed_memory
 from training.fusion.fusion_examples import (
     FAULTS,
     IdealNetwork,

@@ -7,6 +7,8 @@ import time
 from contextlib import ExitStack, nullcontext
 from types import SimpleNamespace
 
+from running.job import get_device
+
 import pytest
 import torch
 from filelock import FileLock, Timeout
@@ -21,7 +23,6 @@ from flowpose._utils.user_code import explain_errors
 from flowpose.errors import FlowposeError, describe_error
 from flowpose.flow.networks.ptlflow_models import run_model
 from flowpose.home import HOME
-from running.job import get_device
 
 
 @pytest.fixture

@@ -41,6 +41,9 @@ from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
 from running.records import Recorder, locate_record
 
+# Importing PyTorch creates many objects and no garbage. Collecting would slow it by a sixth.
+gc.set_threshold(100_000)
+
 # Snakemake writes this copy of the script when it launches the job, so the file's modification time
 # is the start of the job. Python itself may start much later.
 _SCRIPT = Path(sys.argv[0])

@@ -4,13 +4,6 @@ It runs after the 3D pose has been refined. The pose determines where to crop, a
 serves as an additional estimate of the flow.
 """
 
-from flowpose.flow.networks.opening import open_estimator
-from flowpose.frames.video.rotation import rotate_video
-from flowpose.guided.adapt_flow import GuidedFlow
-from flowpose.io.storage.flow_file import open_flows, write_flows
-from flowpose.io.storage.frames_file import read_header
-from flowpose.io.storage.pose_file import read_pose
-from flowpose.settings import FlowSettings
 from running.job import (
     get_cache,
     get_device,
@@ -20,6 +13,14 @@ from running.job import (
     read_settings,
     timed,
 )
+
+from flowpose.flow.networks.opening import open_estimator
+from flowpose.frames.video.rotation import rotate_video
+from flowpose.guided.adapt_flow import GuidedFlow
+from flowpose.io.storage.flow_file import open_flows, write_flows
+from flowpose.io.storage.frames_file import read_header
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.settings import FlowSettings
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 keep_freed_memory()

@@ -5,12 +5,13 @@ that the estimates match the video. It also computes the optical flow at the key
 pose_0.h5 and keypoints.h5, from which all refinement methods start.
 """
 
+from running.job import get_sources, get_video_settings, job, progress, read_settings
+
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.sources.files import read_files
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import write_initial_estimate
-from running.job import get_sources, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.estimator)

@@ -3,12 +3,13 @@
 A warning is logged if the flow does not match the motion in the frames.
 """
 
+from running.job import get_sources, job, read_settings
+
 from flowpose.formats import read_source
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.true_flow_file import open_true_flow, write_true_flow
 from flowpose.labels.assemble_true_flow import assemble_true_flow, check_true_flows
 from flowpose.types.ground_truth import without_masks
-from running.job import get_sources, job, read_settings
 
 inputs = snakemake.input
 

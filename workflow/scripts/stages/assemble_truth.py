@@ -2,11 +2,12 @@
 
 from dataclasses import replace
 
+from running.job import get_sources, job, read_settings
+
 from flowpose.doubts import override_verdicts
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.truth_file import write_truth
 from flowpose.labels.assemble_truth import assemble_scored_truth, read_labels
-from running.job import get_sources, job, read_settings
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
     values = read_settings(snakemake.input.settings)

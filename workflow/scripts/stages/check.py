@@ -6,9 +6,10 @@ fails if the report lists missing or invalid files.
 
 from pathlib import Path
 
+from running.job import job
+
 from flowpose.evaluation.tables.check_table import show_check
 from planning.checks import describe_disk
-from running.job import job
 
 with job(snakemake):
     params = snakemake.params

@@ -4,10 +4,11 @@ The script writes a report of the errors, as a check that the data is set up cor
 from the estimator METRO, the report also compares the errors with METRO's published result.
 """
 
+from running.job import job, progress
+
 from flowpose.evaluation.check_data import SequenceFiles, check_data
 from flowpose.evaluation.tables.check_table import write_check
 from flowpose.settings import VideoSettings
-from running.job import job, progress
 
 with job(snakemake):
     params = snakemake.params

@@ -5,8 +5,9 @@ Each copy is written atomically, so that another program never reads a half-writ
 
 from pathlib import Path
 
-from flowpose.io.storage.atomic import write_text
 from running.job import job
+
+from flowpose.io.storage.atomic import write_text
 
 with job(snakemake):
     for source, copy in zip(snakemake.input.tables, snakemake.output, strict=True):

@@ -5,10 +5,11 @@ The figure of a sequence plots that sequence's errors. The figure of a study plo
 
 from pathlib import Path
 
+from running.job import job, read_settings
+
 from flowpose.settings import FinetuningSettings
 from flowpose.viz.cycles_figure import Curve, draw_cycles, read_errors
 from flowpose.viz.example import read_example, read_target
-from running.job import job, read_settings
 
 with job(snakemake):
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)

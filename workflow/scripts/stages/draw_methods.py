@@ -2,11 +2,12 @@
 
 from pathlib import Path
 
+from running.job import job
+
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.io.storage.loss_file import read_loss
 from flowpose.viz.example import read_example
 from flowpose.viz.methods_figure import draw_methods
-from running.job import job
 
 with job(snakemake):
     inputs, names = snakemake.input, snakemake.params.examples

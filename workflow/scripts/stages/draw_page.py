@@ -6,6 +6,8 @@ suffix, it writes a copy of the video with the estimated pose drawn on it (rule 
 
 from contextlib import ExitStack
 
+from running.job import job, keep_freed_memory, progress, read_settings
+
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.frames.video.source import VideoSource
 from flowpose.io.storage.flow_file import open_flows
@@ -14,7 +16,6 @@ from flowpose.viz.evaluation import read_evaluation
 from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.overlay import write_overlay
 from flowpose.viz.page import draw_page
-from running.job import job, keep_freed_memory, progress, read_settings
 
 keep_freed_memory()
 

@@ -5,10 +5,11 @@ compare others with: it shows how much the pose alone can reduce the flow's erro
 config calls this method `drawn`.
 """
 
+from running.job import job, read_settings, timed
+
 from flowpose.evaluation.baselines.draw_pose_flow import draw_pose_flow
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.pose_file import read_pose
-from running.job import job, read_settings, timed
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows, timed():
     drawn = draw_pose_flow(flows, read_pose(snakemake.input.pose))

@@ -5,11 +5,6 @@ The estimator is a pretrained network or DIS.
 
 from contextlib import ExitStack
 
-from flowpose.flow.estimate_flow import estimate_flow
-from flowpose.flow.networks.opening import open_estimator
-from flowpose.io.storage.flow_file import write_flows
-from flowpose.io.storage.frames_file import open_frames
-from flowpose.settings import FlowSettings
 from running.job import (
     get_cache,
     get_device,
@@ -19,6 +14,12 @@ from running.job import (
     read_settings,
     timed,
 )
+
+from flowpose.flow.estimate_flow import estimate_flow
+from flowpose.flow.networks.opening import open_estimator
+from flowpose.io.storage.flow_file import write_flows
+from flowpose.io.storage.frames_file import open_frames
+from flowpose.settings import FlowSettings
 
 inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.threads
 

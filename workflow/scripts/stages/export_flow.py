@@ -1,9 +1,10 @@
 """Snakemake script: export a video's final optical flow as Middlebury, KITTI or denseflow files."""
 
+from running.job import job, progress
+
 from flowpose.exports.flow_formats import export_flow
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import read_header
-from running.job import job, progress
 
 with job(snakemake), open_flows(snakemake.input.flow) as flows:
     fields = (flows[t] for t in progress(snakemake, "pair")(range(len(flows))))

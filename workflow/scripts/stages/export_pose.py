@@ -3,8 +3,9 @@
 The name of the output file determines the format.
 """
 
-from flowpose.people.person import read_person
 from running.job import job
+
+from flowpose.people.person import read_person
 
 with job(snakemake):
     inputs = snakemake.input

@@ -8,12 +8,13 @@ import logging
 import os
 from pathlib import Path
 
+from running.job import logged
+
 from flowpose.command.clip_collection import ClipCollection
 from flowpose.command.table import gather
 from flowpose.errors import check, format_count
 from flowpose.io.storage.result_folder import status
 from flowpose.settings.extraction import ShardSettings
-from running.job import logged
 
 with logged(snakemake):
     os.environ["FLOWPOSE_COMMAND"] = "extract"

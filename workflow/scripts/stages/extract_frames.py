@@ -4,6 +4,8 @@ The config selects the frames to use. The script also writes their size and numb
 file, from which Snakemake estimates the memory and the time of later jobs.
 """
 
+from running.job import get_sources, get_video_settings, job, progress, read_settings
+
 from flowpose.formats import ANY_ESTIMATES
 from flowpose.frames.cropped_frames import write_frames
 from flowpose.frames.extract_frames import extract_frames
@@ -11,7 +13,6 @@ from flowpose.frames.frame_selection import select_used
 from flowpose.frames.video.decoding import probe_video
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.io.storage.atomic import write_text
-from running.job import get_sources, get_video_settings, job, progress, read_settings
 
 with job(snakemake) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)

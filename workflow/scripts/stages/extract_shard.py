@@ -8,12 +8,13 @@ tracks is a JSON file with the error message of each video that failed.
 import json
 import os
 
+from running.job import get_device, logged
+
 from flowpose.command.clip_collection import ClipCollection
 from flowpose.command.videos import extract_clips
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.atomic import write_text
 from flowpose.settings.extraction import ShardSettings
-from running.job import get_device, logged
 
 # The worker processes import this script, too, and must not run it again.
 if __name__ == "__main__":

@@ -2,8 +2,9 @@
 
 from pathlib import Path
 
-from flowpose.flow.networks.ptlflow_models import download_checkpoint
 from running.job import job
+
+from flowpose.flow.networks.ptlflow_models import download_checkpoint
 
 with job(snakemake):
     wildcards = snakemake.wildcards

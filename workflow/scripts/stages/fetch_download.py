@@ -5,8 +5,9 @@ It also writes a checksum file that lists the downloaded files.
 
 from pathlib import Path
 
-from flowpose.io.storage.download import fetch_download
 from running.job import job
+
+from flowpose.io.storage.download import fetch_download
 
 with job(snakemake):
     fetch_download(Path(snakemake.output[0]), snakemake.params.source)

@@ -2,8 +2,9 @@
 
 from pathlib import Path
 
-from flowpose.flow.networks.raft.weights import download_raft
 from running.job import job
+
+from flowpose.flow.networks.raft.weights import download_raft
 
 with job(snakemake):
     wildcards = snakemake.wildcards

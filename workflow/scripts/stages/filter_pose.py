@@ -1,9 +1,10 @@
 """Smooth the initial 3D pose over time, as a baseline that uses no optical flow."""
 
+from running.job import job, read_settings, timed
+
 from flowpose.evaluation.baselines.filter_pose import filter_pose
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
 from flowpose.settings import FilterSettings
-from running.job import job, read_settings, timed
 
 with job(snakemake) as provenance, timed():
     initial = read_initial_estimate(snakemake.input.estimate, snakemake.input.keypoints)

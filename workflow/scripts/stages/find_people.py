@@ -4,12 +4,13 @@ The outputs are the tracks in people.h5, and the image people.png, which shows t
 person.
 """
 
+from running.job import get_device, get_video_settings, job, print_to_log, progress, read_settings
+
 from flowpose.estimates.tracking.find_people import find_people
 from flowpose.estimates.tracking.mediapipe_pose import MediaPipe
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.io.storage.people_file import write_people
 from flowpose.viz.overview import draw_people
-from running.job import get_device, get_video_settings, job, print_to_log, progress, read_settings
 
 bar = progress(snakemake, "frame")
 with job(snakemake) as provenance, print_to_log(snakemake):

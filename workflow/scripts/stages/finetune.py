@@ -8,17 +8,6 @@ them, an interrupted training resumes, and an identical training is not repeated
 from contextlib import nullcontext
 from pathlib import Path
 
-from flowpose.flow.networks.network import open_network
-from flowpose.io.storage.flow_file import open_flows
-from flowpose.io.storage.frames_file import open_frames, read_header
-from flowpose.io.storage.loss_file import write_loss
-from flowpose.io.storage.pose_file import read_pose
-from flowpose.paper.finetune import configure_for_training, finetune
-from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
-from flowpose.paper.training.fingerprint import compute_fingerprint
-from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.types.bad_frames import choose_starting_pose
-from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
 from running.job import (
     check_terms,
     digest_training_code,
@@ -30,6 +19,18 @@ from running.job import (
     read_settings,
     timed,
 )
+
+from flowpose.flow.networks.network import open_network
+from flowpose.io.storage.flow_file import open_flows
+from flowpose.io.storage.frames_file import open_frames, read_header
+from flowpose.io.storage.loss_file import write_loss
+from flowpose.io.storage.pose_file import read_pose
+from flowpose.paper.finetune import configure_for_training, finetune
+from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
+from flowpose.paper.training.fingerprint import compute_fingerprint
+from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.types.bad_frames import choose_starting_pose
+from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
 
 inputs, output = snakemake.input, snakemake.output
 device, threads = get_device(snakemake), snakemake.threads

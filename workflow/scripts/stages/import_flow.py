@@ -3,10 +3,11 @@
 The workflow then starts from this flow instead of estimating one.
 """
 
+from running.job import job, progress, read_settings
+
 from flowpose.flow.import_flow import import_flow
 from flowpose.io.storage.flow_file import write_flows
 from flowpose.io.storage.frames_file import open_frames, read_header
-from running.job import job, progress, read_settings
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
     header = read_header(snakemake.input.frames)

@@ -1,5 +1,7 @@
 """Average the scores of all methods and sequences, and write the dataset's result tables."""
 
+from running.job import job
+
 from flowpose.evaluation.tables.action_table import write_action_table
 from flowpose.evaluation.tables.csv_tables import build_sequences, build_summary, build_table
 from flowpose.evaluation.tables.study import StudyDescription, read_means
@@ -10,7 +12,6 @@ from flowpose.evaluation.tables.text_tables import (
 )
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.tables import write_csv
-from running.job import job
 
 with job(snakemake):
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output

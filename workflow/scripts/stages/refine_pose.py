@@ -8,11 +8,12 @@ refined pose to an HDF5 file.
 
 from contextlib import nullcontext
 
+from running.job import job, log_terms, progress, read_settings, timed
+
 from flowpose.guided.refine_pose import refine_pose
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.pose_file import read_initial_estimate, write_pose
 from flowpose.settings import PoseSettings
-from running.job import job, log_terms, progress, read_settings, timed
 
 inputs = snakemake.input
 

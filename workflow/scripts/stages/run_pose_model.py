@@ -1,12 +1,13 @@
 """Run a user's own pose model on a video, and save the 3D poses or 2D keypoints it outputs."""
 
+from running.job import get_device, get_sources, job, print_to_log, progress, read_settings
+
 from flowpose.estimates.sources.files import read_files
 from flowpose.estimates.sources.model import run_pose_model
 from flowpose.frames.video.decoding import probe_video
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.io.storage.people_file import write_people
 from flowpose.settings import FrameSettings
-from running.job import get_device, get_sources, job, print_to_log, progress, read_settings
 
 bar = progress(snakemake, "frame")
 with job(snakemake) as provenance, print_to_log(snakemake):

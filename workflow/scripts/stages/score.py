@@ -3,6 +3,8 @@
 from contextlib import nullcontext
 from dataclasses import replace
 
+from running.job import job, read_settings
+
 from flowpose.doubts import override_verdicts
 from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.evaluation.score import score
@@ -11,7 +13,6 @@ from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
-from running.job import job, read_settings
 
 inputs, wildcards = snakemake.input, snakemake.wildcards
 has_flow = bool(inputs.get("flow"))

@@ -7,6 +7,8 @@ the flow describes.
 
 from dataclasses import replace
 
+from running.job import job, read_settings
+
 from flowpose.doubts import override_verdicts
 from flowpose.evaluation.metrics.flow import FLOW_METRICS
 from flowpose.evaluation.metrics.sequence import write_scores
@@ -16,7 +18,6 @@ from flowpose.io.storage.pose_file import read_initial_estimate
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.types.ground_truth import without_masks
-from running.job import job, read_settings
 
 inputs = snakemake.input
 

@@ -2,8 +2,9 @@
 
 from pathlib import Path
 
-from flowpose.io.storage.manifest import unpack_download
 from running.job import job
+
+from flowpose.io.storage.manifest import unpack_download
 
 with job(snakemake):
     unpack_download(Path(snakemake.input[0]), snakemake.wildcards.member, Path(snakemake.output[0]))
