@@ -15,7 +15,7 @@ from flowpose.errors import InputError, advise_key, check
 from flowpose.frames.video.file_names import name_sequence
 from flowpose.frames.video.search import list_sequences
 from flowpose.io.storage.user_files import suggest_path
-from flowpose.io.user_table import fold_heading, read_table
+from flowpose.io.storage.user_table import fold_heading, read_table
 
 # A cell of these keys is a name or a path, even if it looks like a number.
 _TEXT_KEYS = ("sequence", "video", "subject", "action", "camera", "file", "folder")

@@ -9,7 +9,7 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import write_text
-from flowpose.io.user_table import fold_heading, read_table
+from flowpose.io.storage.user_table import fold_heading, read_table
 
 _FIRST_FRAME = "first_frame"
 

@@ -3,7 +3,7 @@
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.io.user_table import fold_heading, read_table
+from flowpose.io.storage.user_table import fold_heading, read_table
 from flowpose.steps import read_first_frames
 
 
