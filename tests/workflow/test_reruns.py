@@ -354,3 +354,14 @@ def test_a_config_file_replaces_the_demo(project):
     (project.folder / "config" / "toy.yaml").rename(project.folder / project.configfile)
     run = project.snakemake("--dry-run", "--forceall")
     assert run.ok and "sequence=right" in run.text and "cam01" not in run.text
+
+
+@pytest.mark.slow
+def test_a_study_of_a_newer_flowpose_is_refused_before_a_result_is_replaced(project):
+    record = "results/toy/right/logs/.extract_frames.jsonl"
+    project.edit(record, '"format_version": ', '"format_version": 9')
+    project.set("frames.max_side", 64)
+    dates = {path: path.stat().st_mtime_ns for path in project.folder.glob("results/**/*.h5")}
+    run = project.snakemake()
+    assert not run.ok and f"{record}: a newer flowpose" in run.text and "Traceback" not in run.text
+    assert dates and dates == {path: path.stat().st_mtime_ns for path in dates}

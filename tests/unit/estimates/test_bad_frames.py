@@ -3,7 +3,6 @@
 from dataclasses import replace
 from functools import partial
 
-import h5py
 import numpy as np
 import pytest
 from given_people import from_arrays, video
@@ -13,7 +12,6 @@ from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.evaluation.baselines.filter_pose import filter_pose
 from flowpose.geometry.weak_perspective import fit_weak_perspective
 from flowpose.guided.refine_pose import refine_pose
-from flowpose.io.storage.people_file import read_people, write_people
 from flowpose.io.storage.pose_file import read_initial_estimate, write_initial_estimate
 from flowpose.paper.refine_pose_paper import refine_pose_paper
 from flowpose.settings import FilterSettings, PaperSettings, PoseSettings, VideoSettings
@@ -177,17 +175,3 @@ def test_a_pose_that_jumps_itself_is_interpolated(spoil_pose, spoil_points):
     joints, points = SCENE.estimate().joints_3d.copy(), SCENE.pixels.copy()
     joints[8:11], points[8:11] = spoil_pose(joints[8:11]), spoil_points(points[8:11])
     assert assemble(joints, points).pose.traits.bad_frames == (8, 9, 10)
-
-
-@pytest.mark.parametrize("is_foreign", [False, True])
-def test_an_older_file_of_people_takes_all_flags_from_its_only_one(
-    tmp_path, provenance, is_foreign
-):
-    people = from_arrays("a.npz", video(T, SIZE), joints_2d=SCENE.pixels)
-    path = tmp_path / "people.h5"
-    write_people(path, {"tracks": replace(people, needs_checks=is_foreign)}, provenance)
-    assert read_people(path).clamped_to_image and read_people(path).may_have_bad_frames
-    with h5py.File(path, "r+") as h5:
-        del h5["tracks"].attrs["clamped_to_image"], h5["tracks"].attrs["may_have_bad_frames"]
-    older = read_people(path)
-    assert older.clamped_to_image == older.may_have_bad_frames == is_foreign

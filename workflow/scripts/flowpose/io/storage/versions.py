@@ -164,7 +164,8 @@ def _stamp(record: Mapping[str, Any]) -> dict[str, str]:
     if "exports" in record:
         values["exports"] = [record["exports"], record.get("the page's max_side") or None]
     for name, key in _FILE_KEYS.items():
-        if name in record or key in record:
+        # The hash of the detector's files is there even without a network for the landmarks.
+        if name in record or (key in record and name != "landmarks"):
             values[name] = [record.get(name), record.get(key)]
     stamp = {name: _AS_FORMAT_1 + digest_value(value) for name, value in values.items()}
     return stamp | {"version": record.get("version", "")}
