@@ -10,7 +10,8 @@ from pose_files import INDEX, write_pose_files
 from pose_format.utils.openpose import load_openpose_directory
 from puppet import changed
 
-from flowpose.estimates.sources.keypoints import BODY_25, read_coco, read_openpose
+from flowpose.estimates.sources.coco import read_coco
+from flowpose.estimates.sources.keypoints import BODY_25, read_openpose
 from flowpose.exports.flow_formats import _encode_kitti, export_flow
 from flowpose.exports.pose_formats import (
     write_coco,

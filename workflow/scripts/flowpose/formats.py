@@ -85,11 +85,11 @@ FORMATS: dict[str, dict[str, Format]] = {
         "npz": _tool("poses:read_npz_estimates", "axes"),
         **_TRACKS,
         "phalp": _tool("poses:read_phalp", "axes"),
-        "trc": _tool("poses:read_trc", "axes"),
+        "trc": _tool("trc:read_trc", "axes"),
         "videopose3d": _tool("videopose3d:read_videopose3d_poses", "axes"),
     },
     "keypoints": {
-        "coco": _tool("keypoints:read_coco"),
+        "coco": _tool("coco:read_coco"),
         "dcpose": _tool("metro_dcpose:read_dcpose", "metro"),
         "mediapipe": _tool("poses:read_mediapipe", required="file camera", is_single=True),
         "mmpose": _tool("keypoints:read_mmpose"),
@@ -104,7 +104,7 @@ FORMATS: dict[str, dict[str, Format]] = {
     },
     "truth": {
         "3dpw": Format("labels.datasets.threedpw:read_3dpw_labels", ("file", "person_id")),
-        "coco": _tool("keypoints:read_coco_labels", "person_id"),
+        "coco": _tool("coco:read_coco_labels", "person_id"),
         "human36m": Format(
             "labels.datasets.h36m_labels:read_h36m_labels",
             ("file", "file_2d", "subject", "action", "camera"),

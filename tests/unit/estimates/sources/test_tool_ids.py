@@ -12,8 +12,8 @@ from given_people import from_arrays, read, video
 
 from flowpose.errors import InputError
 from flowpose.estimates.assemble_estimates import assemble_estimates
+from flowpose.estimates.sources.coco import COCO_INFO
 from flowpose.estimates.sources.files import select_output
-from flowpose.estimates.sources.keypoints import COCO_INFO
 from flowpose.estimates.sources.metro_dcpose import DCPOSE_17
 from flowpose.estimates.sources.model import run_pose_model
 from flowpose.frames.video.image_array import ImageArray

@@ -13,7 +13,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import File
 from flowpose.doubts import name_kinds
-from flowpose.estimates.sources.keypoints import COCO_INFO
+from flowpose.estimates.sources.coco import COCO_INFO
 from flowpose.exports.coco_keypoints import convert_to_coco
 from flowpose.exports.trajectories import find_seen_joints
 from flowpose.geometry.camera import get_focal_length, get_principal_point

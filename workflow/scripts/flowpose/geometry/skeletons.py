@@ -166,6 +166,9 @@ BODY_25 = Skeleton.from_names(
 )
 # OpenPose's COCO model: BODY_25 without mid_hip and the feet.
 OPENPOSE_18 = Skeleton(BODY_25.joints[:8] + BODY_25.joints[9:19])
+# The body and the feet of the data set Halpe, as AlphaPose, MMPose and Pose2Sim have them.
+_HALPE_EXTRA = "head neck mid_hip l_big_toe r_big_toe l_small_toe r_small_toe l_heel r_heel"
+HALPE_26 = Skeleton((*COCO_17.joints, *_HALPE_EXTRA.split()))
 # The skeletons that users can choose by name.
 SKELETONS = {
     "coco17": COCO_17,

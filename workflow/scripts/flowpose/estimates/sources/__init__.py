@@ -5,8 +5,8 @@ Each source returns a `People` object, with the keypoints or poses of each perso
 * `configured` runs or reads whichever source the user has configured.
 * `model` runs a user's pose model, and `model_results` validates what the model yields.
 * `files` reads a file of any format. The readers of other tools' files are in `keypoints`, `poses`,
-  `metro_dcpose` and `videopose3d`, and `flowpose.formats` lists them. `threedpw_tracks` selects the
-  tracks that the 3DPW data set has labelled.
+  `coco`, `trc`, `metro_dcpose` and `videopose3d`, and `flowpose.formats` lists them.
+  `threedpw_tracks` selects the tracks that the 3DPW data set has labelled.
 * The readers share `tool_ids`, which validates a tool's track IDs, and `conversion`, which builds
   the `People` object.
 """
