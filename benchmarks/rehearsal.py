@@ -1,4 +1,4 @@
-"""Lay out a rehearsal of the paper's experiment: all 59 videos, but tiny, with a tiny network.
+"""Lay out a rehearsal of the paper's experiment: all 60 videos, but tiny, with a tiny network.
 
     python -m benchmarks.rehearsal rehearsal
     snakemake --cores 2 results/table.csv --directory rehearsal \\

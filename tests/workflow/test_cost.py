@@ -16,7 +16,8 @@ from flowpose.settings import FinetuningSettings, FlowSettings
 from planning.checks import describe_disk, estimate_flow_bytes
 from planning.cost import Extent, estimate_finetuning_job, estimate_flow_job
 
-# Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
+# Human3.6M's test set has 59 sequences in VideoPose3D's labels, with 27,100 pairs. The
+# longest has about 1,200.
 N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
 H36M = "config/h36m.yaml"
 NO_GPU = r"device: auto: .* ([\d,]+) core hours.*device=cpu"

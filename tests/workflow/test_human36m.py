@@ -29,7 +29,7 @@ pytestmark = pytest.mark.slow
 RECORDINGS = [
     Recording("S9", "Walking 1", "cam01", range(30)),
     Recording("S9", "TakingPhoto 1", "cam04", range(30)),
-    # The label files that VideoPose3D makes lack this one (docs/reference/authors-code.md, B17).
+    # The labels of this one are deleted, as VideoPose3D's files lack them.
     Recording("S11", "Directions", "cam01", range(30, 37)),
     Recording("S11", "TakingPhoto", "cam04", range(30, 60)),
 ]
@@ -56,6 +56,7 @@ def project(tmp_path_factory) -> Project:
 def finished_errors(project, downloads) -> dict[str, float]:
     """Create the dataset and run the project. Returns the MPJPE of METRO by sequence, mm."""
     write_users_files(project.folder, downloads, RECORDINGS)
+    (project.folder / "data/h36m/S11/MyPoseFeatures/D3_Positions/Directions.cdf").unlink()
     # flowpose must ignore these videos.
     for name in "_ALL.60457274", "Walking 1.54138969":
         (project.folder / f"data/h36m/S9/Videos/{name}.mp4").touch()

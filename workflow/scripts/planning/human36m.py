@@ -9,7 +9,9 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
+from flowpose.errors import Message
 from flowpose.labels.datasets.h36m_names import (
+    DAMAGED_VIDEOS,
     INTRINSICS,
     RAW_FOLDERS,
     RAW_SUFFIXES,
@@ -19,8 +21,8 @@ from flowpose.labels.datasets.h36m_names import (
 )
 from flowpose.settings import DOWNLOADS, FrameSettings
 
-# METRO and the paper evaluate these sequences and frames.
-_TEST_SUBJECTS, _TEST_CAMERA, _N_TEST_SEQUENCES = {"S9", "S11"}, "60457274", 59
+# METRO evaluates these sequences and frames.
+_TEST_SUBJECTS, _TEST_CAMERA, _N_TEST_SEQUENCES = {"S9", "S11"}, "60457274", 60
 _TEST_FRAMES = {"first": 1, "step": 5}
 # The files of the estimator `metro`, as the paper's authors have published them. The name of each
 # format is also the name of the download that has its files.
@@ -64,9 +66,9 @@ def human36m_sequences(
                 continue
             has_several_cameras = len(human36m["cameras"]) > 1
             name = f"{subject} {action}" + (f" {camera}" if has_several_cameras else "")
-            reason = UNLABELLED_RECORDINGS.get((subject, action))
+            reason = _explain_unusable(human36m["raw"], subject, action, camera)
             if human36m["without_shifted"]:
-                reason = reason or SHIFTED_RECORDINGS.get((subject, action))
+                reason = reason or SHIFTED_RECORDINGS.get((subject, action), "")
             if reason:
                 left_out[name] = reason
                 continue
@@ -82,6 +84,24 @@ def human36m_sequences(
                 | {"format": "human36m", "file": labels_3d, "file_2d": labels_2d, "camera": camera},
             }
     return sequences, left_out
+
+
+def _explain_unusable(
+    raw: Mapping[str, str] | None, subject: str, action: str, camera: str
+) -> Message:
+    """Say why a video of Human3.6M cannot be scored, or return "" if it can.
+
+    `raw` has each subject's folder or archive of original labels, if the workflow converts them.
+    """
+    if (subject, action, camera) in DAMAGED_VIDEOS:
+        return "this video of the data set is damaged"
+    reason = UNLABELLED_RECORDINGS.get((subject, action), "")
+    if not (reason and raw and subject in raw):
+        return reason
+    positions = Path(locate_raw_positions(raw[subject]))
+    # The official archive has all actions.
+    has_labels = not positions.is_dir() or any(positions.glob(f"{action}.*"))
+    return "" if has_labels else f"its labels are not in {positions}"
 
 
 def _is_selected(action: str, actions: Collection[str] | None) -> bool:
@@ -115,7 +135,9 @@ def compare_with_test_set(
     """Describe how the Human3.6M videos selected in the config differ from the standard test set.
 
     Results can be compared with the published errors of the pose estimator METRO only on that test
-    set. It has every fifth frame of the 59 videos of subjects S9 and S11 from camera 60457274.
+    set. It has every fifth frame of the 60 videos of subjects S9 and S11 from camera 60457274.
+    VideoPose3D's label files lack one of them. That is about 1 % of the frames, so the other 59
+    pass for the test set, too.
 
     Args:
         human36m: The config section `human36m`.
@@ -127,7 +149,8 @@ def compare_with_test_set(
     """
     if set(human36m["subjects"]) != _TEST_SUBJECTS or human36m["cameras"] != [_TEST_CAMERA]:
         return f"the test set has S9 and S11, and camera {_TEST_CAMERA}"
-    if n_sequences != _N_TEST_SEQUENCES:
+    n_unlabelled = 0 if human36m["raw"] else len(UNLABELLED_RECORDINGS)
+    if n_sequences != _N_TEST_SEQUENCES - n_unlabelled:
         return f"the test set has {_N_TEST_SEQUENCES} sequences, but this run has {n_sequences}"
     if frames.model_dump(exclude_none=True, exclude={"width", "max_side", "jpeg"}) != _TEST_FRAMES:
         return "the test set has every fifth frame of the whole videos"

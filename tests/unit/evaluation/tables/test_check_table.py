@@ -88,7 +88,9 @@ def test_a_bad_sequence_is_named_and_fails_the_target(paths, caplog, capsys):
     ("human36m", "frames", "n_sequences", "reason"),
     [
         ({"subjects": ["S11", "S9"]}, {"width": 200}, 59, "^$"),
-        ({}, {}, 56, r"\b59\b.*\b56\b"),
+        ({"raw": {"S9": "a", "S11": "b"}}, {}, 60, "^$"),
+        ({"raw": {"S9": "a", "S11": "b"}}, {}, 59, r"\b60\b.*\b59\b"),
+        ({}, {}, 56, r"\b60\b.*\b56\b"),
         ({}, {"count": 9}, 59, "frame"),
         ({"cameras": ["54138969"]}, {}, 59, "S9.*S11.*60457274"),
     ],

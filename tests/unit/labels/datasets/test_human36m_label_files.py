@@ -66,13 +66,13 @@ def test_a_failure_leaves_the_old_file(tmp_path, monkeypatch):
     assert sorted(path.name for path in tmp_path.iterdir()) == ["2d.npz", "3d.npz"]
 
 
-def test_the_action_without_labels_is_left_out(tmp_path):
+def test_the_action_that_videopose3d_omits_is_kept(tmp_path):
     one = {"Directions": WALKING, "Walking": WALKING}
     write(tmp_path, {"S9": one, "S11": one})
     kept = read_pickled(tmp_path / "3d.npz", "positions_3d")
     assert {subject: sorted(actions) for subject, actions in kept.items()} == {
         "S9": ["Directions", "Walking"],
-        "S11": ["Walking"],
+        "S11": ["Directions", "Walking"],
     }
 
 

@@ -35,8 +35,10 @@ _ACTIVITY_ALIASES = {"TakingPhoto": "Photo", "WalkingDog": "WalkDog"}
 # Faulty recordings by subject and action, each with a message for the user.
 # VideoPose3D leaves this one out (docs/reference/authors-code.md, B17).
 UNLABELLED_RECORDINGS: dict[tuple[str, str], Message] = {
-    ("S11", "Directions"): "its labels are left out, as one of its videos is damaged"
+    ("S11", "Directions"): "VideoPose3D's label files lack it, as one of its videos is damaged"
 }
+# By subject, action and camera.
+DAMAGED_VIDEOS = {("S11", "Directions", "54138969")}
 # The shifted labels of S9 are well known among users of the dataset.
 _SHIFT_WARNING: Message = (
     "the labels are known to be some 200 mm off along the world's x axis: root-relative errors "

@@ -31,7 +31,6 @@ from flowpose.labels.datasets.h36m_names import (
     CAMERAS,
     RAW_FOLDERS,
     RAW_SUFFIXES,
-    UNLABELLED_RECORDINGS,
     canonical_action,
 )
 
@@ -128,7 +127,7 @@ def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> A
 def write_labels(path_3d: File, path_2d: File, subjects: Mapping[str, Actions]) -> None:
     """Write Human3.6M's 3D joints and their 2D projections in VideoPose3D's two label files.
 
-    Like VideoPose3D, this leaves out the action "Directions" of S11, which has a damaged video.
+    Unlike VideoPose3D, this keeps the action "Directions" of S11.
 
     Args:
         path_3d: The npz file to write with the 3D joints in world coordinates, in metres.
@@ -144,11 +143,10 @@ def write_labels(path_3d: File, path_2d: File, subjects: Mapping[str, Actions]) 
         labels_3d[subject] = {}
         labels_2d[subject] = {}
         for action, joints in actions.items():
-            if (subject, action) not in UNLABELLED_RECORDINGS:
-                points = joints[:, joint_indices]
-                views = [camera.project(camera.from_world(points)) for camera in cameras]
-                labels_3d[subject][action] = joints
-                labels_2d[subject][action] = views
+            points = joints[:, joint_indices]
+            views = [camera.project(camera.from_world(points)) for camera in cameras]
+            labels_3d[subject][action] = joints
+            labels_2d[subject][action] = views
     left = [i for i, name in enumerate(HUMAN36M_17.joints) if name.startswith("l_")]
     right = [i for i, name in enumerate(HUMAN36M_17.joints) if name.startswith("r_")]
     metadata = {"num_joints": len(HUMAN36M_17), "keypoints_symmetry": [left, right]}
