@@ -117,6 +117,24 @@ def test_images_that_differ_only_in_the_suffix_share_no_file_of_openpose(tmp_pat
     assert len(list((tmp_path / "openpose").iterdir())) == 30
 
 
+def test_pycocotools_finds_and_draws_the_people(tmp_path, exported):
+    from matplotlib import pyplot as plt
+    from pycocotools.coco import COCO
+
+    write_coco(tmp_path / "pose.coco.json", exported)
+    coco = COCO(tmp_path / "pose.coco.json")
+    ids = coco.getCatIds(catNms=["person"], supNms=["person"])
+    (annotation,) = coco.loadAnns(coco.getAnnIds(imgIds=[1], catIds=ids))
+    figure = plt.figure()
+    coco.showAnns([annotation])
+    bones = [line.get_xydata() for line in figure.gca().lines if line.get_marker() == "None"]
+    plt.close(figure)
+    # The person has no face, which leaves 12 of COCO's 19 lines.
+    assert len(coco.cats[1]["skeleton"]) == 19 and len(bones) == 12
+    shank = exported.joints_2d[0, [METRO_14.index["l_ankle"], METRO_14.index["l_knee"]]]
+    np.testing.assert_allclose(bones[0], shank, atol=1e-3)
+
+
 def test_coco_has_one_annotation_per_frame(tmp_path, exported):
     write_coco(tmp_path / "pose.coco.json", exported)
     content = json.loads((tmp_path / "pose.coco.json").read_text())

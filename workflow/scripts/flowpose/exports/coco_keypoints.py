@@ -21,6 +21,22 @@ _NOSE_AND_EYES = [FACE.index[name] for name in ("nose", "l_eye", "r_eye")]
 # As the chest turns from 120 to 150 degrees away from the camera, their scores fall to a tenth.
 _TURNED_AWAY_DEG, _FACE_FACTORS = (120, 150), (1, 0.1)
 
+# The 19 lines that COCO draws between its keypoints.
+_LINES = COCO_17.bones(
+    "l_ankle l_knee l_hip r_hip r_knee r_ankle",
+    "l_wrist l_elbow l_shoulder r_shoulder r_elbow r_wrist",
+    "l_hip l_shoulder l_ear l_eye nose r_eye r_ear r_shoulder r_hip",
+    "l_eye r_eye",
+)
+# The entry of the list `categories`. Its skeleton counts the keypoints from 1.
+PERSON_CATEGORY = {
+    "id": 1,
+    "name": "person",
+    "supercategory": "person",
+    "keypoints": [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints],
+    "skeleton": [[start + 1, end + 1] for start, end in _LINES],
+}
+
 
 class CocoKeypoints(NamedTuple):
     """One person's 2D pose in T frames, as the 17 keypoints of COCO.

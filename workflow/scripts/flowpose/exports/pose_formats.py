@@ -14,12 +14,12 @@ from jaxtyping import Float
 from flowpose.arrays import File
 from flowpose.doubts import name_kinds
 from flowpose.estimates.sources.coco import COCO_INFO
-from flowpose.exports.coco_keypoints import convert_to_coco
+from flowpose.exports.coco_keypoints import PERSON_CATEGORY, convert_to_coco
 from flowpose.exports.trajectories import find_seen_joints
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.interpolation import resample_cubic
 from flowpose.geometry.peaks import find_seen_angles, summarise_peaks
-from flowpose.geometry.skeletons import BODY_25, COCO_17, HIPS, Skeleton, convert_joints
+from flowpose.geometry.skeletons import BODY_25, HIPS, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.storage.atomic import atomic_write, write_text
 from flowpose.io.storage.versions import VERSION_ITEM
@@ -27,7 +27,6 @@ from flowpose.people.person import Person
 
 # COCO's visibility flag for "labelled and visible". 0 is "not labelled".
 _COCO_VISIBLE = 2
-_COCO_PERSON_ID = 1
 # OpenPose writes these lists even if they are empty, so its readers expect them.
 _OTHER_OPENPOSE_PARTS = (
     "face_keypoints_2d",
@@ -256,12 +255,11 @@ def write_coco(path: File, *people: Person) -> None:
                     annotation["score"] = round(float(person.score[t]), _JSON_DECIMALS)
                     annotation["sure"] = person.sure
                 annotations.append(annotation | {"track_id": person.track.person or number})
-    names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
     content = {
         "info": COCO_INFO | {"video_fingerprint": video.fingerprint},
         "images": images,
         "annotations": annotations,
-        "categories": [{"id": _COCO_PERSON_ID, "name": "person", "keypoints": names}],
+        "categories": [PERSON_CATEGORY],
     }
     write_text(path, json.dumps(content))
 
@@ -278,7 +276,7 @@ def _make_coco_annotation(
     return {
         "id": annotation_id,
         "image_id": image_id,
-        "category_id": _COCO_PERSON_ID,
+        "category_id": PERSON_CATEGORY["id"],
         "iscrowd": 0,
         "keypoints": _flatten_keypoints(points, valid_flag=_COCO_VISIBLE),
         "num_keypoints": len(labelled),
