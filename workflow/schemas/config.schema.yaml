@@ -471,6 +471,12 @@ $defs:
                   type: object
                 - type: 'null'
                 default: null
+              video:
+                anyOf:
+                - minLength: 1
+                  type: string
+                - type: 'null'
+                default: null
             required:
             - format
             - file
@@ -685,6 +691,12 @@ $defs:
                   type: object
                 - type: 'null'
                 default: null
+              video:
+                anyOf:
+                - minLength: 1
+                  type: string
+                - type: 'null'
+                default: null
             required:
             - format
             - folder
@@ -779,6 +791,12 @@ $defs:
                       minimum: 1
                       type: integer
                   type: object
+                - type: 'null'
+                default: null
+              video:
+                anyOf:
+                - minLength: 1
+                  type: string
                 - type: 'null'
                 default: null
             required:
@@ -1106,7 +1124,8 @@ $defs:
         type: string
       crop_area_px:
         anyOf:
-        - minimum: 1
+        - le: 268435456
+          minimum: 1
           type: integer
         - type: 'null'
         default: null
@@ -1198,14 +1217,16 @@ $defs:
         description: Time in the video at which to stop, in seconds.
       width:
         anyOf:
-        - minimum: 16
+        - maximum: 16384
+          minimum: 16
           type: integer
         - type: 'null'
         default: null
         description: Width in px to which the cropped frames are scaled.
       max_side:
         anyOf:
-        - minimum: 16
+        - maximum: 16384
+          minimum: 16
           type: integer
         - type: 'null'
         default: null
@@ -1387,9 +1408,11 @@ $defs:
         description: The preset with the settings of the pose refinement.
       cycles:
         anyOf:
-        - minimum: 1
+        - maximum: 100
+          minimum: 1
           type: integer
         - items:
+            maximum: 100
             minimum: 1
             type: integer
           minItems: 1
@@ -1520,9 +1543,11 @@ $defs:
             type: integer
           - minimum: 0
             type: integer
-          - minimum: 1
+          - maximum: 16384
+            minimum: 1
             type: integer
-          - minimum: 1
+          - maximum: 16384
+            minimum: 1
             type: integer
           type: array
         - const: person
@@ -1676,6 +1701,12 @@ $defs:
               anyOf:
               - minimum: 0
                 type: integer
+              - type: 'null'
+              default: null
+            video:
+              anyOf:
+              - minLength: 1
+                type: string
               - type: 'null'
               default: null
           required:
@@ -1999,9 +2030,11 @@ properties:
         type: integer
       - minimum: 0
         type: integer
-      - minimum: 1
+      - maximum: 16384
+        minimum: 1
         type: integer
-      - minimum: 1
+      - maximum: 16384
+        minimum: 1
         type: integer
       type: array
     - const: person
@@ -2172,6 +2205,12 @@ properties:
           anyOf:
           - minimum: 0
             type: integer
+          - type: 'null'
+          default: null
+        video:
+          anyOf:
+          - minLength: 1
+            type: string
           - type: 'null'
           default: null
       required:

@@ -12,7 +12,7 @@ import pytest
 from given_people import read, video
 
 from flowpose.errors import InputError
-from flowpose.geometry.skeletons import COCO_17, find_skeleton
+from flowpose.geometry.skeletons import COCO_17
 
 ESTIMATES = Path(__file__).parents[3] / "estimates"
 PEOPLE = [(0, 0), (1, 0), (1, 1), (3, 0), (3, 1)]
@@ -104,18 +104,10 @@ def test_annotations_of_coco_give_the_image_size(tmp_path):
         load("coco", tmp_path / "small.json")
 
 
-def test_joint_names_of_other_tools_are_recognised():
-    names = ["LeftHip", "rhip", "R_Knee", "left-knee", "ankle_l", "RAnkle", "HEAD", "Toe 2", "köpf"]
-    expected = ("l_hip", "rhip", "r_knee", "l_knee", "l_ankle", "r_ankle", "head", "toe_2", "köpf")
-    assert find_skeleton(names, "names").joints == expected
-    with pytest.raises(InputError, match=r"names: .*left_hip, LHip"):
-        find_skeleton(["left_hip", "LHip"], "names")
-
-
 @pytest.mark.parametrize(
     ("format", "name", "content", "message"),
     [
-        ("ultralytics", "a_1.txt", "0 0.5 0.5 0.1 0.1", r"a_1.txt: \D*56\D+58\D+5\b"),
+        ("ultralytics", "a_1.txt", "0 0.5 0.5 0.1 0.1", r"a_1.txt: line 1: \D*56\D+58\D+5\b"),
         ("ultralytics", "a_1.txt", "a cat", "a_1.txt: .*Ultralytics"),
         ("ultralytics", "a_1.txt", "", r": \D*1 file"),
         ("ultralytics", "a_1.json", '[{"name": "dog"}]', "a_1.json: .*Ultralytics.*KeyError"),
@@ -148,17 +140,3 @@ def test_malformed_files_are_named(tmp_path, format, name, content, message):
     file.write_bytes(content if isinstance(content, bytes) else content.encode())
     with pytest.raises(InputError, match=f"{tmp_path}.*{message}"):
         load(format, tmp_path if format == "ultralytics" else file)
-
-
-def test_trc_markers_are_in_m_and_empty_cells_and_zeros_are_nan(tmp_path):
-    header = "PathFileType,4\nDataRate,Units\n30,mm\nFrame#,Time,LHip,,,RHip,,\n,,X1,Y1,Z1\n\n"
-    rows = "1,0,1000,2000,0,,,\n2,0.1,0,0,0,,,\n3,0.2,0,0,0,500,0,0\n"
-    (tmp_path / "a.trc").write_text((header + rows).replace(",", "\t"))
-    pose = read("trc", video(3), "pose", file=tmp_path / "a.trc")
-    assert pose.frames.tolist() == [0, 2]
-    assert pose.skeleton.joints == ("l_hip", "r_hip")
-    missing = [np.nan] * 3
-    np.testing.assert_allclose(pose.joints_3d, [[[1, 2, 0], missing], [missing, [0.5, 0, 0]]])
-    (tmp_path / "a.trc").write_text("PathFileType")
-    with pytest.raises(InputError, match=r"a\.trc: .*TRC"):
-        read("trc", video(3), "pose", file=tmp_path / "a.trc")

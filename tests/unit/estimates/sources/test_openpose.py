@@ -88,7 +88,7 @@ def test_normalized_coordinates_are_refused(tmp_path, scale):
         ("", "OpenPose.*JSONDecodeError"),
         ('{"persons": []}', "OpenPose.*KeyError"),
         ('{"people": [{"pose_keypoints_2d": [1, 2]}]}', "OpenPose.*ValueError"),
-        ('{"people": [{"pose_keypoints_2d": [1, 2, 3]}]}', r"25, 18, 26\D+1\b"),
+        ('{"people": [{"pose_keypoints_2d": [1, 2, 3]}]}', r"25, 18, 17, 26, 133\D+1\b"),
     ],
 )
 def test_a_file_of_another_form_is_named(tmp_path, text, message):

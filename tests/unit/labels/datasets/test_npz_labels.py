@@ -53,7 +53,7 @@ def test_keypoints_with_confidence_0_are_not_annotated(read):
         ({"joints_2d": np.full((F, 3, 2), np.nan)}, "joints_2d: .*missing"),
         ({"joints_2d": np.full((F, 3, 2), 0.9)}, "joints_2d: .*fractions"),
         ({"confidence": np.ones(3)}, r"confidence: .*\(5, 3\)"),
-        ({"joints": np.array(["a", "head", "a"])}, "joints: .*a, head, a"),
+        ({"joints": np.array(["a", "head", "HEAD"])}, "joints: .*head, HEAD"),
         ({"joints": np.array(["a", "b", "c"])}, "joints: .*r_ankle.*a, b, c"),
     ],
 )

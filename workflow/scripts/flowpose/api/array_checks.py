@@ -16,7 +16,8 @@ from flowpose.errors import check
 from flowpose.frames.video.image_array import ImageArray
 from flowpose.frames.video.rotation import rotate_image
 from flowpose.frames.video.snapshot import Snapshot
-from flowpose.geometry.skeletons import Skeleton, find_skeleton
+from flowpose.geometry.joint_names import find_skeleton
+from flowpose.geometry.skeletons import Skeleton
 from flowpose.io.npz import Arrays, as_float_array
 
 # The name of a known skeleton, or the names of the joints.

@@ -19,6 +19,7 @@ from flowpose.arrays import FrameMask, Joints2D, Joints3D, Points2D
 from flowpose.errors import Message, check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import fill_gaps, resample_linear
+from flowpose.geometry.joint_names import advise_renaming
 from flowpose.geometry.skeletons import (
     HEAD,
     HEAD_ABOVE_NECK,
@@ -157,7 +158,8 @@ def resample_joints(poses: People, header: FramesHeader) -> tuple[Joints3D, Fram
         points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
     absent = list(compress(METRO_14.joints, ~np.any(is_finite(points), axis=0)))
     problem = f"the pose needs all 14 main joints, but never has {absent}"
-    check(not absent, poses.source, problem, "are they named differently, or NaN in all frames?")
+    remedy = advise_renaming(poses.skeleton) if poses.skeleton.unknown else "add them to the pose"
+    check(not absent, poses.source, problem, remedy)
     # Some tools put all joints on one point where they have found nobody.
     points[(points == points[:, :1]).all((1, 2))] = np.nan
     problem = "all joints lie on one point in every frame, so there are estimates in 0 frames"

@@ -5,8 +5,7 @@ other skeleton to it by matching the names. This module also has the indices of 
 bones of `METRO_14`.
 """
 
-import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache, cached_property
 from itertools import pairwise
@@ -14,11 +13,6 @@ from itertools import pairwise
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
-from flowpose.errors import check
-
-# Splits a name into words: "LeftHip" into "Left" and "Hip", "LHip2" into "L", "Hip" and "2".
-_WORD_PATTERN = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
-_SIDE_WORDS = ("l", "left", "r", "right")
 # The joints that many skeletons lack, and the pairs whose midpoints replace them.
 _MIDPOINTS = {"neck": ("l_shoulder", "r_shoulder"), "head": ("l_ear", "r_ear")}
 
@@ -33,10 +27,12 @@ class Skeleton:
         joints: The names of the joints, such as "l_hip", in the order in which arrays have them.
         midpoints: Joints that the skeleton lacks but can derive, each with the two joints whose
             midpoint it is. For example, COCO's neck is the midpoint of the shoulders.
+        unknown: The names that flowpose has not understood, in the user's spelling, for messages.
     """
 
     joints: tuple[str, ...]
     midpoints: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
+    unknown: tuple[str, ...] = field(default=(), compare=False)
 
     @classmethod
     def from_names(cls, joints: str, **midpoints: tuple[str, str]) -> "Skeleton":
@@ -244,46 +240,6 @@ def find_sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], .
         return tuple(source.index[end] for end in source.midpoints.get(joint, ()))
 
     return tuple(find_indices(joint) for joint in target.joints)
-
-
-def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
-    """Create a skeleton from the joint names that a user or another tool has given.
-
-    Args:
-        names: The name of each joint in any common style, such as "l_hip", "LeftHip" or "hip-left".
-            Alternatively, a single name of a built-in skeleton, such as "coco17".
-        where: The file and the field that the names come from, for error messages.
-
-    Returns:
-        The skeleton with names in flowpose's style ("l_hip"). A missing neck and head are derived
-        from the shoulders and the ears, if possible.
-
-    Raises:
-        InputError: Two names mean the same joint, or none of flowpose's 14 joints is among them.
-    """
-    if len(names) == 1 and names[0] in SKELETONS:
-        return SKELETONS[names[0]]
-    joints = tuple(map(_normalize_name, names))
-    problem = f"two of these names mean the same joint: {', '.join(names)}"
-    check(len(set(joints)) == len(joints), where, problem, "name each joint only once")
-    skeleton = Skeleton.with_midpoints(joints)
-    problem = f"expected some of the joints {', '.join(METRO_14.joints)}, found {', '.join(names)}"
-    remedy = f"name each joint, or give a skeleton: {', '.join(SKELETONS)}"
-    check(any(find_sources(skeleton, METRO_14)), where, problem, remedy)
-    return skeleton
-
-
-def is_mediapipe(skeleton: Skeleton) -> bool:
-    """Tell whether a skeleton has exactly the 33 pose landmarks of MediaPipe, in any order."""
-    names = set(map(_normalize_name, skeleton.joints))
-    return names == set(map(_normalize_name, MEDIAPIPE_33.joints))
-
-
-def _normalize_name(name: str) -> str:
-    """Standardise the name of a joint: "left_hip", "LHip" and "hip-left" become "l_hip"."""
-    words = [word.lower() for word in _WORD_PATTERN.findall(name)]
-    sides = [word[0] for word in words if word in _SIDE_WORDS]
-    return "_".join([*sides, *(word for word in words if word not in _SIDE_WORDS)])
 
 
 def convert_joints(

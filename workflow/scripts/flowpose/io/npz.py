@@ -25,6 +25,7 @@ from typing import IO, Any, ClassVar
 
 import numpy as np
 
+from flowpose._utils.text import decode_text
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
 
@@ -176,11 +177,12 @@ def get_strings(data: Arrays, path: File, name: str) -> tuple[str, ...]:
         The elements of the flattened array as strings. Bytes are decoded as UTF-8.
 
     Raises:
-        InputError: The file has no array of this name.
+        InputError: The file has no array of this name, or its bytes are not UTF-8.
     """
     items = get_array(data, path, name).ravel().tolist()
+    where = f"{path}: {name}"
     return tuple(
-        item.decode(errors="replace") if isinstance(item, bytes) else str(item) for item in items
+        decode_text(item, where) if isinstance(item, bytes) else str(item) for item in items
     )
 
 

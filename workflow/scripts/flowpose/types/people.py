@@ -14,7 +14,8 @@ from flowpose.arrays import Indices, Joints2D, PersonChoice, Size
 from flowpose.errors import check, format_count
 from flowpose.formats import PoseAxes
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import Skeleton, is_mediapipe
+from flowpose.geometry.joint_names import is_mediapipe
+from flowpose.geometry.skeletons import Skeleton
 from flowpose.geometry.vectors import mask_points
 from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow

@@ -1,12 +1,14 @@
 """Readers of COCO's JSON files, as estimates and as ground truth.
 
-Detectors such as AlphaPose write COCO's results. Labelling tools such as CVAT write annotations.
+Detectors such as AlphaPose write COCO's results. Labelling tools such as CVAT and Roboflow
+write annotations.
 """
 
 import json
 import re
 from dataclasses import replace
-from pathlib import Path
+from itertools import compress
+from pathlib import Path, PureWindowsPath
 from typing import Any
 
 import numpy as np
@@ -17,12 +19,8 @@ from flowpose.arrays import File, Indices, Size
 from flowpose.errors import Message, check, wrap_parse_errors
 from flowpose.estimates.sources.keypoints import convert_keypoints, look_up_skeleton
 from flowpose.estimates.sources.tool_ids import parse_id
-from flowpose.geometry.skeletons import (
-    COCO_17,
-    HALPE_26,
-    Skeleton,
-    find_skeleton,
-)
+from flowpose.geometry.joint_names import find_skeleton, names_a_limb
+from flowpose.geometry.skeletons import COCO_17, HALPE_26, Skeleton
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.joints.timeline import Timeline
 from flowpose.labels.datasets.joint_labels import make_labels
@@ -37,7 +35,7 @@ _COCO_SKELETONS = {17: COCO_17, 26: HALPE_26, 68: HALPE_26, 133: COCO_17, 136: H
 COCO_INFO = {"description": "Keypoints by flowpose. The frames of the video count from 0."}
 
 
-def read_coco(file: File, timeline: Timeline) -> People:
+def read_coco(file: File, timeline: Timeline, video: str | None = None) -> People:
     """Read 2D keypoints from COCO results, COCO annotations or `alphapose-results.json`.
 
     https://cocodataset.org/#format-data describes the JSON format. People are identified across
@@ -51,6 +49,7 @@ def read_coco(file: File, timeline: Timeline) -> People:
             visibility flag above 0 gets the confidence 1.
         timeline: The video's metadata, and which video frame each frame of the keypoints belongs
             to.
+        video: The video's name at the start of the images' names, if they are of several videos.
 
     Returns:
         The keypoints of all people, in px of the original video. Person IDs start at 1.
@@ -59,11 +58,13 @@ def read_coco(file: File, timeline: Timeline) -> People:
         InputError: The file is malformed, does not fit the video, or has no people, an unknown
             number of joints, or images of different sizes.
     """
-    frames, skeleton, keypoints, ids, size = _parse_coco(file, timeline)
+    frames, skeleton, keypoints, ids, size = _parse_coco(file, timeline, video)
     return convert_keypoints(file, timeline, frames, skeleton, keypoints, ids, image_size=size)
 
 
-def read_coco_labels(file: File, timeline: Timeline, person_id: int | None = None) -> Labels:
+def read_coco_labels(
+    file: File, timeline: Timeline, person_id: int | None = None, video: str | None = None
+) -> Labels:
     """Read one person's ground-truth 2D joints from COCO annotations, such as CVAT's export.
 
     Args:
@@ -72,6 +73,7 @@ def read_coco_labels(file: File, timeline: Timeline, person_id: int | None = Non
         timeline: The video's metadata, and which video frame each image of the file belongs to.
         person_id: The `track_id` of the person to score. It is needed only if the file has
             several people.
+        video: The video's name at the start of the images' names, if they are of several videos.
 
     Returns:
         The 2D labels of all frames of the video, in px.
@@ -79,7 +81,7 @@ def read_coco_labels(file: File, timeline: Timeline, person_id: int | None = Non
     Raises:
         InputError: The file is malformed or does not fit the video, or the person is ambiguous.
     """
-    frames, skeleton, keypoints, track_ids, size = _parse_coco(file, timeline)
+    frames, skeleton, keypoints, track_ids, size = _parse_coco(file, timeline, video)
     n_frames, ids = timeline.header.video.n_frames, np.array(list(map(parse_id, track_ids)))
     points = mask_points(keypoints[:, : len(skeleton), :2], keypoints[:, : len(skeleton), 2] > 0)
     is_used = is_finite(points).any(1) & (frames >= 0) & (frames < n_frames)
@@ -99,7 +101,7 @@ def read_coco_labels(file: File, timeline: Timeline, person_id: int | None = Non
 
 
 def _parse_coco(
-    file: File, timeline: Timeline
+    file: File, timeline: Timeline, video: str | None
 ) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any], Size | None]:
     """Parse a JSON file of COCO keypoints.
 
@@ -113,36 +115,94 @@ def _parse_coco(
         people = content["annotations"] if isinstance(content, dict) else content
         # A labelling project may also have boxes of other things.
         people = [person for person in people if person.get("keypoints")]
+        is_annotated = isinstance(content, dict)
+        listed = content["images"] if is_annotated else _list_result_images(people)
+        # A path may have either kind of slash.
+        stems = [PureWindowsPath(image["file_name"]).stem for image in listed]
+        is_own = timeline.select_names(file, stems, video)
+        images, stems = list(compress(listed, is_own)), list(compress(stems, is_own))
+        others = {image["id"] for image in listed} - {image["id"] for image in images}
+        people = [person for person in people if person["image_id"] not in others]
         check(people, file, "the file contains no people with keypoints", "check the tool's output")
-        ids = [person["image_id"] for person in people]
-        track_ids = [_get_coco_track_id(person) for person in people]
-        keypoints = np.array([person["keypoints"] for person in people], np.float64)
-        keypoints = keypoints.reshape(len(people), -1, 3)
-        if isinstance(content, dict):
-            skeleton = _parse_coco_skeleton(content["categories"], f"{file}: categories")
-            keypoints = keypoints.reshape(len(people), len(skeleton), 3)
-            names = {image["id"]: image["file_name"] for image in content["images"]}
-            sizes = {(image.get("width"), image.get("height")) for image in content["images"]}
-            problem = "the images differ in size, so they cannot be the frames of one video"
-            check(len(sizes) == 1, f"{file}: images", problem, "give one file for each video")
-            size = next(filter(all, sizes), None)
+
+        if is_annotated:
+            people, skeleton, keypoints = _stack_annotations(file, people, content["categories"])
         else:
+            keypoints = np.array([person["keypoints"] for person in people], np.float64)
+            keypoints = keypoints.reshape(len(people), -1, 3)
             where = f"{file}: keypoints"
             advice: Message = "use a model with the joints of COCO or Halpe"
             skeleton = look_up_skeleton(_COCO_SKELETONS, keypoints.shape[1], where, advice)
-            names, size = {image_id: str(image_id) for image_id in ids}, None
+        sizes = {(int(image.get("width") or 0), int(image.get("height") or 0)) for image in images}
+        problem = "the images differ in size, so they cannot be the frames of one video"
+        remedy = "if they are of several videos, name one with the key `video`"
+        check(len(sizes) == 1, f"{file}: images", problem, remedy)
 
-        info = content.get("info") if isinstance(content, dict) else None
+        ids = [person["image_id"] for person in people]
+        info = content.get("info") if is_annotated else None
         if isinstance(info, dict) and COCO_INFO.items() <= info.items():
             timeline.check_fingerprint(file, info.get("video_fingerprint", ""))
             every_frame = replace(timeline, frames=timeline.frames or {"first": 0, "step": 1})
             frames = every_frame.locate(file, np.array(ids))
         else:
-            first = 0 if all(map(_is_alphapose_frame, ids)) else None
-            found = timeline.locate_names(file, [Path(name).stem for name in names.values()], first)
-            frame_by_id = dict(zip(names, found, strict=True))
+            counts_from_0 = all(map(_is_alphapose_frame, ids)) or all(map(_is_cvat_frame, images))
+            found = timeline.locate_names(file, stems, 0 if counts_from_0 else None)
+            frame_by_id = {image["id"]: frame for image, frame in zip(images, found, strict=True)}
             frames = np.array([frame_by_id[image_id] for image_id in ids])
-    return frames, skeleton, keypoints, track_ids, size
+        track_ids = [_get_coco_track_id(person) for person in people]
+    return frames, skeleton, keypoints, track_ids, next(filter(all, sizes), None)
+
+
+def _list_result_images(people: list[dict]) -> list[dict]:
+    """Make the list `images` that a file of COCO's results lacks. The ids serve as file names."""
+    ids = dict.fromkeys(person["image_id"] for person in people)
+    return [{"id": image_id, "file_name": str(image_id)} for image_id in ids]
+
+
+def _stack_annotations(
+    file: File, annotations: list[dict], categories: list[dict]
+) -> tuple[list[dict], Skeleton, Float[np.ndarray, "n K 3"]]:
+    """Select the annotations of people, of any category, and bring them into one skeleton.
+
+    A project may have categories such as player and referee, and also the keypoints of a court.
+
+    Returns:
+        The n annotations of people, all joints that their categories have, and x, y and the
+        visibility of these joints.
+
+    Raises:
+        InputError: No annotation has a category with known names of joints.
+    """
+    names = {item.get("id"): item["keypoints"] for item in categories if item.get("keypoints")}
+    where, remedy = f"{file}: categories", "list the names of the keypoints in their category"
+    # The only category needs no id.
+    kinds = [
+        item.get("category_id") if len(names) > 1 else next(iter(names), None)
+        for item in annotations
+    ]
+    used = [kind for kind in names if kind in kinds]
+    check(used, where, "no annotation has a category with keypoints", remedy)
+    human = [kind for kind in used if any(names_a_limb(str(name)) for name in names[kind])]
+    skeletons = {kind: find_skeleton(list(map(str, names[kind])), where) for kind in human or used}
+    skeleton = next(iter(skeletons.values()))
+    if len(set(skeletons.values())) > 1:
+        joints = dict.fromkeys(joint for own in skeletons.values() for joint in own.joints)
+        skeleton = Skeleton.with_midpoints(tuple(joints))
+
+    people = [
+        (item, skeletons[kind])
+        for item, kind in zip(annotations, kinds, strict=True)
+        if kind in skeletons
+    ]
+    keypoints = np.zeros((len(people), len(skeleton), 3))
+    for row, (person, own) in zip(keypoints, people, strict=True):
+        values = np.array(person["keypoints"], np.float64)
+        problem = f"expected 3 numbers for each of the {len(own)} keypoints, found {values.size}"
+        check(
+            values.size == 3 * len(own), f"{file}: annotation {person.get('id')}", problem, remedy
+        )
+        row[[skeleton.index[joint] for joint in own.joints]] = values.reshape(-1, 3)
+    return [person for person, _ in people], skeleton, keypoints
 
 
 def _get_coco_track_id(person: dict) -> object:
@@ -155,16 +215,9 @@ def _get_coco_track_id(person: dict) -> object:
     return fields.get("track_id", fields.get("idx"))
 
 
-def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
-    """Get the skeleton from the keypoint names in the `categories` of a COCO annotation file.
-
-    Raises:
-        InputError: Not exactly one category has keypoints. The message begins with `where`.
-    """
-    name_lists = [category["keypoints"] for category in categories if category.get("keypoints")]
-    problem = f"expected 1 keypoint category, found {len(name_lists)}"
-    check(len(name_lists) == 1, where, problem, "list keypoint names only in the person category")
-    return find_skeleton(name_lists[0], where)
+def _is_cvat_frame(image: dict) -> bool:
+    """Tell whether an image has CVAT's name for a frame of a video, such as `frame_000012.PNG`."""
+    return bool(re.fullmatch(r"frame_\d{6}\.PNG", image["file_name"]))
 
 
 def _is_alphapose_frame(image_id: int | str) -> bool:

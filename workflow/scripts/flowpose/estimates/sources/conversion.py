@@ -25,14 +25,8 @@ from flowpose.formats import PoseAxes
 from flowpose.frames.video.image_array import VideoInput
 from flowpose.geometry.boxes import enclose
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import (
-    HIPS,
-    METRO_14,
-    Skeleton,
-    convert_joints,
-    find_sources,
-    is_mediapipe,
-)
+from flowpose.geometry.joint_names import is_mediapipe
+from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_sources
 from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.io.joints.conventions import PEAKS_OR_FLAGS, clip_confidence, is_detected

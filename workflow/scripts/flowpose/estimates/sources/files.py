@@ -36,7 +36,7 @@ def read_files(
             `{"keypoints": {"format": "coco", "file": "walk.json"}}`.
         header: The frames selected for processing, and the video's scene cuts.
         video: The video, or None. It is used to compensate for camera motion when the people in the
-            keypoint file are given their IDs.
+            keypoint file are given their IDs. Its name selects among the results of several videos.
 
     Returns:
         The people in each file, under the same keys as in `sources`. A source whose format is
@@ -51,7 +51,8 @@ def read_files(
         keys = dict(source)
         reader = FORMATS[kind][keys.pop("format")].load()
         if (call := (reader, str(source))) not in results:
-            people = reader(timeline=Timeline(header, keys.pop("frames", None)), **keys)
+            timeline = Timeline(header, keys.pop("frames", None), str(video or ""))
+            people = reader(timeline=timeline, **keys)
             is_keypoints = people and source == sources.get("keypoints")
             results[call] = renumber_with_video(people, header, video) if is_keypoints else people
         if people := results[call]:

@@ -7,6 +7,7 @@ They cover MMPose, movement, OpenPose and Pose2Sim, and Ultralytics YOLO. Each r
 import json
 import re
 from collections.abc import Callable
+from itertools import compress
 from operator import itemgetter
 from pathlib import Path
 from typing import Any
@@ -15,26 +16,22 @@ import h5py
 import numpy as np
 from jaxtyping import Float
 
+from flowpose._utils.text import decode_text
 from flowpose.arrays import File, Folder, Indices
 from flowpose.errors import Message, check, format_count, wrap_parse_errors
 from flowpose.estimates.sources.conversion import make_people
-from flowpose.geometry.skeletons import (
-    BODY_25,
-    COCO_17,
-    HALPE_26,
-    OPENPOSE_18,
-    Skeleton,
-    find_skeleton,
-)
+from flowpose.geometry.joint_names import find_skeleton
+from flowpose.geometry.skeletons import BODY_25, COCO_17, HALPE_26, OPENPOSE_18, Skeleton
 from flowpose.io.joints.conventions import PEAKS_OR_FLAGS, PROBABILITIES
 from flowpose.io.joints.timeline import Timeline
 from flowpose.io.storage.hdf5 import open_unlocked
 from flowpose.types.people import People
 
 # These files do not name their keypoints, so the number of keypoints identifies the skeleton.
-_OPENPOSE_SKELETONS = {25: BODY_25, 18: OPENPOSE_18, 26: HALPE_26}
 # Of the 133 keypoints of COCO-WholeBody, only the first 17 are used.
 _MMPOSE_SKELETONS = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
+# Pose2Sim writes the skeletons of MMPose in OpenPose's format.
+_OPENPOSE_SKELETONS = {25: BODY_25, 18: OPENPOSE_18} | _MMPOSE_SKELETONS
 # The scores of RTMW, which is MMPose's model `wholebody`, are not normalised. The upper limit only
 # serves to refuse percentages.
 _MMPOSE_SCORES = PEAKS_OR_FLAGS[0], 30.0
@@ -132,8 +129,8 @@ def read_movement(file: File, timeline: Timeline) -> People:
     return convert_keypoints(file, timeline, frames, skeleton, keypoints, ids * len(numbers))
 
 
-def read_openpose(folder: Folder, timeline: Timeline) -> People:
-    """Read 2D keypoints from OpenPose's `--write_json` (BODY_25, COCO) or Pose2Sim (HALPE_26).
+def read_openpose(folder: Folder, timeline: Timeline, video: str | None = None) -> People:
+    """Read 2D keypoints from OpenPose's `--write_json` (BODY_25, COCO), or from Pose2Sim.
 
     Args:
         folder: A folder with one JSON file for every frame, counted from 0. The names are like
@@ -141,6 +138,7 @@ def read_openpose(folder: Folder, timeline: Timeline) -> People:
             `person_id` other than -1 is used as the track ID.
         timeline: The video's metadata, and which video frame each frame of the keypoints belongs
             to.
+        video: The video's name at the start of the files' names, if they are of several videos.
 
     Returns:
         The keypoints of all people, in px of the original video. Person IDs start at 1.
@@ -151,17 +149,20 @@ def read_openpose(folder: Folder, timeline: Timeline) -> People:
     """
     remedy: Message = "run OpenPose with --write_json"
     files = _list_files(folder, ("*_keypoints.json", "*.json"), remedy)
+    files = list(compress(files, timeline.select_names(folder, _name_frames(files), video)))
     rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_openpose_json)
     has_px = (np.abs(keypoints[keypoints[..., 2] > 0, :2]) > 1).any()
     problem = "expected px, found coordinates from -1 to 1"
     check(has_px, folder, problem, "run OpenPose with --keypoint_scale 0")
-    names = [path.stem.removesuffix("_keypoints") for path in files]
+    names = _name_frames(files)
     first = 0 if all(re.fullmatch(r".*_\d{12}", name) for name in names) else None
     frames = timeline.locate_names(folder, names, first, has_all=True)[rows]
-    return convert_keypoints(folder, timeline, frames, skeleton, keypoints, ids)
+    return convert_keypoints(
+        folder, timeline, frames, skeleton, keypoints, ids, limits=_MMPOSE_SCORES
+    )
 
 
-def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
+def read_ultralytics(folder: Folder, timeline: Timeline, video: str | None = None) -> People:
     """Read 2D keypoints from the files of Ultralytics YOLO's `save_txt=True` or `to_json()`.
 
     Args:
@@ -170,6 +171,7 @@ def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
             from 0). The files have track IDs if they were made by `model.track`.
         timeline: The video's metadata, and which video frame each frame of the keypoints belongs
             to.
+        video: The video's name at the start of the files' names, if they are of several videos.
 
     Returns:
         The keypoints of all people, in px of the original video. Person IDs start at 1.
@@ -179,7 +181,8 @@ def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
     """
     remedy: Message = "run YOLO with save_txt=True"
     files = _list_files(folder, ("*.txt", "*.json"), remedy)
-    names, first = [path.stem for path in files], None
+    files = list(compress(files, timeline.select_names(folder, _name_frames(files), video)))
+    names, first = _name_frames(files), None
     if files[0].suffix == ".json":
         rows, skeleton, keypoints, ids = _read_frame_files(folder, files, _parse_yolo_json)
     else:
@@ -190,6 +193,9 @@ def read_ultralytics(folder: Folder, timeline: Timeline) -> People:
         keypoints[..., :2] *= timeline.header.video.size
         first = 1 if all(re.fullmatch(r".*_[1-9]\d*", name) for name in names) else None
     frames = timeline.locate_names(folder, names, first)[rows]
+    # Labelling tools write COCO's flags in place of confidences: 1 is hidden, and 2 is visible.
+    if np.isin(keypoints[..., 2], (0, 1, 2)).all():
+        keypoints[..., 2] = keypoints[..., 2] > 0
     return convert_keypoints(
         folder, timeline, frames, skeleton, keypoints, ids, limits=PROBABILITIES
     )
@@ -253,6 +259,11 @@ def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Pa
     return preferred or fallback
 
 
+def _name_frames(files: list[Path]) -> list[str]:
+    """Get the name of the frame that each file belongs to, such as `walk_12` for `walk_12.txt`."""
+    return [path.stem.removesuffix("_keypoints") for path in files]
+
+
 def _read_frame_files(
     folder: File, files: list[Path], parse: Callable[[Path], _FramePeople]
 ) -> tuple[Indices, Skeleton, Float[np.ndarray, "n K 3"], list[Any]]:
@@ -270,7 +281,7 @@ def _read_frame_files(
     indices, keypoints, ids = zip(*instances, strict=True)
     counts = sorted(set(map(len, keypoints)))
     check(len(counts) == 1, folder, f"the number of joints varies: {counts}", "use only one model")
-    skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
+    skeleton = _OPENPOSE_SKELETONS[counts[0]]
     return np.array(indices), skeleton, np.stack(keypoints), list(ids)
 
 
@@ -283,15 +294,16 @@ def _parse_openpose_json(path: Path) -> _FramePeople:
     """
     with wrap_parse_errors(path, "an OpenPose JSON file"):
         entries = json.loads(path.read_bytes())["people"]
+        # Pose2Sim writes an empty entry, or NaN, for a person whom it has not found.
+        entries = [entry for entry in entries if entry]
         flat_arrays = [np.array(entry["pose_keypoints_2d"], np.float64) for entry in entries]
-        # Pose2Sim writes NaN for frames in which it failed.
         people = [
             (flat.reshape(-1, 3), entry.get("person_id"))
             for flat, entry in zip(flat_arrays, entries, strict=True)
             if not np.isnan(flat).all()
         ]
     remedy: Message = (
-        "run OpenPose with --model_pose BODY_25 or COCO, or Pose2Sim with Body_with_feet"
+        "run OpenPose with --model_pose BODY_25 or COCO, or Pose2Sim with a model of the body"
     )
     for keypoints, _ in people:
         look_up_skeleton(_OPENPOSE_SKELETONS, len(keypoints), path, remedy)
@@ -307,14 +319,19 @@ def _parse_yolo_labels(path: Path) -> _FramePeople:
         the track ID, both or neither.
     """
     with wrap_parse_errors(path, "an Ultralytics label file"):
-        lines = path.read_text(encoding="utf-8-sig").splitlines()
-        rows = [np.array(line.split(), np.float64) for line in lines if line.strip()]
-    expected = f"{_YOLO_KEYPOINTS_END} to {_YOLO_MAX_COLUMNS} numbers per line"
-    for row in rows:
-        problem = f"expected {expected}, found {len(row)}"
-        check(_YOLO_KEYPOINTS_END <= len(row) <= _YOLO_MAX_COLUMNS, path, problem, _YOLO_REMEDY)
+        lines = decode_text(path.read_bytes(), path).splitlines()
     start, end = _YOLO_KEYPOINTS_START, _YOLO_KEYPOINTS_END
-    return [(row[start:end].reshape(-1, 3), row[end:].tolist()) for row in rows]
+    people: dict[str, tuple[Float[np.ndarray, "K 3"], object]] = {}
+    for number, line in enumerate(lines, 1):
+        if line.strip():
+            where = f"{path}: line {number}"
+            with wrap_parse_errors(path, "an Ultralytics label", name=where):
+                row = np.array(line.split(), np.float64)
+            problem = f"expected {end} to {_YOLO_MAX_COLUMNS} numbers, found {len(row)}"
+            check(end <= len(row) <= _YOLO_MAX_COLUMNS, where, problem, _YOLO_REMEDY)
+            # A second run of YOLO into the same folder appends the same lines again.
+            people[line] = row[start:end].reshape(-1, 3), row[end:].tolist()
+    return list(people.values())
 
 
 def _parse_yolo_json(path: Path) -> _FramePeople:

@@ -24,7 +24,8 @@ from flowpose.frames.video.decoding import probe_video
 from flowpose.frames.video.image_array import VideoInput
 from flowpose.frames.video.source import VideoFrames
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import Skeleton, find_skeleton
+from flowpose.geometry.joint_names import find_skeleton
+from flowpose.geometry.skeletons import Skeleton
 from flowpose.settings import FrameSettings
 from flowpose.types.people import People
 

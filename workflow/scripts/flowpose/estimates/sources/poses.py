@@ -11,7 +11,8 @@ from flowpose.arrays import File
 from flowpose.errors import check, format_count, wrap_parse_errors
 from flowpose.estimates.sources.conversion import make_people
 from flowpose.formats import PoseAxes
-from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, find_skeleton
+from flowpose.geometry.joint_names import find_skeleton
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton
 from flowpose.io.joints.conventions import PROBABILITIES, is_detected
 from flowpose.io.joints.timeline import Timeline
 from flowpose.io.npz import (

@@ -9,6 +9,7 @@ import logging
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import PurePath
 
 import numpy as np
 
@@ -17,12 +18,18 @@ from flowpose.arrays import File, Indices
 from flowpose.doubts import report_doubt
 from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.joint_names import squash
 from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE
 
 _REMEDY = (
     "is the file of another video or frame rate? If not, state which frames it covers: for "
     "example, frames: {first: 1, step: 5} beside its format means the frames 1, 6, 11 and so on"
 )
+
+# Roboflow exports the image `walk_12.png` as `walk_12_png.rf.<hash>.jpg`.
+_ROBOFLOW_SUFFIX = re.compile(r"(_[A-Za-z]{3,4})?\.rf\.\w+$")
+# Roboflow names the frames of `walk.mp4` as `walk_mp4-0000`, `walk_mp4-0001` and so on.
+_ROBOFLOW_FRAME = re.compile(r"_(mp4|mov|avi|mkv|webm)-\d+$", re.IGNORECASE)
 
 _log = logging.getLogger(__name__)
 
@@ -38,10 +45,12 @@ class Timeline:
         header: The video's properties, and the numbers of the frames that are processed.
         frames: An offset `first` and a `step` from the config: frame n of the file is frame `first
             + n * step` of the video. None means that frame n of the file is frame n of the video.
+        video_path: The video's path, if known. Its name selects among several videos' results.
     """
 
     header: FramesHeader
     frames: Mapping[str, int] | None = None
+    video_path: str = ""
 
     @property
     def video_frames(self) -> range:
@@ -121,6 +130,30 @@ class Timeline:
                 _log.warning("%s: %s (%s)", source, problem, remedy)
         return self.video_frames.start + self.video_frames.step * numbers
 
+    def select_names(self, source: File, names: Sequence[str], video: str | None) -> list[bool]:
+        """Tell which per-frame names are this video's, if a tool has mixed those of several videos.
+
+        For example, `walk_1` and `walk_2` belong to `walk.mp4`, and `run_1` does not.
+
+        Args:
+            source: The name of the file or the folder, for messages.
+            names: One name for each frame, without a suffix.
+            video: The video's name in `names`, from the config key `video`. None means the name of
+                the video's file. If no name has that one, all names are selected.
+
+        Raises:
+            InputError: No name belongs to `video`.
+        """
+        if video is None and set(self.header.video.stems) & set(names):
+            return [True] * len(names)
+        videos = list(map(_parse_video, names))
+        wanted = {video or "", PurePath(video or self.video_path).stem} - {""}
+        # Roboflow replaces the dots and the spaces in a name.
+        is_own = [squash(name) in map(squash, wanted) for name in videos]
+        remedy = f"set the key `video` to one of {name_some(sorted(set(videos)))}"
+        check(any(is_own) or video is None, source, f"there is no video {video}", remedy)
+        return is_own if any(is_own) else [True] * len(names)
+
     def locate_names(
         self, source: File, names: Sequence[str], first: int | None, *, has_all: bool = False
     ) -> Indices:
@@ -147,15 +180,18 @@ class Timeline:
             InputError: The names do not show which frames they are, or do not fit the video.
         """
         video = self.header.video
-        if not self.frames and set(video.stems) & set(names):
-            return _match_images(names, video.stems, source)
+        originals = [_ROBOFLOW_SUFFIX.sub("", name) for name in names]
+        for candidates in names, originals:
+            if not self.frames and set(video.stems) & set(candidates):
+                return _match_images(candidates, video.stems, source)
         is_shifted_twice = first == 1 and self.frames and self.frames["first"] < 0
         problem = "frames.first is negative, but flowpose already corrects for counting from 1"
         check(not is_shifted_twice, source, problem, "remove frames.first")
-        numbers = _parse_numbers(names, source) - (first or 0)
+        numbers = _parse_numbers(originals, source) - (first or 0)
         low, high = numbers.min(), numbers.max()
         # If the highest number equals the number of frames, the names may count from 1.
         is_clear = low == 0 or first == 1 or (first == 0 and high != video.n_frames)
+        is_clear = is_clear or all(map(_ROBOFLOW_FRAME.search, originals))
         problem = f"the frame numbers begin at {low}, so it is unclear whether they count from 0"
         remedy = "set the file's key frames to {first: 0} if so, or to {first: -1} if from 1"
         check(is_clear or self.frames, source, problem, remedy)
@@ -181,6 +217,12 @@ def _match_images(names: Sequence[str], images: Sequence[str], source: File) -> 
     return np.array([frame_by_name.get(name, -1) for name in names])
 
 
+def _parse_video(name: str) -> str:
+    """Extract the video's name from the name of a frame, such as `walk` from `walk_0012`."""
+    original = _ROBOFLOW_SUFFIX.sub("", name)
+    return re.sub(rf"{_ROBOFLOW_FRAME.pattern}|[\W_]?\d+$", "", original, flags=re.IGNORECASE)
+
+
 def _parse_numbers(names: Sequence[str], source: File) -> Indices:
     """Extract the frame number at the end of each file name, such as 12 from `walk_0012`.
 
@@ -196,5 +238,8 @@ def _parse_numbers(names: Sequence[str], source: File) -> Indices:
     check(not unnumbered, source, problem, remedy)
     are_unique = len(set(numbers)) == len(names)
     problem = "several file names end in the same frame number"
-    check(are_unique, source, problem, "are videos mixed up? Keep only the files of one video")
+    remedy = "keep one for each frame, without augmented copies"
+    if len(videos := sorted(set(map(_parse_video, names)))) > 1:
+        remedy = f"they are of {name_some(videos)}. Keep one video, or name it with the key `video`"
+    check(are_unique, source, problem, remedy)
     return numbers

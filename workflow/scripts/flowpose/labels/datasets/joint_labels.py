@@ -15,7 +15,8 @@ import numpy as np
 from flowpose.arrays import File, Joints3D, Points2D, Points3D
 from flowpose.errors import Message, check, wrap_parse_errors
 from flowpose.geometry.camera import correlate_with_image
-from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints, find_skeleton
+from flowpose.geometry.joint_names import find_skeleton
+from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, is_root_relative, mask_points
 from flowpose.io.joints.conventions import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.npz import (
