@@ -11,8 +11,8 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-pythons test-conda test-windows unit golden faults
-.PHONY: lint lint-python lint-workflow wheel bench bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
-.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-page
+.PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
+.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -114,25 +114,25 @@ faults: .venv/dev
 
 # Compare the fast finetuning with the exact one, ptlflow in flowpose with a direct call, and other speeds with the authors' code.
 # Time a finetuning beside busy processes.
-# Also compare the flow of an own video with RAFT. With VIDEO=<file> alone, do only that, on this video.
 # BASELINE=<commit> compares the demo, VIDEO=<file or folder> or STUDY=<config>
 # with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 PRECISION ?= auto
 BENCH_BUSY := $(BIN)/python -m benchmarks.bench_busy
-BENCH_VIDEO_FLOW := $(ONE_THREAD) -m benchmarks.bench_video_flow
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
 ifdef BASELINE
 	$(BIN)/python -m benchmarks.bench_baseline "$(BASELINE)" --video "$$VIDEO" --study "$(STUDY)" \
 	  --baseline-study "$(BASELINE_STUDY)" --precision $(PRECISION)
-else ifdef VIDEO
-	$(BENCH_VIDEO_FLOW) "$$VIDEO"
 else
 	$(SNAKEMAKE) fetch
-	$(BIN)/python -m benchmarks.bench_page
 	$(BENCH_BUSY)
-	$(BENCH_VIDEO_FLOW) resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4
 	$(BIN)/python -m benchmarks.bench --device $(or $(DEVICE),cpu)
 endif
+
+# Every feature through each interface, on a small and a large input. ONLY='flo|page' selects features, and VIDEO= another clip.
+bench-wide: .venv/workflow
+	$(SNAKEMAKE) fetch resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam02.mp4 \
+	  $(addprefix resources/downloads/mediapipe/mediapipe/modules/pose_,detection/pose_detection.tflite landmark/pose_landmark_full.tflite)
+	$(BIN)/python -m benchmarks.wide.run --only "$(ONLY)" $(if $(VIDEO),--video "$$VIDEO")
 
 # Only the finetuning beside busy processes.
 bench-busy: .venv/workflow
@@ -259,9 +259,6 @@ results-sintel: .venv/workflow
 results-long-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/long_scenes.yaml
 	$(WRITE_TABLES) long-scenes
-
-results-page: .venv/pose
-	$(BIN)/python -m benchmarks.bench_page --write
 
 results-limbs: .venv/dev
 	$(ONE_THREAD) -m benchmarks.check_limbs resources/mocap/feet --write

@@ -10,8 +10,8 @@ Speed and cost:
   in for the authors' code.
 * `bench_baseline` compares the working tree with another commit.
 * `bench_busy` times a finetuning while other programs use the same cores.
-* `bench_page` times the command `flowpose` on a short video.
-* `bench_video_flow` times `flowpose.video_flow` against RAFT.
+* `wide` times every feature through the command, the API and the workflow.
+* `bench_step` times one exact training step.
 * `h36m_cost` counts the floating-point operations of the paper's experiment.
 
 Accuracy:

@@ -49,19 +49,17 @@ Measurement = dict[str, float]  # by the names in UNITS
 Row = dict[str, object]
 
 
-def compare_on_video(folders: list[Path], video: Path, options: str = "") -> Iterator[Row]:
+def compare_on_video(folders: list[Path], video: Path) -> Iterator[Row]:
     """Measure `make video` in two versions of flowpose, and compare their time and resources.
 
     Args:
         folders: The unpacked baseline and the unpacked working tree, in this order.
         video: The absolute path of a video, or of a folder of videos.
-        options: Options of the command `flowpose` for a single video, such as "--end 5".
 
     Yields:
         A row of the benchmark table for each measured quantity, such as the CPU time.
     """
     command = ["make", "video", f"VIDEO={video}", f"BIN={Path(sys.executable).parent}"]
-    command += [f"OPTIONS={options}"] if options else []
 
     def measure(folder: Path) -> Measurement:
         exports = "OPTIONS=--export flo --no-page"

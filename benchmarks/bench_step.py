@@ -15,11 +15,12 @@ import torch
 
 from benchmarks.bench_finetuning import read_peak_mb
 from benchmarks.bench_flow import make_model, moving_frames, train_step, zero_flows
+from benchmarks.h36m_cost import count_tflop
 from benchmarks.measure import make_row, time_alternately, write_rows
-from benchmarks.reference_flow import finetune_step_by_step
+from benchmarks.reference_flow import ITERATIONS, finetune_step_by_step
 from tools.pages import make_table, write_results
 
-SIDE_PX = 1000
+SIDE_PX, _MATRIX_SIDE = 1000, 4096
 BASELINE, STORED, RECOMPUTED = "torchvision's RAFT", "flowpose", "flowpose, recomputing"
 
 
@@ -38,6 +39,14 @@ def measure_step(variant: str) -> tuple[float, float]:
     return seconds, read_peak_mb() / 1e3
 
 
+def measure_matrix_product() -> float:
+    """Measure the speed of a large matrix product in float32 on one core, in TFLOP/s."""
+    torch.set_num_threads(1)
+    matrix = torch.rand(_MATRIX_SIDE, _MATRIX_SIDE)
+    (seconds,) = time_alternately(lambda: matrix @ matrix, clock=time.process_time)
+    return 2 * _MATRIX_SIDE**3 / 1e12 / seconds
+
+
 def main() -> None:
     """Measure the three variants, and write the table."""
     variants = [BASELINE, STORED, RECOMPUTED]
@@ -45,15 +54,24 @@ def main() -> None:
     with multiprocessing.get_context("spawn").Pool(1, maxtasksperchild=1) as pool:
         costs = dict(zip(variants, pool.map(measure_step, variants, chunksize=1), strict=True))
     baseline_s, baseline_gb = costs[BASELINE]
-    rows, lines = [], []
+    rows, lines, peak = [], [], measure_matrix_product()
     for variant, (seconds, gb) in costs.items():
         rows += [
             make_row(variant, seconds, "CPU s", baseline_s),
             make_row(variant, gb, "GB", baseline_gb),
         ]
-        lines.append([variant, f"{baseline_s / seconds:.1f}", f"{gb:.1f}"])
+        share = ""
+        if variant != BASELINE:
+            memory_mb = 0 if variant == RECOMPUTED else None
+            speed = (
+                count_tflop(ITERATIONS, (SIDE_PX,) * 2, trains=True, memory_mb=memory_mb) / seconds
+            )
+            rows.append(make_row(f"{variant}, against a matrix product", speed, "TFLOP/s", peak))
+            share = f"{100 * speed / peak:.0f} %"
+        lines.append([variant, f"{baseline_s / seconds:.1f}", f"{gb:.1f}", share])
     write_rows(rows, "bench-step.csv")
     heading = [f"one step at {SIDE_PX} x {SIDE_PX} px", "relative speed", "peak memory (GB)"]
+    heading.append("share of a matrix product's FLOP/s")
     write_results("make bench-step", "step", make_table(heading, lines))
 
 

@@ -32,13 +32,20 @@ def read_experiment() -> tuple[FlowSettings, FinetuningSettings]:
     return FlowSettings(**flow), FinetuningSettings(**finetuning)
 
 
-def count_tflop(iterations: int, *, trains: bool, memory_mb: float | None = None) -> float:
-    """Count RAFT's floating-point operations for one pair of Human3.6M's frames.
+def count_tflop(
+    iterations: int,
+    shape: tuple[int, ...] = SHAPE_PX,
+    *,
+    trains: bool,
+    memory_mb: float | None = None,
+) -> float:
+    """Count RAFT's floating-point operations for one pair of frames.
 
     RAFT runs on PyTorch's meta device, which tracks only shapes and computes nothing.
 
     Args:
         iterations: The number of RAFT's update iterations.
+        shape: The height and the width of the frames in px.
         trains: Whether the backward pass is included.
         memory_mb: The memory limit of a training step. With 0, the activations are recomputed in
             the backward pass. With None, they are stored.
@@ -47,7 +54,7 @@ def count_tflop(iterations: int, *, trains: bool, memory_mb: float | None = None
         The number of operations in TFLOP (10^12).
     """
     raft = RaftNetwork(raft_large().to("meta"), iterations)
-    forward = raft.make_exact_pass(np.zeros((2, *SHAPE_PX, 3), np.uint8), memory_mb)
+    forward = raft.make_exact_pass(np.zeros((2, *shape, 3), np.uint8), memory_mb)
     with FlopCounterMode(display=False) as counter, torch.set_grad_enabled(trains):
         flow = forward.predict(forward.load(0))
         if trains:

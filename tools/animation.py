@@ -17,12 +17,11 @@ from matplotlib.font_manager import findfont
 from PIL import Image, ImageDraw, ImageFont
 
 import flowpose
-from benchmarks.bench_page import SHA256, URL
 from flowpose.arrays import Frame, Vectors
 from flowpose.geometry.vectors import normalize
-from flowpose.io.storage.download import fetch
 from flowpose.viz.palette import estimate_max_magnitude, flow_to_rgb
 from tools import ROOT
+from tools.treadmill import fetch_treadmill
 
 sys.path.append(str(ROOT / "tests/helpers"))
 from glb_reader import Glb
@@ -93,7 +92,7 @@ def join(panels: list[Frame]) -> Image.Image:
 
 def main() -> None:
     """Process the runner's video as the command does, and write the animation."""
-    (video,) = fetch(ROOT / "resources/downloads/treadmill", url=URL, sha256=SHA256)
+    video = fetch_treadmill()
     settings = {"frames": {"end": END_S}, "exports": ["overlay", "glb"], "page": False}
     with tempfile.TemporaryDirectory() as folder:
         people = flowpose.steps.extract_video(video, folder, settings)

@@ -8,15 +8,14 @@ docs/images/lost_shank.jpg shows a pair that we chose for a failure of the guide
 import numpy as np
 
 import flowpose
-from benchmarks.bench_page import SHA256, URL
 from flowpose.arrays import Flow, Frame
 from flowpose.frames.video.source import VideoFrames
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.vectors import norm
-from flowpose.io.storage.download import fetch
 from flowpose.viz.palette import estimate_max_magnitude, flow_to_rgb, render_colour_wheel
 from flowpose.viz.panels import create_figure, draw_image
 from tools import ROOT
+from tools.treadmill import fetch_treadmill
 
 FRAMES, FAILED_FRAME, RATE_HZ, SIDE_PX = range(20, 70), 23, 30, 640
 # The rows and the columns of the scaled frames that contain the runner.
@@ -37,7 +36,7 @@ def draw_pair(name: str, image: Frame, guided: Flow, raft: Flow) -> None:
 
 def main() -> None:
     """Estimate both flows of all pairs, and write the figures."""
-    (path,) = fetch(ROOT / "resources/downloads/treadmill", url=URL, sha256=SHA256)
+    path = fetch_treadmill()
     whole = list(VideoFrames(path, FRAMES, None))
     scaling = CropTransform.from_video_size(whole[0].shape[1::-1], None, None, SIDE_PX)
     video = np.array([scaling.apply(image) for image in whole])

@@ -11,15 +11,14 @@ from pathlib import Path
 from playwright.sync_api import sync_playwright
 
 import flowpose
-from benchmarks.bench_page import SHA256, URL
-from flowpose.io.storage.download import fetch
 from tools import ROOT
+from tools.treadmill import fetch_treadmill
 
 
 def main() -> None:
     """Process the video as the command `flowpose` does, and take a screenshot of its page."""
     with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
-        (source,) = fetch(ROOT / "resources/downloads/treadmill", url=URL, sha256=SHA256)
+        source = fetch_treadmill()
         video = shutil.copy(source, Path(folder, "runner.mp4"))
         flowpose.steps.extract_video(video, Path(folder, "runner"), {"frames": {"end": 6}})
         page = playwright.chromium.launch(executable_path=shutil.which("chromium")).new_page()

@@ -12,7 +12,7 @@ import torch
 from exact_raft import finetune_toward
 from torchvision.models.optical_flow import raft_small
 
-from benchmarks import bench_page, gpu_check, reference_flow
+from benchmarks import gpu_check, reference_flow
 from benchmarks.bench_flow import moving_frames
 from benchmarks.reference_pose import refine_frame_by_frame
 from tools import ROOT
@@ -58,13 +58,3 @@ def test_a_gpu_check_needs_a_gpu(monkeypatch, capsys):
     monkeypatch.setattr(sys, "argv", ["gpu_check.py"])
     assert gpu_check.main() == 1
     assert "GPU" in capsys.readouterr().out
-
-
-@pytest.mark.parametrize(("options", "status"), [([], 0), (["--write"], 1)])
-def test_a_failed_download_leaves_out_only_its_row(tmp_path, monkeypatch, capsys, options, status):
-    monkeypatch.setattr(bench_page, "ROOT", tmp_path)
-    monkeypatch.setattr(bench_page, "URL", "http://127.0.0.1:9/runner.mp4")
-    monkeypatch.setattr(sys, "argv", ["bench_page.py", *options])
-    with pytest.raises(SystemExit) as stop:
-        bench_page.main()
-    assert stop.value.code == status and "runner.mp4" in capsys.readouterr().err

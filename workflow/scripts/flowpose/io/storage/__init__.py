@@ -19,5 +19,6 @@ The tools that these modules and other packages share:
 * `hashes`: the hashes of files and settings, with their cache.
 * `result_folder`: an output folder in which the user's own files are never overwritten.
 * `download`, `drive` and `manifest`: downloads, their checksums, and unpacking.
+* `user_table`: the tables that users type, such as those of cuts and sequences.
 * `user_files`: finding and hashing the source files of a user's own model.
 """

@@ -1,0 +1,110 @@
+"""The features of the wide benchmark, in the order in which they run in one folder.
+
+A feature finds the results of the earlier ones, as it would for a user who asks for one more file.
+"""
+
+import sys
+from typing import NamedTuple, get_args
+
+from flowpose.settings.extraction import FlowExport
+from tools import ROOT
+
+Program = list[str]
+INTERFACES = ("command", "API", "workflow")
+
+
+class Task(NamedTuple):
+    """A feature, with the program of each interface that offers it, and of its floor."""
+
+    name: str
+    command: Program | None
+    api: Program | None
+    workflow: Program
+    floor_name: str = ""
+    floor: Program | None = None
+
+
+def _command(*words: str) -> Program:
+    return [sys.executable, "-m", "flowpose", *words]
+
+
+def _call(*words: str) -> Program:
+    return [sys.executable, "-m", "benchmarks.wide.calls", *words]
+
+
+def _snakemake(*words: str) -> Program:
+    return [sys.executable, "-m", "snakemake", "--cores", "1", *words]
+
+
+def _workflow(config: str, *words: str) -> Program:
+    return _snakemake(*words, "-s", str(ROOT / "Snakefile"), "--configfile", f"{config}.yaml")
+
+
+def _export(option: str, file: str) -> Task:
+    """Make the task of an export, which `option` selects in the command."""
+    is_flow = option in get_args(FlowExport)
+    return Task(
+        f"export {option}",
+        _command(*_POSES, "--export", option),
+        _call("export", file),
+        _workflow("video", f"results/video/clip/{'flow/' * is_flow}{file}"),
+        *(_DIS if is_flow else _DECODING if option == "overlay" else ("", None)),
+    )
+
+
+_POSES = "clip.mp4", "--no-page", "-o", "out"
+_WORKFLOW_POSES = _workflow("video", "results/video/clip/pose.npz")
+_DECODING = "decoding", _call("decode")
+_LANDMARKS = "the landmark network", _call("run_landmark_network")
+_DIS = "DIS", _call("run_dis")
+
+TASKS = [
+    Task("poses", _command(*_POSES), _call("find_poses"), _WORKFLOW_POSES, *_LANDMARKS),
+    Task("nothing changed", _command(*_POSES), None, _WORKFLOW_POSES),
+    Task(
+        "page",
+        _command("clip.mp4", "-o", "out"),
+        _call("export", "page.html"),
+        _workflow("video", "results/video/clip/page.html"),
+        *_DECODING,
+    ),
+    *(_export(name, f"pose.{name}") for name in ("bvh", "glb", "trc", "c3d")),
+    _export("openpose", "openpose"),
+    _export("coco", "pose.coco.json"),
+    _export("overlay", "overlay.mp4"),
+    *(_export(name, name) for name in get_args(FlowExport)),
+    Task(
+        "own keypoints",
+        _command("clip.mp4", "--no-page", "-o", "lifted", "--config", "estimator.yaml"),
+        _call("lift_keypoints"),
+        _workflow("estimates", "results/estimates/clip/pose.npz"),
+        *_DECODING,
+    ),
+    Task("scores", None, _call("score"), _workflow("scores", "results/table.csv")),
+    Task(
+        "the paper's method",
+        None,
+        _call("bootstrap"),
+        _workflow("paper", "results/table.csv"),
+        "torchvision's RAFT, untrained",
+        _call("run_raft"),
+    ),
+    Task(
+        "data set",
+        _command("clips", "--no-page", "-o", "data-set"),
+        _call("extract"),
+        _workflow("extract", "extract"),
+        _LANDMARKS[0],
+        _call("run_landmark_network", "clips/*.mp4"),
+    ),
+    Task(
+        "dry run",
+        None,
+        None,
+        _workflow("plan", "results/table.csv", "--dry-run"),
+        "as many empty jobs",
+        _snakemake("--dry-run", "-s", "bare.smk"),
+    ),
+]
+# The features that others build on.
+NEEDED = ("poses", "export coco")
