@@ -10,6 +10,7 @@ import numpy as np
 
 from flowpose.frames.cropped_frames import FrameExtraction, write_frames
 from flowpose.frames.frame_selection import select_frames
+from flowpose.frames.video.decoder import Decoder
 from flowpose.frames.video.decoding import open_video, probe_video
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
 from flowpose.settings import FrameSettings
@@ -59,6 +60,15 @@ def write_video(
             file.mux(stream.encode(frame))
         file.mux(stream.encode())
     return path
+
+
+def count_decodings(monkeypatch) -> list[int]:
+    """Return a list that gets the timestamp of each frame that is decoded from now on."""
+    decode, decoded = Decoder._decode, []
+    monkeypatch.setattr(
+        Decoder, "_decode", lambda self: (decoded.append(f.pts) or f for f in decode(self))
+    )
+    return decoded
 
 
 def set_rotation(path: Path, degrees: int, *, mirrored: bool = False) -> None:

@@ -3,10 +3,9 @@
 import av
 import numpy as np
 import pytest
-from video_files import B_FRAMES, write_video
+from video_files import B_FRAMES, count_decodings, write_video
 
 from flowpose.frames.cropped_frames import FrameExtraction
-from flowpose.frames.video.decoder import Decoder
 from flowpose.frames.video.decoding import probe_video
 from flowpose.frames.video.source import VideoFrames
 
@@ -19,17 +18,30 @@ IMAGES = np.array([np.roll(PICTURE, t, 1) // 2 + t // 4 for t in range(400)])
 @pytest.mark.parametrize(("suffix", "codec"), FORMATS.items())
 def test_a_late_part_has_the_same_images_and_costs_little(tmp_path, monkeypatch, suffix, codec):
     path = write_video(tmp_path / f"a.{suffix}", IMAGES, codec, options=B_FRAMES, fps=25)
-    expected, decoded = list(VideoFrames(path, probe_video(path).frame_range)), []
-    decode = Decoder._decode
-    monkeypatch.setattr(
-        Decoder, "_decode", lambda self: (decoded.append(1) or f for f in decode(self))
-    )
+    expected = list(VideoFrames(path, probe_video(path).frame_range))
+    decoded = count_decodings(monkeypatch)
     for start in range(0, 396, 13):
         decoded.clear()
         images = list(VideoFrames(path, range(start, start + 5)))
         np.testing.assert_array_equal(images, expected[start : start + 5])
         # A packet of MPEG-PS has one timestamp for several of these tiny frames, so seeks can fail.
         assert len(decoded) < 130 or suffix == "mpg"
+
+
+@pytest.mark.parametrize(
+    ("codec", "options"),
+    [
+        ("libx264", {"x264-params": "keyint=10:open-gop=1:bframes=3:b-adapt=0"}),
+        ("libx264", {"x264-params": "keyint=10:intra-refresh=1"}),
+        ("libx265", {"x265-params": "keyint=10:open-gop=1:log-level=0"}),
+    ],
+)
+def test_every_frame_is_found_near_any_kind_of_key_frame(tmp_path, codec, options):
+    path = write_video(tmp_path / "a.mp4", IMAGES[:60], codec, options=options)
+    expected = list(VideoFrames(path, range(60)))
+    assert probe_video(path, check_end=True).video.n_frames == 60
+    for n in range(33, 60):
+        np.testing.assert_array_equal(list(VideoFrames(path, [n])), [expected[n]])
 
 
 def test_a_seek_that_finds_other_images_starts_again(tmp_path, monkeypatch):

@@ -22,7 +22,7 @@ from flowpose.api.networks import check_device, count_threads, list_network_file
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import PoseEstimation, plan_poses
 from flowpose.api.settings import FlowLike, Keys, list_keys, parse_flow, parse_selection
-from flowpose.arrays import File
+from flowpose.arrays import File, Size
 from flowpose.errors import check, format_count
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.frames.cuts import find_cuts
@@ -251,6 +251,7 @@ def make_lazy_flow(
     device: Device,
     jobs: int | None,
     network: Module | None = None,
+    image_size: Size | None = None,
 ) -> OpticalFlow:
     """Set up a video's optical flow as a lazy sequence, which computes flows when they are read.
 
@@ -268,12 +269,14 @@ def make_lazy_flow(
             chooses it from the cores and the free memory.
         network: The user's own flow network as a PyTorch module, or None. It is copied, so later
             changes to it have no effect.
+        image_size: The width and height in pixels at which the video is read, for a fast preview.
+            None reads the full size.
 
     Returns:
         The flows in pixels of the original video. They are not computed until they are read.
     """
     poses = [(person.header, person.pose) for person in people.values()] if people else []
-    stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps)
+    stage = GuidedFlow(video.listed, header, poses, settings, fps=video.fps, image_size=image_size)
     hashes = {}
     if network is None:
         hashes = {file: hash_file(file) for file in list_network_files(settings)}

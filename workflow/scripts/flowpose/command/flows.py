@@ -22,6 +22,7 @@ from flowpose.command.extraction import NO_PROVENANCE, Extraction
 from flowpose.command.stamps import list_results
 from flowpose.errors import ModelError, reraise_as
 from flowpose.exports.flow_formats import export_flow, read_clipped_percent
+from flowpose.frames.video.proxy import choose_proxy_size
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.flow_file import open_flows, write_flows
@@ -148,14 +149,17 @@ class FlowWriter:
 
     def _make_flow(self, name: str, people: VideoPoses) -> OpticalFlow:
         """Set up the flow for flow.h5 or preview.h5 as a sequence that computes what is read."""
-        settings, step = self._settings, 1
+        settings, step, size = self._settings, 1, None
         header = self.frames[name].with_cuts(people.header.video.cuts)
         if name == "preview.h5":
             area_px = settings.crop_area_px or _PREVIEW_CROP_AREA_PX
-            step = _choose_preview_step(header)
+            step, size = _choose_preview_step(header), choose_proxy_size(header.video.size)
             settings = settings.model_copy(update={"crop_area_px": area_px, "fusion": "preview"})
         device, jobs = self._keys.device, self._keys.jobs
-        return make_lazy_flow(people.video, header, people, settings, device, jobs)[::step]
+        flows = make_lazy_flow(
+            people.video, header, people, settings, device, jobs, image_size=size
+        )
+        return flows[::step]
 
     def _compute_in_chunks(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
         """Compute the chunks of a flow that have no checkpoint yet, and then yield all its fields.

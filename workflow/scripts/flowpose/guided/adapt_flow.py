@@ -15,9 +15,10 @@ from typing import NamedTuple
 
 import numpy as np
 from jaxtyping import Bool
+from PIL import Image
 
 from flowpose._utils.streams import Stream, prefetch_map
-from flowpose.arrays import FbErrorMap, Frame, RgbImage
+from flowpose.arrays import FbErrorMap, Frame, RgbImage, Size
 from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.frames.video.image_array import VideoInput
 from flowpose.frames.video.source import VideoFrames
@@ -71,6 +72,8 @@ class GuidedFlow:
             them, and sets the flow to zero across scene cuts.
         is_dis: Whether `initial` comes from DIS. If so, and if `poses` is not empty, the fusion
             network also corrects the flow of the background.
+        image_size: The width and height in pixels at which the video is read, for a fast preview.
+            None reads the full size, so that the crops of small people are sharp.
 
     Attributes:
         has_pose: For each pair of frames, whether at least one person has a pose in both frames,
@@ -87,9 +90,10 @@ class GuidedFlow:
         fps: float | None = None,
         initial: Stream[FlowResult] | None = None,
         is_dis: bool = False,
+        image_size: Size | None = None,
     ) -> None:
         self._video, self._header, self._settings, self._fps = video, header, settings, fps
-        self._initial, self._is_cut = initial, header.is_cut
+        self._initial, self._is_cut, self._image_size = initial, header.is_cut, image_size
         self._people: list[_CroppedPerson] = []
         self._present: list[list[int]] = [[] for _ in header.index]
         self.has_pose: Bool[np.ndarray, "pairs"] = np.zeros(len(header.index) - 1, bool)
@@ -138,7 +142,9 @@ class GuidedFlow:
             return [run() for run in pending]
 
         rows, numbers = sorted({*pairs, *(t + 1 for t in pairs)}), self._header.frame_range
-        images = VideoFrames(self._video, [numbers[t] for t in rows], self._fps)
+        images = VideoFrames(
+            self._video, [numbers[t] for t in rows], self._fps, size=self._image_size
+        )
         sizes = [person.crops.size for person in self._people]
         sizes += [self._header.crop.size] if self._initial is None else []
         map_pairs = partial(
@@ -162,11 +168,22 @@ class GuidedFlow:
         `estimator.encode` computes for each image (for RAFT, the feature maps). The whole frame is
         not encoded if its flow is already known.
         """
-        frame, crops = np.ascontiguousarray(self._header.crop.at(t).apply(image)), {}
+        frame, crops = self._crop(image, self._header.crop.at(t)), {}
         for n in self._present[t]:
-            crop = np.ascontiguousarray(self._people[n].locate(t).apply(image))
+            crop = self._crop(image, self._people[n].locate(t))
             crops[n] = crop, estimator.encode(crop)
         return _Images(t, frame, estimator.encode(frame) if self._initial is None else None, crops)
+
+    def _crop(self, image: RgbImage, transform: CropTransform) -> Frame:
+        """Crop and scale an image of the video, which may have been read at a smaller size."""
+        if self._image_size is None:
+            return np.ascontiguousarray(transform.apply(image))
+        # The box now ends within pixels. Rounding it would add a false motion.
+        corners = np.cumsum(np.reshape(transform.box, (2, 2)), axis=0)
+        left, top, right, bottom = (corners * self._image_size / self._header.video.size).flat
+        return np.array(
+            Image.fromarray(image).resize(transform.size, box=(left, top, right, bottom))
+        )
 
     def _start(
         self, guide: FlowGuide, estimator: Estimator, first: _Images, second: _Images

@@ -16,6 +16,7 @@ from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d, maximum_filter1d, minimum_filter1d
 
 from flowpose.arrays import Box, File, Pixels, Points2D, RgbImage, Size
+from flowpose.frames.video.proxy import PROXY_SIDE_PX
 from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.frames import (
     CropTransform,
@@ -37,7 +38,7 @@ if TYPE_CHECKING:
     from flowpose.viz.flow_panels import FlowPanels
 
 # The longer side of the overlay, of the video in a page, and of a frame in a notebook.
-_OVERLAY_SIDE_PX, _PAGE_SIDE_PX, _MOMENT_SIDE_PX = 1920, 640, 480
+_OVERLAY_SIDE_PX, _PAGE_SIDE_PX, _MOMENT_SIDE_PX = 1920, PROXY_SIDE_PX, 480
 _N_MOMENTS = 3
 # The font size relative to the longer side of the image, and its minimum in pixels.
 _TEXT_OF_IMAGE, _MIN_TEXT_PX = 1 / 80, 11

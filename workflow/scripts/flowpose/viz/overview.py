@@ -8,6 +8,7 @@ import numpy as np
 from flowpose.arrays import File, RgbImage
 from flowpose.frames.video.decoding import open_video
 from flowpose.frames.video.image_array import VideoInput
+from flowpose.frames.video.proxy import PROXY_SIDE_PX
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
 from flowpose.geometry.vectors import mask_points
@@ -16,7 +17,7 @@ from flowpose.types.people import People
 from flowpose.viz.palette import GREY, draw_label, draw_lines, encode_png, get_person_colour
 
 # The layout of people.png.
-_MAX_THUMBNAILS, _THUMBNAIL_PX = 24, 640
+_MAX_THUMBNAILS, _THUMBNAIL_PX = 24, PROXY_SIDE_PX
 _THUMBNAILS_PER_ROW = 3
 _TEXT_PX, _LINE_PX = 18, 2
 
@@ -33,9 +34,11 @@ def draw_people(path: File, people: People, video: VideoInput, fps: float | None
         video: The video from which the thumbnails are read.
         fps: The frame rate that the user has set for the video, or None.
     """
+    info = people.header.video
+    size = CropTransform.from_video_size(info.size, None, None, _THUMBNAIL_PX, info.aspect).size
     with open_video(video, fps=fps) as source:
         times, frames = source.probe().time, _select_thumbnails(people)
-        images = source.read_images(frames)
+        images = source.read_images(frames, size)
         thumbnails = [_draw_thumbnail(people, n, times[n], image) for n, image in images]
     n_columns = min(len(thumbnails), _THUMBNAILS_PER_ROW)
     thumbnails += [np.full_like(thumbnails[0], 255)] * (-len(thumbnails) % n_columns)
@@ -59,10 +62,8 @@ def _select_thumbnails(people: People) -> list[int]:
 
 
 def _draw_thumbnail(people: People, frame: int, time: float, image: RgbImage) -> np.ndarray:
-    """Scale one video frame down, and draw its timestamp and its people's skeletons and numbers."""
-    video = people.header.video
-    transform = CropTransform.from_video_size(video.size, None, None, _THUMBNAIL_PX, video.aspect)
-    thumbnail = transform.apply(image).copy()
+    """Draw the timestamp and the people's skeletons and numbers on a copy of a small frame."""
+    video, thumbnail = people.header.video, image.copy()
     size = thumbnail.shape[1::-1]
     draw_label(thumbnail, f"{time:.1f} s", (0, 0), _TEXT_PX)
     for row in np.flatnonzero(people.frames == frame):

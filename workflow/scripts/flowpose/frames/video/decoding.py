@@ -4,22 +4,23 @@
 its size and timestamps. All code that reads video frames goes through these two functions.
 """
 
+import heapq
+import os
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
-from functools import partial
+from contextlib import ExitStack, contextmanager, suppress
+from copy import deepcopy
+from dataclasses import dataclass, field
+from functools import lru_cache
 from itertools import chain, takewhile
 from pathlib import Path
 
 import av
-import cv2
-import numpy as np
-from av.sidedata.sidedata import Type
-from av.video.reformatter import Interpolation, VideoReformatter
 
-from flowpose.arrays import RgbImage, Size
+from flowpose.arrays import File, RgbImage, Size
 from flowpose.doubts import report_doubt
 from flowpose.errors import InputError, advise_key, check
+from flowpose.frames.video.conversion import RgbConverter
 from flowpose.frames.video.decoder import Decoder, open_decoder
 from flowpose.frames.video.file_names import fingerprint_video
 from flowpose.frames.video.image_array import ImageArray, VideoInput
@@ -33,8 +34,10 @@ from flowpose.frames.video.index import (
     read_index,
     seek_before,
 )
+from flowpose.frames.video.proxy import PROXY_SIDE_PX, Proxy, ProxyFrame, choose_proxy_size
 from flowpose.frames.video.rotation import RotatedPath, rotate_image, rotate_size
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.io.storage.hashes import State, read_state
 
 # Aspect ratios such as 1280:1281 come from scaling to whole px, and count as 1.
 _ASPECT_TOLERANCE = 0.01
@@ -47,11 +50,36 @@ _CAPTURE_FPS_TAG = "com.android.capture.fps"
 _NumberedFrames = Iterator[tuple[int, av.VideoFrame]]
 
 
+@dataclass
+class _FileCache:
+    """What is known of a video file from earlier readings. Even opening a 4K file is slow.
+
+    Attributes:
+        size: The width and height in pixels, after the rotation in the file's metadata.
+        headers: The results of `Video.probe`, by the frame rate and the rotation.
+        is_end_checked: Whether the last frame in the `headers` is known to be decodable.
+        proxy: Small copies of the frames, if the video is large.
+    """
+
+    size: Size | None = None
+    headers: dict[tuple[float | None, int], FramesHeader] = field(default_factory=dict)
+    is_end_checked: bool = False
+    proxy: Proxy = field(default_factory=Proxy)
+
+
+@lru_cache(maxsize=1)
+def _get_file_cache(path: Path, state: State, process: int) -> _FileCache:
+    """Return the cache of the latest video. An edited file, or a forked process, gets a new one."""
+    return _FileCache()
+
+
 class Video:
-    """An open video file whose frames can be read once. Use `open_video` to create one.
+    """A video file, which is opened only if the cache has no answer. `open_video` creates one.
 
     Args:
-        decoder: The open file.
+        path: The file.
+        stack: The stack that closes the file.
+        threads: The number of decoder threads.
         fps: The true frame rate of the recording in Hz, to which the timestamps are rescaled. None
             keeps the file's timestamps.
         rotate: A clockwise rotation in degrees, applied after the rotation in the file's metadata.
@@ -60,14 +88,118 @@ class Video:
         size: The width and height in pixels, after both rotations.
     """
 
-    def __init__(self, decoder: Decoder, fps: float | None, rotate: int) -> None:
-        self._decoder, self._fps, self._rotate = decoder, fps, rotate
-        self.size = self._measure(decoder.first)
+    def __init__(
+        self, path: File, stack: ExitStack, threads: int, fps: float | None, rotate: int
+    ) -> None:
+        self._path, self._fps, self._rotate = path, fps, rotate
+        self._open = lambda: stack.enter_context(open_decoder(path, threads))
+        self._cache = _get_file_cache(Path(path).absolute(), read_state(path), os.getpid())
+        self._unused: Decoder | None = None
+        if self._cache.size is None:
+            self._unused = self._open()
+            self._cache.size = _measure(self._unused.first)
+        self.size = rotate_size(self._cache.size, rotate)
+        self._proxy_size = choose_proxy_size(self._cache.size)
 
     def probe(self, *, check_end: bool = False) -> FramesHeader:
         """Determine the size and the timestamps of all frames; see `probe_video`."""
-        decoder, stream = self._decoder, self._decoder.stream
-        times, fps = compute_times(decoder, read_index(decoder, check_end=check_end), self._fps)
+        cache, key = self._cache, (self._fps, self._rotate)
+        if check_end and not cache.is_end_checked:
+            cache.headers, cache.is_end_checked = {key: self._read_header(check_end=True)}, True
+        elif key not in cache.headers:
+            cache.headers[key] = self._read_header(check_end=cache.is_end_checked)
+        return deepcopy(cache.headers[key])
+
+    def read_images(
+        self, indices: Iterable[int], size: Size | None = None
+    ) -> Iterator[tuple[int, RgbImage]]:
+        """Decode the selected frames of the video, and yield them as upright RGB images.
+
+        Decoding begins shortly before the first selected frame if the video has an index, and stops
+        after the last. Frames that the decoder marks as corrupt are still yielded, and get a
+        warning. Only `probe` checks that the whole file is complete.
+
+        Args:
+            indices: The numbers of the wanted frames, counted from 0. Numbers beyond the last frame
+                are ignored.
+            size: The width and height in pixels to scale the images to. None keeps the original
+                size. Small images of a large video come from its proxy, so their frames are decoded
+                only once.
+
+        Yields:
+            The frame number and the RGB image of shape (H, W, 3), in display order.
+
+        Raises:
+            InputError: The video is damaged, or changes its size.
+        """
+        numbers, damaged = set(indices), []
+        size = None if size is None else rotate_size(size, self._rotate)
+        if self._proxy_size and size and max(size) <= PROXY_SIDE_PX:
+            small = self._read_proxy(numbers)
+            images = ((frame.number, frame.to_image(size), frame.is_damaged) for frame in small)
+        else:
+            images = self._decode(numbers, size)
+        for number, image, is_damaged in images:
+            if is_damaged:
+                damaged.append(number)
+            yield number, rotate_image(image, self._rotate)
+        if damaged:
+            message = "%s: these damaged frames are used anyway, so check their results: %s"
+            report_doubt("frames", message, self._path, damaged)
+
+    def _take_decoder(self) -> Decoder:
+        """Return a decoder that is at the start of the video, for one pass."""
+        decoder, self._unused = self._unused or self._open(), None
+        return decoder
+
+    def _decode(self, numbers: set[int], size: Size | None) -> Iterator[tuple[int, RgbImage, bool]]:
+        """Yield the number and the image of these frames, and whether each frame is damaged."""
+        if not numbers:
+            return
+        decoder, converter = self._take_decoder(), RgbConverter()
+        index = find_index(decoder)
+        if index and index.is_from_packets:
+            frames = _find_by_timestamp(decoder, index, numbers)
+        else:
+            frames = _find_by_counting(decoder, index.key_frames if index else (), numbers)
+        for number, frame in frames:
+            actual = rotate_size(_measure(frame), self._rotate)
+            template = "frame {} is {} x {} px, but the first is {} x {}"
+            problem = template.format(number, *actual, *self.size)
+            check(actual == self.size, self._path, problem, "cut the video where its size changes")
+            with decoder.converting():
+                image = converter.convert(frame, size)
+            yield number, image, frame.is_corrupt
+
+    def _read_proxy(self, numbers: set[int]) -> Iterator[ProxyFrame]:
+        """Yield the small copies of these frames, and make those that the proxy lacks.
+
+        A new copy is compressed, too. So no result depends on which frames the proxy has.
+        """
+        proxy = self._cache.proxy
+        stored = {number for number in numbers if number in proxy}
+
+        def make_missing() -> Iterator[ProxyFrame]:
+            for number, image, is_damaged in self._decode(numbers - stored, self._proxy_size):
+                proxy.add(frame := ProxyFrame.from_image(number, image, is_damaged=is_damaged))
+                yield frame
+
+        return heapq.merge(map(proxy.read, sorted(stored)), make_missing())
+
+    def _read_header(self, *, check_end: bool) -> FramesHeader:
+        """Read the timestamps and the properties of the video from the file."""
+        decoder, converter = self._take_decoder(), RgbConverter()
+
+        def keep(number: int, frame: av.VideoFrame) -> None:
+            # Whoever has the end checked goes on to search for cuts.
+            if check_end and self._proxy_size and _measure(frame) == self._cache.size:
+                with decoder.converting():
+                    image = converter.convert(frame, self._proxy_size)
+                small = ProxyFrame.from_image(number, image, is_damaged=frame.is_corrupt)
+                self._cache.proxy.add(small)
+
+        index, stream = read_index(decoder, keep, check_end=check_end), decoder.stream
+        times, fps = compute_times(decoder, index, self._fps)
         # Like players, prefer the ratio of the container to that of the codec.
         ratio = stream.sample_aspect_ratio or stream.codec_context.sample_aspect_ratio
         aspect = float(ratio) if ratio and abs(ratio - 1) >= _ASPECT_TOLERANCE else 1.0
@@ -85,54 +217,6 @@ class Video:
             fingerprint=fingerprint_video([Path(decoder.path)], self._rotate),
         )
         return FramesHeader.for_all_frames(info, times)
-
-    def read_images(
-        self, indices: Iterable[int], size: Size | None = None
-    ) -> Iterator[tuple[int, RgbImage]]:
-        """Decode the selected frames of the video, and yield them as upright RGB images.
-
-        Decoding begins shortly before the first selected frame if the video has an index, and stops
-        after the last. Frames that the decoder marks as corrupt are still yielded, and get a
-        warning. Only `probe` checks that the whole file is complete.
-
-        Args:
-            indices: The numbers of the wanted frames, counted from 0. Numbers beyond the last frame
-                are ignored.
-            size: The width and height in pixels to scale the images to. None keeps the original
-                size.
-
-        Yields:
-            The frame number and the RGB image of shape (H, W, 3), in display order.
-
-        Raises:
-            InputError: The video is damaged, or changes its size.
-        """
-        path, index, numbers = self._decoder.path, find_index(self._decoder), set(indices)
-        if index and index.is_from_packets:
-            frames = _find_by_timestamp(self._decoder, index, numbers)
-        else:
-            frames = _find_by_counting(self._decoder, index.key_frames if index else (), numbers)
-        # Creating new reformatters for each frame would take a third of the conversion's time.
-        scaler, converter = VideoReformatter(), VideoReformatter()
-        damaged = []
-        unrotated_size = None if size is None else rotate_size(size, self._rotate)
-        for number, frame in frames:
-            actual = self._measure(frame)
-            template = "frame {} is {} x {} px, but the first is {} x {}"
-            problem = template.format(number, *actual, *self.size)
-            check(actual == self.size, path, problem, "cut the video where its size changes")
-            if frame.is_corrupt:
-                damaged.append(number)
-            with self._decoder.converting():
-                rgb = _to_upright_rgb(frame, unrotated_size, scaler, converter)
-            yield number, rotate_image(rgb, self._rotate)
-        if damaged:
-            message = "%s: these damaged frames are used anyway, so check their results: %s"
-            report_doubt("frames", message, path, damaged)
-
-    def _measure(self, frame: av.VideoFrame) -> Size:
-        """Return the width and height of a frame in pixels, after both rotations."""
-        return rotate_size((frame.width, frame.height), frame.rotation + self._rotate)
 
 
 @contextmanager
@@ -164,8 +248,8 @@ def open_video(
         check(fps is not None, path, "a folder of images has no frame rate", remedy)
         yield ImageFolder(path, fps or 0, rotate)
         return
-    with open_decoder(path, threads) as decoder:
-        yield Video(decoder, fps, rotate)
+    with ExitStack() as stack:
+        yield Video(path, stack, threads, fps, rotate)
 
 
 def probe_video(
@@ -192,6 +276,11 @@ def probe_video(
     """
     with open_video(path, threads, fps) as video:
         return video.probe(check_end=check_end) if isinstance(video, Video) else video.probe()
+
+
+def _measure(frame: av.VideoFrame) -> Size:
+    """Return the width and height of a frame in pixels, after the rotation in its metadata."""
+    return rotate_size((frame.width, frame.height), frame.rotation)
 
 
 def _find_by_timestamp(decoder: Decoder, index: Index, numbers: set[int]) -> _NumberedFrames:
@@ -246,34 +335,3 @@ def _seek_key_frame(decoder: Decoder, timestamp: int, target: KeyFrame) -> av.Vi
             if KeyFrame.from_frame(target.number, frame) == target:
                 return frame
     return None
-
-
-def _to_upright_rgb(
-    frame: av.VideoFrame, size: Size | None, scaler: VideoReformatter, converter: VideoReformatter
-) -> RgbImage:
-    """Convert a decoded video frame to an RGB array, rotated and mirrored as its metadata says."""
-    scaled = frame
-    if size:
-        # FFmpeg reads some formats that it cannot write, such as a palette or a Bayer pattern.
-        pixels = frame.format.name if frame.format.is_planar else "bgr24"
-        scaled = scaler.reformat(frame, *rotate_size(size, frame.rotation), pixels, threads=1)
-    convert = partial(converter.reformat, scaled, interpolation=Interpolation.BICUBIC, threads=1)
-    if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:
-        rgb: RgbImage = np.ascontiguousarray(convert(format="rgb24").to_ndarray())
-    else:
-        # Other frames match OpenCV's decoder only if converted via BGR, which is twice as slow.
-        rgb = cv2.cvtColor(convert(format="bgr24").to_ndarray(), cv2.COLOR_BGR2RGB)
-    matrix = frame.side_data.get(Type.DISPLAYMATRIX)
-    if matrix is None or frame.rotation % 90:
-        return rgb
-    # The rows of the matrix are the directions on the display of the frame's x and y axes.
-    x_axis, y_axis = np.sign(np.frombuffer(bytes(matrix), np.int32).reshape(3, 3)[:2, :2])
-    if frame.rotation % 180:
-        rgb = cv2.transpose(rgb)
-        x_axis, y_axis = y_axis, x_axis
-    # NumPy's views would be copied by every function of OpenCV, which is slow.
-    if y_axis[1] < 0:
-        rgb = cv2.flip(rgb, 0)
-    if x_axis[0] < 0:
-        rgb = cv2.flip(rgb, 1)
-    return rgb

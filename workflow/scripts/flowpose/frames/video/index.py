@@ -8,11 +8,12 @@ a long video would otherwise need another pass over the whole file.
 import re
 import struct
 import zlib
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
+from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
 
@@ -21,7 +22,7 @@ import numpy as np
 
 from flowpose.arrays import File, VideoTimes
 from flowpose.errors import InputError, check, format_count
-from flowpose.frames.video.decoder import Decoder, open_container, open_decoder
+from flowpose.frames.video.decoder import Decoder, open_container
 
 # A frame may depend on others that are shown up to 16 frames before or after it.
 _SEEK_MARGIN_FRAMES = 32
@@ -31,6 +32,8 @@ _NO_TIMES = (
     "the stream has no timestamps",
     "put it into a container, with its frame rate: ffmpeg -r RATE -i IN -c copy OUT.mp4",
 )
+
+_OnFrame = Callable[[int, av.VideoFrame], None]
 
 
 class KeyFrame(NamedTuple):
@@ -78,11 +81,12 @@ def find_index(decoder: Decoder) -> Index | None:
     return cache[-1]
 
 
-def read_index(decoder: Decoder, *, check_end: bool = False) -> Index:
-    """Return the index of an open video, without changing the position of its decoder.
+def read_index(decoder: Decoder, on_frame: _OnFrame, *, check_end: bool = False) -> Index:
+    """Return the index of an open video. This may use up its decoder.
 
     Args:
-        decoder: The open video.
+        decoder: The open video, at its start.
+        on_frame: A function that gets each frame that has to be decoded, after the frame's number.
         check_end: Whether to decode the last frame of a video that is otherwise not decoded, and
             to leave it out if that fails. Later calls for this file then get the shorter index,
             too.
@@ -92,8 +96,7 @@ def read_index(decoder: Decoder, *, check_end: bool = False) -> Index:
     """
     index = find_index(decoder)
     if index is None or (check_end and not index.is_end_checked):
-        with open_decoder(decoder.path, decoder.threads) as other:
-            index = _check_end(other, index) if index else _index_frames(other)
+        index = _check_end(decoder, index, on_frame) if index else _index_frames(decoder, on_frame)
         _get_cache(Path(decoder.path).absolute(), decoder.state).append(index)
     return index
 
@@ -139,7 +142,13 @@ def compute_times(decoder: Decoder, index: Index, fps: float | None) -> tuple[Vi
 
 def seek_before(decoder: Decoder, index: Index, number: int) -> None:
     """Move a decoder close before the frame with this number, given an index from packets."""
-    if number > _SEEK_MARGIN_FRAMES:
+    if number <= _SEEK_MARGIN_FRAMES:
+        return
+    decoder.seek(wanted := index.timestamps[number])
+    first = next(decoder.frames, None)
+    if first and first.key_frame and first.pts is not None and first.pts <= wanted:
+        decoder.frames = chain([first], decoder.frames)
+    else:
         decoder.seek(index.timestamps[number - _SEEK_MARGIN_FRAMES])
 
 
@@ -195,23 +204,28 @@ def _index_packets(decoder: Decoder) -> Index | None:
     return Index(tuple(timestamps), is_from_packets=True, is_end_checked=False)
 
 
-def _check_end(decoder: Decoder, index: Index) -> Index:
+def _check_end(decoder: Decoder, index: Index, on_frame: _OnFrame) -> Index:
     """Decode the last frames of a video, and remove those that fail from its index."""
     # Damage to other frames is reported later, if these frames are read at all.
     with suppress(InputError):
         seek_before(decoder, index, len(index.timestamps) - 1)
-        missed = {index.timestamps[-1]} - {frame.pts for frame in decoder.frames}
+        missed, numbers = {index.timestamps[-1]}, {t: n for n, t in enumerate(index.timestamps)}
+        for frame in decoder.frames:
+            if frame.pts is not None and frame.pts in numbers:
+                missed.discard(frame.pts)
+                on_frame(numbers[frame.pts], frame)
         index = drop_lost_frames(decoder, index, missed)
     return replace(index, is_end_checked=True)
 
 
-def _index_frames(decoder: Decoder) -> Index:
+def _index_frames(decoder: Decoder, on_frame: _OnFrame) -> Index:
     """Decode a whole video to collect its timestamps and key frames, and check it for damage."""
     timestamps: list[int] = []
     key_frames, latest, duration = [], 0, 0
     for number, frame in enumerate(decoder.frames):
         timestamps.append(_get_timestamp(decoder, frame, timestamps[-2:], duration))
         duration = frame.duration
+        on_frame(number, frame)
         if frame.key_frame and number >= latest + _SEEK_MARGIN_FRAMES:
             with decoder.converting():
                 key_frames.append(KeyFrame.from_frame(number, frame))

@@ -61,7 +61,7 @@ class VideoSource:
 
 @dataclass(frozen=True)
 class VideoFrames:
-    """An iterable over selected frames of a video, as full-size RGB images of shape (H, W, 3).
+    """An iterable over selected frames of a video, as RGB images of shape (H, W, 3).
 
     Each iteration decodes the frames again, so a long video needs little memory. Every image is a
     fresh copy that the caller may modify. If the video's last frame cannot be decoded, the frame
@@ -73,19 +73,21 @@ class VideoFrames:
         fps: The true frame rate of the recording in Hz. A folder of images requires it. For a video
             file, it rescales the timestamps, for example of slow motion; None keeps them.
         progress: A function that wraps an iterable to show a progress bar. The default shows none.
+        size: The width and height in pixels to scale the images to. None keeps the original size.
     """
 
     video: VideoInput
     numbers: Sequence[int]
     fps: float | None = None
     progress: Progress = iter
+    size: Size | None = None
 
     def __len__(self) -> int:
         return len(self.numbers)
 
     def __iter__(self) -> Iterator[RgbImage]:
         with open_video(self.video, fps=self.fps) as video:
-            decoded, image = video.read_images(self.numbers), None
+            decoded, image = video.read_images(self.numbers, self.size), None
             for _ in self.progress(self.numbers):
                 # A damaged last frame is replaced by the one before it.
                 _, image = next(decoded, (0, image))

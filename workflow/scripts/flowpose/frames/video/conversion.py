@@ -1,0 +1,64 @@
+"""Convert decoded video frames to upright 8-bit RGB images."""
+
+from functools import partial
+
+import av
+import cv2
+import numpy as np
+from av.sidedata.sidedata import Type
+from av.video.reformatter import Interpolation, VideoReformatter
+from jaxtyping import UInt8
+
+from flowpose.arrays import RgbImage, Size
+from flowpose.frames.video.hdr import is_hdr, tone_map
+from flowpose.frames.video.rotation import rotate_size
+
+
+class RgbConverter:
+    """Converts the frames of one pass through a video. FFmpeg's setup is reused for all of them."""
+
+    def __init__(self) -> None:
+        self._scaler, self._converter = VideoReformatter(), VideoReformatter()
+
+    def convert(self, frame: av.VideoFrame, size: Size | None) -> RgbImage:
+        """Convert a frame to an RGB image, rotated and mirrored as its metadata says.
+
+        Args:
+            frame: The decoded frame.
+            size: The width and height of the upright image in pixels. None keeps the frame's size.
+        """
+        scaled = frame
+        if size:
+            # FFmpeg reads some formats that it cannot write, such as a palette or a Bayer pattern.
+            pixels = frame.format.name if frame.format.is_planar else "bgr24"
+            width, height = rotate_size(size, frame.rotation)
+            scaled = self._scaler.reformat(frame, width, height, pixels, threads=1)
+        # Bicubic, as in OpenCV's decoder, tints grey slightly, and HDR's curve would magnify that.
+        method = Interpolation.BILINEAR if is_hdr(frame.color_trc) else Interpolation.BICUBIC
+        convert = partial(self._converter.reformat, scaled, interpolation=method, threads=1)
+        if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:
+            rgb: RgbImage = np.ascontiguousarray(convert(format="rgb24").to_ndarray())
+        else:
+            # Other frames match OpenCV's decoder only if converted via BGR, which is twice as slow.
+            rgb = cv2.cvtColor(convert(format="bgr24").to_ndarray(), cv2.COLOR_BGR2RGB)
+        if is_hdr(frame.color_trc):
+            rgb = tone_map(rgb, frame.color_trc, frame.color_primaries)
+        return _orient(rgb, frame)
+
+
+def _orient(rgb: RgbImage, frame: av.VideoFrame) -> UInt8[np.ndarray, "_h _w 3"]:
+    """Rotate and mirror the image of a frame as the frame's metadata says."""
+    matrix = frame.side_data.get(Type.DISPLAYMATRIX)
+    if matrix is None or frame.rotation % 90:
+        return rgb
+    # The rows of the matrix are the directions on the display of the frame's x and y axes.
+    x_axis, y_axis = np.sign(np.frombuffer(bytes(matrix), np.int32).reshape(3, 3)[:2, :2])
+    if frame.rotation % 180:
+        rgb = cv2.transpose(rgb)
+        x_axis, y_axis = y_axis, x_axis
+    # NumPy's views would be copied by every function of OpenCV, which is slow.
+    if y_axis[1] < 0:
+        rgb = cv2.flip(rgb, 0)
+    if x_axis[0] < 0:
+        rgb = cv2.flip(rgb, 1)
+    return rgb
