@@ -63,7 +63,7 @@ def extract_spots(task):
 def pretend_version(monkeypatch, version):
     """Let this process act as if it had been started after an update."""
     monkeypatch.setattr("flowpose.command.extraction.read_version", lambda: version)
-    for module in "extraction", "videos", "table":
+    for module in "extraction", "finished", "videos", "table":
         monkeypatch.setattr(f"flowpose.command.{module}.VERSION", version)
 
 

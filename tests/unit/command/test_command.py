@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 
 import cv2
@@ -20,11 +21,12 @@ from fake_mediapipe import BODY, FakeMediaPipe
 from glb_reader import Glb
 from page_content import read_data
 from spot_clips import pretend_version, write_clip
-from video_files import write_video
+from video_files import count_decodings, write_video
 
 import flowpose
 from flowpose.__main__ import command
-from flowpose.command.plan import VERSION
+from flowpose.command.version import VERSION
+from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.result_folder import Entry, ResultFolder
 
 OUT = Path("results/two")
@@ -103,6 +105,53 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     run("--page", exports=names.split()[::-1])
     run("--export bvh")
     assert list_dates() == dates and "c3d, flo," in caplog.text
+
+
+def test_a_large_video_is_decoded_twice_and_its_preview_flow_is_right(monkeypatch):
+    texture = cv2.resize(np.random.default_rng(0).integers(0, 90, (20, 80), np.uint8), (1280, 320))
+    images = np.array([np.roll(texture, 8 * t, 1) for t in range(40)])[..., None].repeat(3, -1)
+    images[:, 100:112, 80:92] = 255
+    write_video(Path("two.mp4"), images, "libx264", fps=30, options={"g": "12"})
+    decoded = count_decodings(monkeypatch)
+    run("--page", video="two.mp4")
+    # Each pass begins with the first frame, and so does the check of the end.
+    assert sorted(Counter(decoded).values()) == [2] * 39 + [3]
+    with open_flows(OUT / "preview.h5") as flows:
+        np.testing.assert_allclose(np.median(flows[0], (0, 1)), [2, 0], atol=0.1)
+
+
+def test_an_unchanged_command_only_repeats_its_warnings(monkeypatch, caplog):
+    def rerun(options="--page", **keys):
+        """Return the warnings of a run, or None if the run has not been skipped."""
+        caplog.clear()
+        run(options, estimator={"pose": POSE}, heights=[1.7, 1.7, 1.7], **keys)
+        warnings = [item.message for item in caplog.records if item.levelname == "WARNING"]
+        return warnings if f"all results in {OUT}" in caplog.text else None
+
+    assert rerun() is None
+    expected = [item.message for item in caplog.records if item.levelname == "WARNING"]
+    decoded = count_decodings(monkeypatch)
+    assert rerun() == expected and "height of person 3" in caplog.text and not decoded
+    changes = [
+        (OUT / "people/1/pose.csv").unlink,
+        lambda: Path("sizes.py").write_text("right = lambda: 1.2"),
+        lambda: write_video(Path("two.mkv"), IMAGES[:20], "ffv1", fps=30),
+        lambda: pretend_version(monkeypatch, "2"),
+    ]
+    for change in changes:
+        change()
+        assert rerun() is None and rerun() == expected
+    assert rerun("--page --overwrite") is None
+    # A setting without an effect, and an edited result, are still refused.
+    assert rerun(status=2, bound=20) is None
+    (OUT / "page.html").write_text("mine")
+    assert rerun(status=1) is None
+
+
+def test_a_finished_video_is_recognised_without_the_slow_libraries():
+    code = "import sys, flowpose.__main__; from flowpose.steps import list_videos, report_finished"
+    code += "; assert not {'numpy', 'av'} & set(sys.modules)"
+    subprocess.run([sys.executable, "-c", code], check=True)
 
 
 def test_the_page_links_the_exports_that_are_in_its_folder_after_any_run():

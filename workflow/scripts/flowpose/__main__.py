@@ -117,7 +117,8 @@ def command(videos: tuple[str, ...], out: str, config: Any, overwrite: bool, **o
 
 def _extract_one(video: str, folder: Path, settings: dict[str, Any], overwrite: bool) -> int:
     """Process one video, print the address of its web page, and return the exit status 0."""
-    flowpose.steps.extract_video(video, folder, settings, overwrite=overwrite)
+    if overwrite or not flowpose.steps.report_finished(video, folder, settings):
+        flowpose.steps.extract_video(video, folder, settings, overwrite=overwrite)
     if ExtractionSettings.parse(settings).page:
         click.echo(f"Open in a browser: {(folder / 'page.html').resolve().as_uri()}")
     return 0

@@ -38,13 +38,16 @@ class _Collector(logging.Handler):
 
 
 @contextmanager
-def collect_warnings() -> Iterator[list[str]]:
+def collect_warnings(package: str = "flowpose") -> Iterator[list[str]]:
     """Record the warnings that flowpose logs within a `with` block, without suppressing them.
+
+    Args:
+        package: The package or module whose warnings are recorded.
 
     Yields:
         A list to which the text of each warning is appended as it is logged.
     """
-    logger, collector = logging.getLogger("flowpose"), _Collector()
+    logger, collector = logging.getLogger(package), _Collector()
     logger.addHandler(collector)
     try:
         yield collector.messages

@@ -7,9 +7,11 @@ unchanged, writes the cheap ones again, and deletes the outdated ones.
 The modules for one video:
 
 * `video`: `extract_video`, and the list of its steps. Read this module first.
+* `finished`: tells before these steps whether they would change anything.
 * `poses` and `flows`: the steps, each of which saves its result.
 * `extraction`: what the steps share: the settings, the video and the output folder.
 * `plan`: validates the settings, and lists the user's files.
+* `version`: hashes flowpose's own code.
 * `stamps`: the chain of the inputs from which the results are made.
 * `clip_folder`: compares the stamps, and reuses, replaces or deletes the results.
 

@@ -17,6 +17,7 @@ from flowpose.command.stamps import (
     FLOW_EXPORTS,
     InputFiles,
     Task,
+    hash_settings,
     list_inputs,
     list_results,
     stamp_inputs,
@@ -43,17 +44,21 @@ _log = logging.getLogger(__name__)
 
 
 class Summary(NamedTuple):
-    """What a finished run leaves in a video's folder, so that a data set's run can skip the video.
+    """What a finished run leaves in a video's folder, so that a later run can skip the video.
 
     Attributes:
         version: The version of flowpose that has made the poses.
         files: The files that the run's settings have named.
         row: The video's row in videos.csv.
+        settings: A hash of the settings, exactly as they were given.
+        warnings: The run's warnings about the video and its results, or None if they are unknown.
     """
 
     version: str
     files: InputFiles
     row: ClipRow
+    settings: str = ""
+    warnings: list[str] | None = None
 
 
 def read_summary(folder: Path) -> Summary | None:
@@ -173,10 +178,11 @@ class ClipFolder(ResultFolder):
             for out in (folder for folder in path.parents if (folder / HIDDEN).is_dir()):
                 _delete_table(out, path.relative_to(out).as_posix())
 
-    def finish(self, row: ClipRow) -> None:
-        """Delete the remaining outdated results, and write the summary with the video's `row`."""
+    def finish(self, row: ClipRow, warnings: list[str] | None) -> None:
+        """Delete the remaining outdated results, and write the folder's `Summary`."""
         self.delete(*self._list_outdated())
-        summary = Summary(self._inputs["version"], self._files, row)
+        settings = hash_settings(self._task.keys)
+        summary = Summary(self._inputs["version"], self._files, row, settings, warnings)
         self._save_video_path()
         write_text(self.path / _SUMMARY, json.dumps(VERSION_ITEM | summary._asdict()))
 
@@ -216,6 +222,17 @@ class ClipFolder(ResultFolder):
     def list_retained(self) -> list[str]:
         """List the results that only an earlier run has asked for, such as "bvh"."""
         return sorted(self._list_stored() - set(self.asked))
+
+    def report_retained(self) -> None:
+        """Log which results of earlier runs remain, and warn of flows of another version."""
+        if retained := self.list_retained():
+            status.info("Still valid from an earlier run: %s", ", ".join(retained))
+        if old := self.list_old_flows():
+            message = (
+                "%s: another version of flowpose has computed the flow in %s. That flow is kept, "
+                "although the poses are now those of this version (to compute it again, %s)"
+            )
+            _log.warning(message, self.path, ", ".join(old), advise_key("overwrite", True))
 
     def list_valid_files(self) -> list[str]:
         """List the existing files of all results that are not outdated, relative to the folder."""

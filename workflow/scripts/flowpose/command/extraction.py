@@ -1,6 +1,5 @@
 """What the steps of the command `flowpose` share while they process one video."""
 
-import logging
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -8,9 +7,10 @@ from pathlib import Path
 from flowpose.api.networks import count_threads
 from flowpose.command.clip_collection import warn_of_missing_locks
 from flowpose.command.clip_folder import ClipFolder, read_summary
-from flowpose.command.plan import VERSION, Plan, read_version
+from flowpose.command.plan import Plan
 from flowpose.command.stamps import Task, collect_settings, list_inputs, stamp_inputs
-from flowpose.errors import advise_key, check
+from flowpose.command.version import VERSION, read_version
+from flowpose.errors import check
 from flowpose.frames.video.file_names import list_frames
 from flowpose.frames.video.snapshot import Snapshot
 from flowpose.io.storage.hashes import hash_file
@@ -22,8 +22,6 @@ from flowpose.io.storage.versions import Content, make_format_1_record, upgrade_
 
 # Checkpoints are temporary, so their files need not say how they were made.
 NO_PROVENANCE = Provenance("part", {}, 0, "", {})
-
-_log = logging.getLogger(__name__)
 
 
 class Extraction:
@@ -79,14 +77,7 @@ class Extraction:
             finally:
                 if deleted := sorted(earlier - results.entries.keys()):
                     self._note(f"Deleted these outdated results: {', '.join(deleted)}.")
-        if retained := results.list_retained():
-            status.info("Still valid from an earlier run: %s", ", ".join(retained))
-        if old := results.list_old_flows():
-            message = (
-                "%s: another version of flowpose has computed the flow in %s. That flow is kept, "
-                "although the poses are now those of this version (to compute it again, %s)"
-            )
-            _log.warning(message, folder, ", ".join(old), advise_key("overwrite", True))
+        results.report_retained()
 
     def update(self, name: str, write: Callable[[Path], None], source: str = "") -> Path:
         """Call `ClipFolder.update`, but discard the new result if an input changes meanwhile."""
@@ -128,7 +119,7 @@ class Extraction:
                 return False
             results = ClipFolder(self.task, self.plan.files, summary.version)
             if is_finished := results.is_finished():
-                results.finish(summary.row)
+                results.finish(summary.row, None)
         return is_finished
 
     def make_provenance(self, name: str) -> Provenance:

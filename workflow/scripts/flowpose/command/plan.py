@@ -1,15 +1,13 @@
-"""Validate the settings of the command `flowpose`, list the user's files, and hash its own code.
+"""Validate the settings of the command `flowpose`, and list the user's files.
 
 The class `Plan` checks the settings before any video is processed, so that a wrong one fails at
 once.
 """
 
 from collections.abc import Iterable
-from importlib.metadata import distributions
 from pathlib import Path
 from typing import Any
 
-import flowpose
 from flowpose.api.clip import load_mediapipe, locate_mediapipe
 from flowpose.api.networks import check_device, list_network_files, locate_file
 from flowpose.api.poses import plan_poses
@@ -17,17 +15,9 @@ from flowpose.api.video_flow import parse_video_flow
 from flowpose.command.stamps import list_inputs, list_results
 from flowpose.errors import check
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS
-from flowpose.io.storage.hashes import digest_value, hash_folder, list_files_below
 from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import ExtractionSettings
 
-_LIBRARY = Path(flowpose.__file__).parent
-_CODE = sorted(list_files_below(_LIBRARY))
-# The versions of these packages count as part of flowpose's version. They decode the video, find
-# its cuts and its flow, and run MediaPipe.
-_PACKAGES = ("av", "scenedetect-headless", "opencv-python-headless", "ai-edge-litert")
-# Snakemake adds its own packages to a job's path. Only the first of each name is imported.
-_VERSIONS = [next((item.version for item in distributions(name=n)), None) for n in _PACKAGES]
 # The settings that may have no effect, each with the exports that would use it.
 _EXPORTS_OF_KEY = {
     "flow": "flo, kitti or denseflow",
@@ -144,19 +134,3 @@ class Plan:
         own = paths + [file for file in files if file.endswith(".py")]
         self.files.setdefault(name, []).extend(own)
         self.single_files += [(name, file) for file in files]
-
-
-def read_version() -> str:
-    """Identify the installed flowpose by its version number and a hash of its files.
-
-    Returns:
-        A text such as "0.1.0+1a2b3c4d". The hash covers flowpose's code and bundled weights, and
-        the versions of the packages that decode the video, find its cuts and its flow, and run
-        MediaPipe.
-    """
-    code = hash_folder(_LIBRARY, _CODE)
-    return f"{flowpose.__version__}+{digest_value([code, _VERSIONS])[:8]}"
-
-
-# The version at the time of the import. A run compares it with the files to notice an update.
-VERSION = read_version()

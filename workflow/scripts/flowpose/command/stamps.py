@@ -133,6 +133,11 @@ def stamp_inputs(task: Task, files: InputFiles, version: str) -> Stamp:
     return stamp
 
 
+def hash_settings(keys: ExtractionSettings) -> str:
+    """Hash the settings exactly as they were given, including those that no stamp has."""
+    return digest_value(keys.model_dump(mode="json", exclude_unset=True))
+
+
 def collect_settings(task: Task) -> dict[str, Any]:
     """Collect the settings that differ from their defaults, and the other inputs, as JSON."""
     keys, defaults = task.keys, ExtractionSettings().model_dump(mode="json")

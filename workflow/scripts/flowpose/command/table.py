@@ -12,7 +12,7 @@ import pandas as pd
 from flowpose._utils.messages import name_some
 from flowpose.command.clip_collection import ClipCollection
 from flowpose.command.clip_folder import TABLE, ClipRow
-from flowpose.command.plan import VERSION
+from flowpose.command.version import VERSION
 from flowpose.frames.video.file_names import fold_name
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.locks import exclusive

@@ -18,7 +18,7 @@ from flowpose.errors import SettingsError, reraise_as
 from flowpose.exports.flow_formats import read_clipped_percent
 from flowpose.frames.video.file_names import name_video
 from flowpose.io.storage.atomic import format_size, measure_free
-from flowpose.io.storage.result_folder import status
+from flowpose.io.storage.result_folder import ResultFolder, status
 from flowpose.settings import ExtractionSettings
 
 
@@ -80,12 +80,12 @@ def run_steps(extraction: Extraction, overwrite: bool = False) -> VideoPoses:
     extraction.video.check_output(folder)
     with collect_warnings() as warnings:
         check_span(extraction.video, extraction.plan.poses.video)
-    flows = FlowWriter(extraction)
+        flows = FlowWriter(extraction)
     sizes = map(format_size, (flows.estimate_bytes(), measure_free(folder)))
     status.info("%s: the results will need about %s, and the disk has %s free.", folder, *sizes)
 
     with extraction.open_results(overwrite) as results:
-        with collect_warnings() as later_warnings:
+        with collect_warnings() as later, collect_warnings(ResultFolder.__module__) as on_deletion:
             people = SavedPoseEstimation(extraction).run()
             # The arrays of all tracks would otherwise stay in memory while the flow is computed.
             return_freed_memory()
@@ -93,7 +93,8 @@ def run_steps(extraction: Extraction, overwrite: bool = False) -> VideoPoses:
             flows.write(people)
         extraction.check_unchanged()
         n_frames = len(flows.frames["flow.h5"].index)
-        results.finish(_make_row(results, people, n_frames, warnings + later_warnings))
+        row = _make_row(results, people, n_frames, warnings + later)
+        results.finish(row, [text for text in warnings + later if text not in on_deletion])
     return people
 
 

@@ -26,9 +26,10 @@ from flowpose.arrays import File
 from flowpose.command.clip_collection import ClipCollection
 from flowpose.command.clip_folder import OVERWRITE, read_summary
 from flowpose.command.extraction import Extraction
-from flowpose.command.plan import VERSION, Plan
+from flowpose.command.plan import Plan
 from flowpose.command.stamps import Task
 from flowpose.command.table import gather
+from flowpose.command.version import VERSION
 from flowpose.command.video import run_steps
 from flowpose.errors import ModelError, SettingsError, describe_error, format_count, reraise_as
 from flowpose.io.storage.atomic import format_size, write_text

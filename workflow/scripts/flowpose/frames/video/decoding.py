@@ -134,6 +134,7 @@ class Video:
         """
         numbers, damaged = set(indices), []
         size = None if size is None else rotate_size(size, self._rotate)
+        images: Iterator[tuple[int, RgbImage, bool]]
         if self._proxy_size and size and max(size) <= PROXY_SIDE_PX:
             small = self._read_proxy(numbers)
             images = ((frame.number, frame.to_image(size), frame.is_damaged) for frame in small)
