@@ -4,10 +4,12 @@ import subprocess
 import sys
 
 import pytest
+from PIL import Image
 from plans import read_dataset, touch
 
 from flowpose import limits
 from flowpose.errors import InputError
+from flowpose.frames.video.decoding import probe_video
 from flowpose.settings.config_file import parse_config
 from tools import ROOT
 
@@ -56,6 +58,13 @@ def test_a_key_past_its_limit_is_refused(tmp_path, keys, message):
     touch(video := str(tmp_path / "a.mp4"))
     with pytest.raises(InputError, match=message):
         read_dataset({"videos": video} | keys)
+
+
+def test_frames_past_the_limit_are_refused(tmp_path):
+    Image.new("RGB", (16_386, 2)).save(tmp_path / "0.png")
+    for path, fps in (tmp_path, 30), (tmp_path / "0.png", None):
+        with pytest.raises(InputError, match="16386 x 2 px is past the limit"):
+            probe_video(path, fps=fps)
 
 
 def test_a_number_that_arrives_as_text_is_decimal(tmp_path):

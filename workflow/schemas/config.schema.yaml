@@ -1124,7 +1124,7 @@ $defs:
         type: string
       crop_area_px:
         anyOf:
-        - le: 268435456
+        - maximum: 268435456
           minimum: 1
           type: integer
         - type: 'null'

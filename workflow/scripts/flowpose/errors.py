@@ -207,6 +207,8 @@ def wrap_parse_errors(
         yield
     except FlowposeError:
         raise
+    except UnicodeDecodeError:
+        check(False, name or path, f"not {expected}", "if the file is a text, save it as UTF-8")
     except Exception as error:
         reason = f"{type(error).__name__}: {error}".splitlines()[0]
         check(False, name or path, f"not {expected}: {reason}", remedy)

@@ -127,4 +127,4 @@ class ShardSettings(ExtractionSettings):
 
     videos: Text
     out: Text
-    shards: Annotated[Count, Field(le=MAX_SHARDS)] = 20
+    shards: Annotated[int, Field(ge=1, le=MAX_SHARDS)] = 20

@@ -74,7 +74,7 @@ class FlowSettings(Model):
     Everything else runs as with `auto`.
     """
 
-    crop_area_px: Annotated[Count, Field(le=MAX_SIDE_PX**2)] | None = None
+    crop_area_px: Annotated[int, Field(ge=1, le=MAX_SIDE_PX**2)] | None = None
     """Only for the guided method's `crop_flow`: the area in pixels to which [the crop around the
     person](../docs/explanations/method.md#adapting-the-flow) is scaled. A larger area takes longer.
     By default, the area is 36 % of a processed frame, or 100 % if the key `crop` has already

@@ -13,6 +13,7 @@ from flowpose.arrays import File
 from flowpose.errors import DecodingError, check
 from flowpose.io.storage.atomic import check_readable
 from flowpose.io.storage.hashes import read_state
+from flowpose.limits import check_frame_size
 
 
 class Decoder:
@@ -37,6 +38,7 @@ class Decoder:
         self.container, self.threads = container, threads
         self.stream = container.streams.video[0]
         self.stream.thread_type = "AUTO"
+        check_frame_size(path, self.stream.width, self.stream.height)
         self.stream.codec_context.thread_count = threads
         self.time_base = self.stream.time_base or Fraction(1)
         self.undecodable: set[int] = set()

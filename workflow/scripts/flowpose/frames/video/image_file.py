@@ -12,6 +12,7 @@ from PIL import Image, ImageOps
 from flowpose.arrays import RgbImage
 from flowpose.errors import DecodingError, check
 from flowpose.io.storage.atomic import check_readable
+from flowpose.limits import check_frame_size
 
 # The range of a video's values is measured in this many evenly spaced images.
 _N_SAMPLES = 16
@@ -81,7 +82,8 @@ def _open_image(path: Path) -> Iterator[Image.Image]:
     """Open an image with Pillow, and raise an InputError if it turns out to be damaged."""
     try:
         with Image.open(path) as image:
+            check_frame_size(path, *image.size)
             yield image
-    except (OSError, SyntaxError, ValueError) as error:
+    except (OSError, SyntaxError, ValueError, Image.DecompressionBombError) as error:
         check_readable(path)
         raise DecodingError(f"{path}: not a readable image ({error}); replace it") from error
