@@ -165,7 +165,8 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     names = ("table.md", "toy/table.md", "toy/main_table.md", "toy/table.tex")
     tables = [project.folder / "results" / name for name in names]
     for file in tables:
-        assert re.search("INCOMPLETE.* right", file.read_text().splitlines()[0]), file
+        assert "excludes right" in file.read_text().splitlines()[0], file
+        assert "INCOMPLETE" not in file.read_text()
     # The incomplete table does not pass for a finished one.
     assert without_settings(project.planned()) == {
         "assemble_estimates": 1,
@@ -175,4 +176,4 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     }
     project.keep_only("Walking 1")
     assert project.snakemake(target=TABLE).ok
-    assert not [file for file in tables if "INCOMPLETE" in file.read_text()]
+    assert not [file for file in tables if "excludes" in file.read_text()]

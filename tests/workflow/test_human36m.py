@@ -200,7 +200,10 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
     assert run.ok and run.jobs().keys() <= {"write_settings", *TABLES}, run.text
     for name in ("check.metro.md", "table.md", "by_action.md", "table.tex"):
         first_line = (project.folder / "results/h36m" / name).read_text().splitlines()[0]
-        assert re.search("INCOMPLETE.* S9 Walking 1", first_line) and "Directions" not in first_line
+        assert (
+            re.search("(INCOMPLETE|excludes).* S9 Walking 1", first_line)
+            and "Directions" not in first_line
+        )
     rest = project.read_table().set_index(["sequence", "algorithm"]).sort_index()
     assert (
         rest.loc[("S9 Photo 1", "guided"), "mpjpe_mm"]

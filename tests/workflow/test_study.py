@@ -110,9 +110,7 @@ def test_the_run_prints_its_table_which_names_what_is_excluded(study):
     assert "compared with" in (project.folder / "results/toy/table.md").read_text()
     assert "compared with" not in run.text and "results/toy/table.md" in run.text
     for file in ("table.md", "table.tex"):
-        assert re.search(
-            "INCOMPLETE.* Walking 1", (project.folder / "results/toy" / file).read_text()
-        )
+        assert re.search("excludes Walking 1", (project.folder / "results/toy" / file).read_text())
     excluded = project.read_table().query("sequence == 'Walking 1'")
     assert excluded["missing"].str.contains("exclude").tolist() == [True] * len(POSES)
     assert excluded["mpjpe_mm"].isna().all()

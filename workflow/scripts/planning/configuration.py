@@ -345,7 +345,7 @@ class Config(SequenceSettings):
     """The ground-truth flow of many sequences, with `{sequence}` in the path."""
 
     exclude: list[Text] = []
-    """Names of sequences to leave out; the tables list them as missing."""
+    """Names of sequences to leave out; the tables name them."""
 
     flows: dict[PartName, FlowSettings] = {}
     """Named presets of [flow estimators](#flows)."""

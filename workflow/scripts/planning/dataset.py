@@ -216,6 +216,7 @@ class Dataset:
             "methods": rows,
             "sequences": list(self.sequences),
             "missing": self.missing,
+            "excluded": list(dict.fromkeys(self.config.exclude)),
             "left_out": self.left_out,
             "recordings": {name: pair for name, pair in labels.items() if any(pair)},
             "note": " ".join(filter(None, [self.config.note, protocol, repair, step, joints])),

@@ -455,6 +455,13 @@ def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabula
     assert len(re.findall(r"\\caption{INCOMPLETE[^.]* run\b", result.tex)) == 1
 
 
+def test_an_excluded_sequence_is_named_but_makes_no_table_incomplete(write_study, tabulate):
+    result = tabulate(*write_study(compare(-6), missing={"run": "excluded"}, excluded=["run"]))
+    assert result.md.startswith("**The config excludes run**")
+    assert "caption{The config excludes run. " in result.tex
+    assert "INCOMPLETE" not in result.md + result.tex
+
+
 def test_frames_are_counted_and_a_sequence_without_a_person_is_named(write_study, tabulate):
     counts = {"scored": 8, "interpolated": 1, "repaired": 3}
     fields = {"flags": {flag: np.arange(10) < n for flag, n in counts.items()}, "has_person": False}

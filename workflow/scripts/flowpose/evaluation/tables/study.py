@@ -21,6 +21,7 @@ from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
 from flowpose.evaluation.tables.controls import is_control
 from flowpose.io.storage import hdf5
+from flowpose.io.storage.tables import name_missing
 from flowpose.settings.parts import NONE
 
 # The pseudo-algorithms of two rows that flowpose adds itself: the unrefined initial estimate, and
@@ -103,9 +104,10 @@ class StudyDescription:
         dataset: The name of the dataset, for titles and captions.
         methods: The compared methods by name, in the order in which they are shown.
         sequences: The names of the videos that were evaluated.
-        missing: The videos that should have been evaluated but were not, each with the reason. The
-            tables are then marked as incomplete.
-        left_out: The videos that are deliberately not part of the experiment, each with the reason.
+        missing: The videos that should have been evaluated but were not, each with the reason.
+            Unless they are all in `excluded`, the tables are marked as incomplete.
+        excluded: The names in `missing` that the config excludes on purpose.
+        left_out: The videos that a data set's protocol leaves out, each with the reason.
         recordings: The subject and the action shown in each video, if known, as in Human3.6M.
         note: A text to add to the captions, such as a remark on the evaluation protocol.
         warnings: The messages of the doubts about the results, each with its sequence.
@@ -116,6 +118,7 @@ class StudyDescription:
     methods: Mapping[str, MethodRow]
     sequences: Sequence[str]
     missing: Mapping[str, str] = field(default_factory=dict)
+    excluded: Sequence[str] = ()
     left_out: Mapping[str, str] = field(default_factory=dict)
     recordings: Mapping[str, Sequence[str]] = field(default_factory=dict)
     note: str = ""
@@ -144,6 +147,14 @@ class StudyDescription:
         unscored = {name: doubt.message for name, doubt in found if doubt.kind == "unscored"}
         warnings = [f"Warning for {name}: {doubt.message}" for name, doubt in found]
         return replace(self, missing={**self.missing, **unscored}, warnings=warnings)
+
+    def describe_missing(self) -> list[str]:
+        """Name the sequences that the tables lack: first by accident, and then on purpose."""
+        lacking = [name for name in self.missing if name not in self.excluded]
+        notices = [name_missing(lacking)] if lacking else []
+        if self.excluded:
+            notices.append(f"The config excludes {', '.join(self.excluded)}")
+        return notices
 
     @property
     def compared(self) -> list[MethodRow]:

@@ -44,7 +44,6 @@ from flowpose.io.storage.tables import (
     escape_markdown,
     format_markdown_paragraph,
     format_markdown_table,
-    name_missing,
 )
 
 # Markdown is also read in a terminal. The columns of a wider table continue in a block below.
@@ -165,7 +164,7 @@ def format_main_latex(study: StudyDescription, means: pd.DataFrame, summary: pd.
     numbers = [mark_differences(column, rows, metric) for column, metric in columns]
     caption = " ".join([main.caption, *_explain_marks(study, rows, metrics)])
     tables = [replace(main, numbers=numbers, caption=caption), *pooled]
-    notice = f"{name_missing(study.missing)}. " if study.missing else ""
+    notice = "".join(f"{text}. " for text in study.describe_missing())
     if study.warnings:
         notice += "WARNING: some results may be invalid; see table.md. "
     floats = [f"% {notice}Written by flowpose {__version__}. It needs booktabs and graphicx."]
@@ -268,7 +267,7 @@ def _join_markdown(study: StudyDescription, sections: list[str]) -> str:
     If videos are missing from the results, the text starts with a notice. It ends with up to ten
     of the warnings in `study.warnings`.
     """
-    missing = [f"**{escape_markdown(name_missing(study.missing))}**"] if study.missing else []
+    missing = [f"**{escape_markdown(text)}**" for text in study.describe_missing()]
     sections = [*missing, *sections, *map(escape_markdown, study.warnings[:_MAX_WARNINGS])]
     if (n_more := len(study.warnings) - _MAX_WARNINGS) > 0:
         sections.append(f"The logs have {format_count(n_more, 'more warning')} of this kind.")
