@@ -23,7 +23,7 @@ from flowpose.settings.parts import DENSEFLOW_BOUND_PX
 _FLO_MAGIC = b"PIEH"
 # KITTI stores 64 * flow + 2^15 as uint16.
 _KITTI_STEPS_PER_PX = 64
-_KITTI_ZERO, _KITTI_MAX = 2**15, 2.0**16 - 1
+_KITTI_ZERO = 2**15
 # The additional columns of pixels.csv in denseflow's format.
 _BOUNDED = ",width,height,bound,clipped"
 
@@ -39,10 +39,11 @@ def _encode_kitti(flow: Flow) -> bytes:
 
     The format cannot store displacements beyond about 512 px, so such pixels are marked as invalid.
     """
-    quantized = np.rint(_KITTI_STEPS_PER_PX * flow) + _KITTI_ZERO
-    # NumPy would take as long over the short last axis as the compression does.
-    valid = cv2.inRange(quantized, np.zeros(2), np.full(2, _KITTI_MAX))
-    u, v = cv2.split(cv2.copyTo(quantized, valid).astype(np.uint16))
+    # NumPy would take as long for these steps as the compression does.
+    lowest, highest = np.array([[-_KITTI_ZERO] * 2, [_KITTI_ZERO - 1] * 2]) / _KITTI_STEPS_PER_PX
+    valid = cv2.inRange(flow, lowest, highest)
+    steps = cv2.addWeighted(flow, _KITTI_STEPS_PER_PX, flow, 0, 0, dtype=cv2.CV_16S)
+    u, v = cv2.split(cv2.copyTo(steps.view(np.uint16) + _KITTI_ZERO, valid))
     # The PNG's channels are u, v and valid. OpenCV expects them in reverse order.
     image = cv2.merge([(valid > 0).astype(np.uint16), v, u])
     return cv2.imencode(".png", image)[1].tobytes()
