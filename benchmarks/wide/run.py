@@ -59,11 +59,12 @@ def measure_task(task: Task, folders: dict[str, Path]) -> Iterator[Row]:
     for interface, program in zip(INTERFACES, (task.command, task.api, task.workflow), strict=True):
         if program is None:
             continue
-        row: Row = {"feature": task.name, "interface": interface, "floor": task.floor_name}
+        row: Row = {"feature": task.name, "interface": interface}
         for size, folder in folders.items():
             row[f"{size}_s"], row[f"{size}_mb"] = measure(program, folder)
             if task.floor:
-                row[f"{size}_floor_s"] = _measure_floor(tuple(task.floor), folder).seconds
+                row["floor"], floor = task.floor
+                row[f"{size}_floor_s"] = _measure_floor(tuple(floor), folder).seconds
         print(
             f"{task.name}, {interface}: {row['small_s']:.1f} and {row['large_s']:.1f} s", flush=True
         )

@@ -4,9 +4,8 @@ A feature finds the results of the earlier ones, as it would for a user who asks
 """
 
 import sys
-from typing import NamedTuple, get_args
+from typing import NamedTuple
 
-from flowpose.settings.extraction import FlowExport
 from tools import ROOT
 
 Program = list[str]
@@ -14,14 +13,13 @@ INTERFACES = ("command", "API", "workflow")
 
 
 class Task(NamedTuple):
-    """A feature, with the program of each interface that offers it, and of its floor."""
+    """A feature, with the program of each interface that offers it, and its named floor."""
 
     name: str
     command: Program | None
     api: Program | None
-    workflow: Program
-    floor_name: str = ""
-    floor: Program | None = None
+    workflow: Program | None
+    floor: tuple[str, Program] | None = None
 
 
 def _command(*words: str) -> Program:
@@ -40,15 +38,13 @@ def _workflow(config: str, *words: str) -> Program:
     return _snakemake(*words, "-s", str(ROOT / "Snakefile"), "--configfile", f"{config}.yaml")
 
 
-def _export(option: str, file: str) -> Task:
-    """Make the task of an export, which `option` selects in the command."""
-    is_flow = option in get_args(FlowExport)
+def _export(option: str, file: str, folder: str = "") -> Task:
+    """Make the task of an export, which is in `folder` of the workflow's results."""
     return Task(
         f"export {option}",
         _command(*_POSES, "--export", option),
         _call("export", file),
-        _workflow("video", f"results/video/clip/{'flow/' * is_flow}{file}"),
-        *(_DIS if is_flow else _DECODING if option == "overlay" else ("", None)),
+        _workflow("video", f"results/video/clip/{folder}{file}"),
     )
 
 
@@ -59,26 +55,28 @@ _LANDMARKS = "the landmark network", _call("run_landmark_network")
 _DIS = "DIS", _call("run_dis")
 
 TASKS = [
-    Task("poses", _command(*_POSES), _call("find_poses"), _WORKFLOW_POSES, *_LANDMARKS),
+    Task("poses", _command(*_POSES), _call("find_poses"), _WORKFLOW_POSES, _LANDMARKS),
     Task("nothing changed", _command(*_POSES), None, _WORKFLOW_POSES),
+    _export("flo", "flo", "flow/")._replace(name="guided flow, as flo", floor=_DIS),
+    _export("kitti", "kitti", "flow/"),
+    _export("denseflow", "denseflow")._replace(workflow=None),
     Task(
         "page",
         _command("clip.mp4", "-o", "out"),
         _call("export", "page.html"),
         _workflow("video", "results/video/clip/page.html"),
-        *_DECODING,
+        _DECODING,
     ),
     *(_export(name, f"pose.{name}") for name in ("bvh", "glb", "trc", "c3d")),
     _export("openpose", "openpose"),
     _export("coco", "pose.coco.json"),
-    _export("overlay", "overlay.mp4"),
-    *(_export(name, name) for name in get_args(FlowExport)),
+    _export("overlay", "overlay.mp4")._replace(floor=_DECODING),
     Task(
         "own keypoints",
         _command("clip.mp4", "--no-page", "-o", "lifted", "--config", "estimator.yaml"),
         _call("lift_keypoints"),
         _workflow("estimates", "results/estimates/clip/pose.npz"),
-        *_DECODING,
+        _DECODING,
     ),
     Task("scores", None, _call("score"), _workflow("scores", "results/table.csv")),
     Task(
@@ -86,24 +84,21 @@ TASKS = [
         None,
         _call("bootstrap"),
         _workflow("paper", "results/table.csv"),
-        "torchvision's RAFT, untrained",
-        _call("run_raft"),
+        ("torchvision's RAFT, untrained", _call("run_raft")),
     ),
     Task(
         "data set",
         _command("clips", "--no-page", "-o", "data-set"),
         _call("extract"),
         _workflow("extract", "extract"),
-        _LANDMARKS[0],
-        _call("run_landmark_network", "clips/*.mp4"),
+        ("the landmark network", _call("run_landmark_network", "clips/*.mp4")),
     ),
     Task(
         "dry run",
         None,
         None,
         _workflow("plan", "results/table.csv", "--dry-run"),
-        "as many empty jobs",
-        _snakemake("--dry-run", "-s", "bare.smk"),
+        ("as many empty jobs", _snakemake("--dry-run", "-s", "bare.smk")),
     ),
 ]
 # The features that others build on.
