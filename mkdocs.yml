@@ -14,13 +14,13 @@ hooks: [tools/site_files.py]
 nav:
   - flowpose: README.md
   - Tutorials:
-      - The demo: docs/tutorials/tutorial.md
+      - The demo: docs/tutorials/demo.md
       - Extend the paper: docs/tutorials/extend.md
       - Train a pose network: docs/tutorials/train-pose.md
       - flowpose in Python: docs/tutorials/example.md
   - How-to guides:
       - Install: docs/how-to/install.md
-      - The paper's method on your videos: docs/how-to/study.md
+      - The paper's method on your videos: docs/tutorials/study.md
       - Reproduce the paper: docs/how-to/reproduce.md
       - Your own video: docs/how-to/own-video.md
       - A whole data set: docs/how-to/data-set.md
