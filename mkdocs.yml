@@ -14,13 +14,13 @@ hooks: [tools/site_files.py]
 nav:
   - flowpose: README.md
   - Tutorials:
+      - The paper's method on your videos: docs/tutorials/study.md
       - The demo: docs/tutorials/demo.md
       - Extend the paper: docs/tutorials/extend.md
       - Train a pose network: docs/tutorials/train-pose.md
       - flowpose in Python: docs/tutorials/example.md
   - How-to guides:
       - Install: docs/how-to/install.md
-      - The paper's method on your videos: docs/tutorials/study.md
       - Reproduce the paper: docs/how-to/reproduce.md
       - Your own video: docs/how-to/own-video.md
       - A whole data set: docs/how-to/data-set.md
@@ -34,6 +34,7 @@ nav:
   - Explanations:
       - The paper's method: docs/explanations/paper.md
       - The guided method: docs/explanations/method.md
+      - The tracker: docs/explanations/tracker.md
       - The fusion network: docs/explanations/fusion.md
       - The lifting network: docs/explanations/lifter.md
       - Benchmarks: docs/explanations/benchmarks.md
@@ -41,8 +42,13 @@ nav:
   - Reference:
       - Glossary: docs/reference/glossary.md
       - The config: config/README.md
+      - Input files: docs/reference/inputs.md
+      - Models of your own: docs/reference/models.md
+      - Terms of your own: docs/reference/terms.md
       - The files of a run: results/README.md
       - Tables and metrics: docs/reference/results.md
+      - The command: docs/reference/command.md
+      - Limits: docs/reference/limits.md
       - Doubts and refusals: docs/reference/doubts.md
       - Exports: docs/reference/exports.md
       - The rules: workflow/rules/README.md

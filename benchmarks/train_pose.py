@@ -4,7 +4,7 @@
 
 FOLDER is the output of `benchmarks.h36m_sample`. This runs one cycle of the example in
 docs/examples/train_pose on the first half of the recording, once for each loss. It then scores the
-network's single frames in both halves, and writes the table of docs/tutorials/train-pose.md.
+network's single frames in both halves, and writes its table into docs/explanations/benchmarks.md.
 """
 
 import sys

@@ -205,11 +205,11 @@ def make_files() -> dict[Path, str]:
     """Make the text of all files that follow from the code, except the pictures."""
     parts = {
         "config/README.md": describe_config(),
-        "docs/how-to/own-estimates.md": {"formats": describe_formats()},
+        "docs/reference/inputs.md": {"formats": describe_formats()},
         "docs/how-to/own-model.md": {
             "keys": make_table(_KEY_HEADING, list_keys(PoseModelSettings))
         },
-        "docs/tutorials/extend.md": {"keys": make_table(_KEY_HEADING, list_keys(TermSettings))},
+        "docs/reference/terms.md": {"keys": make_table(_KEY_HEADING, list_keys(TermSettings))},
         "docs/reference/results.md": {"metrics": describe_metrics()},
     }
     files = {ROOT / "workflow/schemas/config.schema.yaml": make_schema()}

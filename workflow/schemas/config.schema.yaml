@@ -438,7 +438,7 @@ $defs:
           description: 'The source of the 3D pose: [your own model](../docs/how-to/own-model.md), or a
             file in one of
 
-            [these formats](../docs/how-to/own-estimates.md#formats). Paths may have
+            [these formats](../docs/reference/inputs.md#formats). Paths may have
 
             [placeholders](#estimates-of-many-sequences), such as `{sequence}`.'
         keypoints:
@@ -1799,7 +1799,7 @@ $defs:
           type: object
         - type: 'null'
         default: null
-        description: Ground-truth joints, in one of [these formats](../docs/how-to/own-estimates.md#formats).
+        description: Ground-truth joints, in one of [these formats](../docs/reference/inputs.md#formats).
       true_flow:
         anyOf:
         - additionalProperties: false
@@ -2337,7 +2337,7 @@ properties:
     description: The ground-truth flow of many sequences, with `{sequence}` in the path.
   exclude:
     default: []
-    description: Names of sequences to leave out; the tables list them as missing.
+    description: Names of sequences to leave out; the tables name them.
     items:
       minLength: 1
       type: string

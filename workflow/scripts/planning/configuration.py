@@ -236,7 +236,7 @@ class SequenceEntry(SequenceSettings):
     """A video, or a folder of numbered images."""
 
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = None
-    """Ground-truth joints, in one of [these formats](../docs/how-to/own-estimates.md#formats)."""
+    """Ground-truth joints, in one of [these formats](../docs/reference/inputs.md#formats)."""
 
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files")] | None = None
     """Ground-truth optical flow. Like `truth`, it names a format and the path of the data."""

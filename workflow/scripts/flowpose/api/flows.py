@@ -201,7 +201,7 @@ class OpticalFlow:
     ) -> None:
         """Write the flows as an HDF5 file, as a colour-coded video, or as a folder of flow files.
 
-        docs/how-to/flow.md describes the formats.
+        docs/reference/exports.md describes the formats.
 
         Args:
             path: An `.h5` file for the values, or an `.mp4` file for a colour-coded video. If

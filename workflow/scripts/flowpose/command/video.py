@@ -28,8 +28,8 @@ def extract_video(
     """Estimate the poses and the optical flow of a video, and write the results into a folder.
 
     This function does what the command-line tool `flowpose` does for one video. By default, it
-    writes each person's joints and joint angles, and a web page. docs/how-to/own-video.md lists all
-    files.
+    writes each person's joints and joint angles, and a web page. docs/reference/command.md lists
+    all files.
 
     Tracks and flows that are already in the folder are reused if the video, the settings and
     flowpose's code are unchanged. Outdated results are deleted. As an exception, exported optical

@@ -209,7 +209,7 @@ class Person:
         """The tracker's confidence in the pose of each frame, from 0 to 1, shape (T,).
 
         The score is 0 in frames without a pose, and NaN if another tool has found the person.
-        docs/how-to/detectors.md explains how it is computed.
+        docs/explanations/tracker.md explains how it is computed.
         """
         scores = self.track.scores
         return np.full(len(self.estimated), np.nan, np.float32) if scores is None else scores

@@ -185,7 +185,7 @@ class EstimateSettings(Model):
 
     pose: Annotated[dict[str, Any], SourceOf("pose")] | None = None
     """The source of the 3D pose: [your own model](../docs/how-to/own-model.md), or a file in one of
-    [these formats](../docs/how-to/own-estimates.md#formats). Paths may have
+    [these formats](../docs/reference/inputs.md#formats). Paths may have
     [placeholders](#estimates-of-many-sequences), such as `{sequence}`.
     """
 

@@ -57,7 +57,7 @@ class People:
             have the confidence 0.
         joints_3d: The 3D joint positions in m, with any origin, shape (n, J, 3).
         scores: The tracker's confidence in each whole pose, from 0 to 1, shape (n,).
-            docs/how-to/detectors.md explains how it is computed.
+            docs/explanations/tracker.md explains how it is computed.
         tool_ids: The ID that another tool has given to the person in each row, as text, shape (n,).
             A row without an ID has "". The field is None for flowpose's tracker, and for formats
             that hold only one person.

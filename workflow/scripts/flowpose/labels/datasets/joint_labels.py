@@ -1,7 +1,7 @@
 """Read ground-truth joints from a user's npz file, a multi-camera recording, or OpenCap.
 
 Each reader returns `Labels` for a whole video, against which the estimated poses are scored. The
-formats are described in docs/how-to/own-estimates.md. Human3.6M and 3DPW have modules of their own.
+formats are described in docs/reference/inputs.md. Human3.6M and 3DPW have modules of their own.
 """
 
 import json
