@@ -5,6 +5,8 @@ This module turns the options into settings, and errors into one-line messages. 
 guide. The subcommand `flowpose study` is in the workflow's package `launching`.
 """
 
+import atexit
+import gc
 import io
 import logging
 import os
@@ -149,6 +151,8 @@ def main() -> None:
     os.environ["FLOWPOSE_COMMAND"] = "flowpose"
     # NumPy, OpenCV and PyTorch are imported only later, so they still read these variables.
     os.environ.update(choose_thread_variables(os.environ))
+    # Python's last search for garbage among the libraries' objects would take a third of a second.
+    atexit.register(gc.freeze)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     # On Windows, redirected output has a code page that lacks most letters of file names.
     if isinstance(sys.stdout, io.TextIOWrapper):

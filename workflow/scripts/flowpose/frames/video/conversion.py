@@ -15,10 +15,16 @@ from flowpose.frames.video.rotation import rotate_size
 
 
 class RgbConverter:
-    """Converts the frames of one pass through a video. FFmpeg's setup is reused for all of them."""
+    """Converts the frames of one pass through a video. FFmpeg's setup is reused for all of them.
 
-    def __init__(self) -> None:
-        self._scaler, self._converter = VideoReformatter(), VideoReformatter()
+    Args:
+        is_large: Whether the video is large. Averaging over areas then scales it fastest.
+    """
+
+    def __init__(self, *, is_large: bool) -> None:
+        method = Interpolation.AREA if is_large else Interpolation.BILINEAR
+        self._scale = partial(VideoReformatter().reformat, interpolation=method, threads=1)
+        self._converter = VideoReformatter()
 
     def convert(self, frame: av.VideoFrame, size: Size | None) -> RgbImage:
         """Convert a frame to an RGB image, rotated and mirrored as its metadata says.
@@ -32,12 +38,15 @@ class RgbConverter:
             # FFmpeg reads some formats that it cannot write, such as a palette or a Bayer pattern.
             pixels = frame.format.name if frame.format.is_planar else "bgr24"
             width, height = rotate_size(size, frame.rotation)
-            scaled = self._scaler.reformat(frame, width, height, pixels, threads=1)
+            scaled = self._scale(frame, width, height, pixels)
         # Bicubic, as in OpenCV's decoder, tints grey slightly, and HDR's curve would magnify that.
         method = Interpolation.BILINEAR if is_hdr(frame.color_trc) else Interpolation.BICUBIC
         convert = partial(self._converter.reformat, scaled, interpolation=method, threads=1)
         if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:
-            rgb: RgbImage = np.ascontiguousarray(convert(format="rgb24").to_ndarray())
+            rgb: RgbImage = convert(format="rgb24").to_ndarray()
+            if not rgb.flags.c_contiguous:
+                # FFmpeg has padded the rows, as in an upright video. NumPy copies 5 times slower.
+                rgb = cv2.copyTo(rgb, None)  # type: ignore[call-overload]
         else:
             # Other frames match OpenCV's decoder only if converted via BGR, which is twice as slow.
             rgb = cv2.cvtColor(convert(format="bgr24").to_ndarray(), cv2.COLOR_BGR2RGB)

@@ -157,7 +157,7 @@ class Video:
         """Yield the number and the image of these frames, and whether each frame is damaged."""
         if not numbers:
             return
-        decoder, converter = self._take_decoder(), RgbConverter()
+        decoder, converter = self._take_decoder(), RgbConverter(is_large=bool(self._proxy_size))
         index = find_index(decoder)
         if index and index.is_from_packets:
             frames = _find_by_timestamp(decoder, index, numbers)
@@ -189,7 +189,7 @@ class Video:
 
     def _read_header(self, *, check_end: bool) -> FramesHeader:
         """Read the timestamps and the properties of the video from the file."""
-        decoder, converter = self._take_decoder(), RgbConverter()
+        decoder, converter = self._take_decoder(), RgbConverter(is_large=bool(self._proxy_size))
 
         def keep(number: int, frame: av.VideoFrame) -> None:
             # Whoever has the end checked goes on to search for cuts.
