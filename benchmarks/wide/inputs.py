@@ -9,6 +9,7 @@ import av
 import yaml
 
 from flowpose.settings import DOWNLOADS
+from flowpose.settings.parts import OWN_VIDEO_METHOD
 from tools import ROOT
 
 FPS = 30
@@ -28,7 +29,7 @@ _CONFIGS: dict[str, dict[str, Any]] = {
         "videos": "clip.mp4",
         "estimators": {"mine": {"pose": {"format": "none"}, "keypoints": KEYPOINTS}},
         "follow": "mine",
-        "methods": [{"algorithm": "guided", "estimator": "mine", "flow": "none"}],
+        "methods": [{"estimator": "mine"} | OWN_VIDEO_METHOD],
     },
     "estimator": {"estimator": {"pose": {"format": "none"}, "keypoints": KEYPOINTS}},
     "scores": {"videos": "clip.mp4", "truth": KEYPOINTS},
