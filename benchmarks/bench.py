@@ -19,7 +19,6 @@ from collections.abc import Iterator
 # Snakemake sets this for jobs with one thread. NumPy reads it when it is imported.
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
 
-from running.job import keep_freed_memory
 
 import cv2
 import numpy as np
@@ -30,6 +29,7 @@ from benchmarks.bench_flow import flow_rows
 from benchmarks.bench_networks import network_rows
 from benchmarks.measure import make_row, time_alternately, write_rows
 from benchmarks.reference_pose import refine_frame_by_frame
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.weak_perspective import CROP_SIZE, SquareCrop, WeakCamera
 from flowpose.paper.optimisation import refine_joints_3d

@@ -9,8 +9,6 @@ import multiprocessing
 import time
 from functools import partial
 
-from running.job import keep_freed_memory
-
 import torch
 
 from benchmarks.bench_finetuning import read_peak_mb
@@ -18,6 +16,7 @@ from benchmarks.bench_flow import make_model, moving_frames, train_step, zero_fl
 from benchmarks.h36m_cost import count_tflop
 from benchmarks.measure import make_row, time_alternately, write_rows
 from benchmarks.reference_flow import ITERATIONS, finetune_step_by_step
+from flowpose._utils.allocator import keep_freed_memory
 from tools.pages import make_table, write_results
 
 SIDE_PX, _MATRIX_SIDE = 1000, 4096

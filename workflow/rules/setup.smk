@@ -20,7 +20,7 @@ from planning.given_files import check_config_files, exit_on_input_error
 from planning.rows import list_targets
 
 # Planning creates many objects, but little garbage. Frequent collection would slow it by a tenth.
-gc.set_threshold(100_000)
+gc.set_threshold(1_000_000)
 
 # The jobs inherit the variables below. A cluster's node sets them when it reads this file again.
 os.environ.update(choose_thread_variables(os.environ))

@@ -1108,13 +1108,13 @@ $defs:
 
           `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
 
-          float32. `tf32` is [faster than float32 on a GPU](../docs/how-to/cluster.md#gpus), and means
+          float32. `tf32` uses the tensor cores of a GPU, and means float32 on a CPU.
 
-          float32 on a CPU. [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU,
+          [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU, and only to the
 
-          and only to the pretrained network and to the encoders that a fast finetuning does not train.
+          pretrained network and to the encoders that a fast finetuning does not train. Everything else
 
-          Everything else runs as with `auto`.'
+          runs as with `auto`.'
         enum:
         - auto
         - float32

@@ -21,6 +21,7 @@ import click
 from click import option
 
 import flowpose
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose._utils.extras import require
 from flowpose.errors import (
     FlowposeError,
@@ -153,6 +154,7 @@ def main() -> None:
     os.environ.update(choose_thread_variables(os.environ))
     # Python's last search for garbage among the libraries' objects would take a third of a second.
     atexit.register(gc.freeze)
+    keep_freed_memory()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     # On Windows, redirected output has a code page that lacks most letters of file names.
     if isinstance(sys.stdout, io.TextIOWrapper):

@@ -34,6 +34,8 @@ _IGNORED_FILES = (
     "flowpose/__init__.py",
     "flowpose/formats.py",
     "flowpose/home.py",
+    "flowpose/limits.py",
+    "flowpose/_utils/allocator.py",
     "flowpose/_utils/extras.py",
     "flowpose/settings/*.py",
     "flowpose/io/storage/provenance.py",

@@ -8,7 +8,6 @@ Do not put code that affects results in this module: Snakemake does not rerun jo
 is edited.
 """
 
-import ctypes
 import faulthandler
 import gc
 import json
@@ -55,13 +54,6 @@ _TERMINAL_INTERVAL_S = 0.5
 _LOG_INTERVAL_S = 15
 # On the screen, a longer warning is cut off. The log has all of it.
 _MAX_WARNING_CHARACTERS = 600
-
-# Parameters of mallopt, from malloc.h.
-_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
-# Smaller blocks come from the heap, where they can be reused. This is glibc's maximum.
-_MMAP_THRESHOLD_BYTES = 32 * 2**20
-# The heap keeps this much free memory before it returns any to the system.
-_TRIM_THRESHOLD_BYTES = 2**30
 
 
 @contextmanager
@@ -241,17 +233,6 @@ def get_device(snakemake, configured: str | None = None) -> str:
     if device != "auto":
         return device
     return "cuda" if resources.get("gpu") or "gpu" in str(resources.get("gres")) else "cpu"
-
-
-def keep_freed_memory() -> None:
-    """Make glibc's allocator keep freed memory for reuse, which speeds up neural networks.
-
-    By default, the memory of a large tensor is returned to the system, which has to zero every page
-    again for the next tensor. That takes a tenth of RAFT's time. Without glibc, nothing happens.
-    """
-    if sys.platform == "linux" and (mallopt := getattr(ctypes.CDLL(None), "mallopt", None)):
-        mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
-        mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
 
 
 def _describe_job(snakemake) -> str:

@@ -8,12 +8,12 @@ from running.job import (
     get_cache,
     get_device,
     job,
-    keep_freed_memory,
     progress,
     read_settings,
     timed,
 )
 
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.guided.adapt_flow import GuidedFlow

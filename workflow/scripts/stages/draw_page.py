@@ -6,8 +6,9 @@ suffix, it writes a copy of the video with the estimated pose drawn on it (rule 
 
 from contextlib import ExitStack
 
-from running.job import job, keep_freed_memory, progress, read_settings
+from running.job import job, progress, read_settings
 
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.frames.video.source import VideoSource
 from flowpose.io.storage.flow_file import open_flows

@@ -10,12 +10,12 @@ from running.job import (
     get_cache,
     get_device,
     job,
-    keep_freed_memory,
     progress,
     read_settings,
     timed,
 )
 
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import open_frames

@@ -9,12 +9,12 @@ from running.job import (
     get_cache,
     get_device,
     job,
-    keep_freed_memory,
     progress,
     read_settings,
     timed,
 )
 
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose.flow.estimate_flow import estimate_flow
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.io.storage.flow_file import write_flows

@@ -17,6 +17,8 @@ from typing import Any, NamedTuple
 
 from tqdm import tqdm
 
+from flowpose._utils.allocator import keep_freed_memory
+
 # A worker without further tasks gets this long to clean up.
 _EXIT_TIMEOUT_S = 10
 # On Windows, a process can wait for only about this many pipes at a time.
@@ -142,6 +144,7 @@ def _serve(pipe: Connection) -> None:
     # Ctrl-C reaches all processes. The parent handles it.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     Thread(target=_exit_with_parent, daemon=True).start()
+    keep_freed_memory()
     # tqdm's own lock would outlive a killed worker, and Python would warn of that.
     tqdm.set_lock(RLock())
     # The processes of a user's model must not keep the pipe open after this one's death. On

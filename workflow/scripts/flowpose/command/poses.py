@@ -15,7 +15,6 @@ from flowpose.estimates.sources.configured import Estimates
 from flowpose.estimates.tracking.detectors import open_detector
 from flowpose.estimates.tracking.find_people import log_people, plan_tracking, track_shots
 from flowpose.estimates.tracking.shot_tracking import join_tracks
-from flowpose.exports.glb import write_glb
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.people_file import read_groups, read_people, write_people
 from flowpose.io.storage.result_folder import status
@@ -133,6 +132,9 @@ def _save_shots(people: VideoPoses, path: Path) -> None:
 
     A shot without people gets no file. If a file cannot be written, it is skipped with a warning.
     """
+    # At the top, this import would slow down every run without this export.
+    from flowpose.exports.glb import write_glb
+
     for shot in sorted({person.shot for person in people.values()}):
         file = path.with_name(f"shot_{shot}.glb")
         try:

@@ -1,8 +1,8 @@
 """Read an optical flow field at given points, and remove the motion of a moving crop from it."""
 
 import numpy as np
+import scipy  # Its submodules load lazily, and few jobs need them.
 from jaxtyping import Float
-from scipy.ndimage import map_coordinates
 
 from flowpose.arrays import Flow, Flows, Pixels, Points2D
 from flowpose.errors import check, format_count
@@ -45,7 +45,7 @@ def sample_flow(flow: Flow, points: Pixels) -> Pixels:
     """
     coordinates = np.where(np.isfinite(points), points, -1).T[::-1]
     components = [
-        map_coordinates(flow[..., axis], coordinates, float, order=1, cval=np.nan)
+        scipy.ndimage.map_coordinates(flow[..., axis], coordinates, float, order=1, cval=np.nan)
         for axis in (0, 1)
     ]
     return np.array(components).T

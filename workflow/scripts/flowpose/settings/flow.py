@@ -68,10 +68,10 @@ class FlowSettings(Model):
     precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = "auto"
     """The network's number format: `auto`, `float32`, `tf32`, or for RAFT also `bfloat16` or
     `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
-    float32. `tf32` is [faster than float32 on a GPU](../docs/how-to/cluster.md#gpus), and means
-    float32 on a CPU. [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU,
-    and only to the pretrained network and to the encoders that a fast finetuning does not train.
-    Everything else runs as with `auto`.
+    float32. `tf32` uses the tensor cores of a GPU, and means float32 on a CPU.
+    [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU, and only to the
+    pretrained network and to the encoders that a fast finetuning does not train. Everything else
+    runs as with `auto`.
     """
 
     crop_area_px: Annotated[int, Field(ge=1, le=MAX_SIDE_PX**2)] | None = None
