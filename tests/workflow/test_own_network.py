@@ -63,8 +63,9 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     assert demo.planned(*arguments) == {}
     demo.edit("my_network.py", "200 *", "100 *")
     jobs = demo.planned(*arguments)
-    # The control has the same jobs as the method, but they take no training step.
-    assert jobs["estimate_flow"] == 1 and jobs["finetune"] == jobs["finetune_again"] == 2
+    # The control's flows are repeated, too, but it has no finetuning.
+    assert jobs["estimate_flow"] == jobs["finetune"] == jobs["finetune_again"] == 1
+    assert jobs["estimate_finetuned_flow"] == jobs["estimate_finetuned_flow_again"] == 2
     assert "extract_frames" not in jobs
 
 

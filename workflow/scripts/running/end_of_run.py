@@ -5,6 +5,7 @@ import shlex
 from pathlib import Path
 
 from flowpose.errors import advise_key
+from flowpose.paper.cycles import changes_network
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
 from planning.rows import choose_sequence, list_finetuned
@@ -72,8 +73,8 @@ def _name_finetuned(dataset: Dataset, sequence: str) -> list[str]:
         "weights": Path(study.locate(rows[-1], "losses", sequence)[-1]).with_suffix(".pt"),
         "refined pose": Path(study.locate(rows[-1], "pose", sequence)),
     }
-    # A control without training has no weights of its own.
-    files = {name: path for name, path in files.items() if path.exists()}
+    if not changes_network(dataset.config.finetunings[rows[-1].parts["finetuning"]]):
+        del files["weights"]
     heading = f"Each sequence has these results of {rows[-1].name!r}, here {sequence}:"
     return [heading, *(f"  {f'{name}:':<16}{_show(path)}" for name, path in files.items())]
 
