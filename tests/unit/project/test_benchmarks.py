@@ -4,6 +4,7 @@ import copy
 import re
 import subprocess
 import sys
+from typing import get_args
 
 import golden_check
 import numpy as np
@@ -15,6 +16,9 @@ from torchvision.models.optical_flow import raft_small
 from benchmarks import gpu_check, reference_flow
 from benchmarks.bench_flow import moving_frames
 from benchmarks.reference_pose import refine_frame_by_frame
+from benchmarks.wide.run import measure
+from benchmarks.wide.tasks import TASKS
+from flowpose.settings import Export
 from tools import ROOT
 
 
@@ -58,3 +62,16 @@ def test_a_gpu_check_needs_a_gpu(monkeypatch, capsys):
     monkeypatch.setattr(sys, "argv", ["gpu_check.py"])
     assert gpu_check.main() == 1
     assert "GPU" in capsys.readouterr().out
+
+
+def test_the_wide_benchmark_times_every_export_of_the_command():
+    commands = [task.command for task in TASKS if task.command and "--export" in task.command]
+    assert {command[-1] for command in commands} == set(get_args(Export))
+
+
+def test_a_programs_cost_includes_its_children(tmp_path):
+    child = "import time\nwhile time.process_time() < 0.2: pass"
+    parent = f"import subprocess, sys; subprocess.run([sys.executable, '-c', {child!r}])"
+    assert measure([sys.executable, "-c", parent], tmp_path).seconds >= 0.2
+    with pytest.raises(SystemExit, match="the reason"):
+        measure([sys.executable, "-c", "exit('the ' + 'reason')"], tmp_path)
