@@ -27,8 +27,7 @@ from jaxtyping import install_import_hook
 if os.environ.get("FLOWPOSE_SHAPES"):
     install_import_hook("flowpose", "shapes.checked")
 
-from running.job import keep_freed_memory
-
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose.io.storage.download import fetch
 from flowpose.io.storage.manifest import unpack_download, write_manifest
 from flowpose.io.storage.provenance import Provenance

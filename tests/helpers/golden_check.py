@@ -13,8 +13,6 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from running.job import keep_freed_memory
-
 import numpy as np
 import torch
 from exact_raft import estimate_flow, finetune_toward
@@ -44,6 +42,7 @@ from golden_labels import check_labels
 from refining import make_unscaled_clip
 from torch.nn.functional import smooth_l1_loss
 
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
 from flowpose.estimates.sources.metro_dcpose import DCPOSE_17

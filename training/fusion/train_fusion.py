@@ -14,8 +14,6 @@ import argparse
 from collections import deque
 from pathlib import Path
 
-from running.job import keep_freed_memory
-
 import cv2
 import numpy as np
 import torch
@@ -23,6 +21,7 @@ from numpy.random import Generator
 from torch import Tensor
 from tqdm import trange
 
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose.arrays import Flow
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
