@@ -40,6 +40,7 @@ def make_table(project):
 
 def test_a_run_has_one_bar_its_table_and_two_paths(project):
     project.set("exports", ["table.csv", "page.html"])
+    project.set("note", "</script><i>")
     project.keep_only("right")
     code, lines = make_table(project)
     assert code == 0 and len(lines) < 50, lines
@@ -58,6 +59,7 @@ def test_a_run_has_one_bar_its_table_and_two_paths(project):
     assert code == 0, text
     report = (project.folder / "report.html").read_text()
     assert "results/toy/figure.png" in report and "results/toy/right/page.html" in report
+    assert "</script><i>" not in report and "x3c/script>" in report
 
 
 def test_an_own_row_is_printed_with_its_difference_and_its_warning(project):

@@ -4,6 +4,7 @@ from planning.dataset import any_of
 from planning.methods import INITIAL, Algorithm
 from planning.resources import READER_MB, USER_MODEL_MB, JobResources, per_attempt, refinement_mb
 from planning.stage_settings import locate_settings
+from planning.user_texts import UserTexts
 
 # The algorithms by name. Each algorithm's file of rules adds its own entry.
 ALGORITHMS = {}

@@ -27,7 +27,7 @@ rule draw_page:
         ENVIRONMENT
     threads: threads_of_video
     params:
-        title=lambda w: f"{w.sequence}: {exported(w).name}",
+        heading=lambda w: UserTexts(title=f"{w.sequence}: {exported(w).name}"),
         parts=lambda w: {"algorithm": exported(w).algorithm, **exported(w).parts},
     message:
         announce("{sequence}: drawing {row}page.html")
@@ -75,8 +75,8 @@ rule draw_methods:
     conda:
         ENVIRONMENT
     params:
-        contents=lambda w: dataset.describe_tables(),
-        examples=lambda w: [method.name for method in choose_examples(study)],
+        contents=lambda w: UserTexts(dataset.describe_tables()),
+        examples=lambda w: UserTexts(names=[method.name for method in choose_examples(study)]),
     message:
         announce("Drawing the figure of the methods")
     script:

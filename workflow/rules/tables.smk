@@ -100,7 +100,7 @@ rule make_tables:
     conda:
         ENVIRONMENT
     params:
-        contents=lambda w: dataset.describe_tables(),
+        contents=lambda w: UserTexts(dataset.describe_tables()),
     message:
         announce("Writing the tables")
     script:

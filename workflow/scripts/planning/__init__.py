@@ -10,6 +10,7 @@ A run uses the modules in this order:
    that a job reruns when they change. The hashes come from `code_digest`, which uses
    `message_texts`, and from `given_files`. `changes` tells a dry run what has changed.
 5. `rows` chooses what is scored, drawn and exported, and `checks` what the rule `check` reads.
+   `user_texts` keeps the rows' names from becoming HTML in Snakemake's report.
 6. `resources` requests what the jobs need, by the estimates of `cost`. `duration` says how long
    the whole run takes.
 

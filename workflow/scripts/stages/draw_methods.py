@@ -10,7 +10,7 @@ from flowpose.viz.example import read_example
 from flowpose.viz.methods_figure import draw_methods
 
 with job(snakemake):
-    inputs, names = snakemake.input, snakemake.params.examples
+    inputs, names = snakemake.input, snakemake.params.examples["names"]
     study = StudyDescription.from_dict(snakemake.params.contents)
     files = zip(inputs.example_poses, inputs.example_flows, strict=True)
     methods = dict(zip(names, files, strict=True))

@@ -21,7 +21,7 @@ from flowpose.viz.page import draw_page
 keep_freed_memory()
 
 with job(snakemake), ExitStack() as stack:
-    inputs, contents = snakemake.input, {"title": snakemake.params.title}
+    inputs, contents = snakemake.input, dict(snakemake.params.heading)
     person = read_person(inputs.before, inputs.keypoints, inputs.after)
     people, header = {person.track.person or 1: person}, person.header
     values = read_settings(inputs.estimator)
