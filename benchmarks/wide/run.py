@@ -81,7 +81,7 @@ def format_table(rows: list[Row]) -> str:
         floor = "{floor}: {small_floor_s:.1f} / {large_floor_s:.1f}" if task.floor else ""
         peaks = (max(row[f"{size}_mb"] for row in own.values()) / 1e3 for size in SCALES)
         memory = " / ".join(f"{gb:.1f}" for gb in peaks)
-        lines.append([task.name, *cells, floor.format(**own["workflow"]), memory])
+        lines.append([task.name, *cells, floor.format(**next(iter(own.values()))), memory])
     heading = ["small / large", *(f"{name} (s)" for name in INTERFACES), "floor or peer (s)"]
     return make_table([*heading, "peak memory (GB)"], lines)
 

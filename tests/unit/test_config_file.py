@@ -67,6 +67,12 @@ def test_frames_past_the_limit_are_refused(tmp_path):
             probe_video(path, fps=fps)
 
 
+def test_a_missing_space_after_a_colon_is_named(tmp_path):
+    touch(video := str(tmp_path / "a.mp4"))
+    with pytest.raises(InputError, match=r"count:5: .*space"):
+        read_dataset({"videos": video} | parse_config(b"frames: {count:5}", ""))
+
+
 def test_a_number_that_arrives_as_text_is_decimal(tmp_path):
     touch(video := str(tmp_path / "a.mp4"))
     assert read_dataset({"videos": video, "cuts": ["0030", "0080"]}).config.cuts == [30, 80]

@@ -74,6 +74,7 @@ def test_keys_are_written_at_first_and_later_hold_for_one_run(study):
     before = read_files()
     command = study("./clips/", "--configfile", "mine.yaml", "--config", "fps=50", "--dry-run")
     assert f"--dry-run --configfile {Path.cwd()}/mine.yaml --config fps=50" in command
+    assert "--logger" not in command
     assert "--forcerun" not in command and read_files() == before
 
 

@@ -50,9 +50,11 @@ def run_snakemake(
     environment["PWD"] = str(Path.cwd())
     # With -P, a file in the user's folder cannot replace a module.
     snakemake = [sys.executable, "-P", "-m", "snakemake", *arguments]
+    # A dry run has no progress, and Snakemake's own output gives each job's files and reason.
+    logger = [] if given.dry_run else ["--logger", "progress"]
     sys.stdout.flush()
     with chdir(folder):
-        os.execve(sys.executable, [*snakemake, *cores, "--logger", "progress"], environment)
+        os.execve(sys.executable, [*snakemake, *cores, *logger], environment)
 
 
 if __name__ == "__main__":

@@ -72,13 +72,10 @@ class LogHandler(LogHandlerBase):
         sys.excepthook = _show_exception
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Update the progress bar, or store an error message, for one record of Snakemake's log.
-
-        In a dry run, every message is printed unchanged instead.
-        """
+        """Update the progress bar, or store an error message, for a record of Snakemake's log."""
         fields, message = vars(record), record.getMessage()
         match fields.get("event"):
-            case _ if self.common_settings.dryrun or message.startswith("Nothing to be done"):
+            case _ if message.startswith("Nothing to be done"):
                 print(message, file=sys.stderr)
             case LogEvent.RUN_INFO:
                 self.planned = fields["stats"]

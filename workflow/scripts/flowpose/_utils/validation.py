@@ -160,6 +160,8 @@ def _describe(problem: ErrorDetails, keys: Iterable[str]) -> str:
     if kind == _EXPLAINED:
         return problem["msg"]
     if kind in ("extra_forbidden", "invalid_key"):
+        if ":" in str(problem["loc"][-1]):
+            return "unknown key; put a space after the colon"
         if similar := get_close_matches(str(problem["loc"][-1]), list(keys), n=1, cutoff=0.8):
             return f"unknown key; did you mean {similar[0]}?"
         return f"unknown key; allowed: {', '.join(keys)}"
