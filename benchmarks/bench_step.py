@@ -10,6 +10,7 @@ import time
 from functools import partial
 
 import torch
+from torch.nn.functional import linear
 
 from benchmarks.bench_finetuning import read_peak_mb
 from benchmarks.bench_flow import make_model, moving_frames, train_step, zero_flows
@@ -19,7 +20,7 @@ from benchmarks.reference_flow import ITERATIONS, finetune_step_by_step
 from flowpose._utils.allocator import keep_freed_memory
 from tools.pages import make_table, write_results
 
-SIDE_PX, _MATRIX_SIDE = 1000, 4096
+SIDE_PX, _MATRIX_SIDE = 1000, 2048
 BASELINE, STORED, RECOMPUTED = "torchvision's RAFT", "flowpose", "flowpose, recomputing"
 
 
@@ -39,11 +40,12 @@ def measure_step(variant: str) -> tuple[float, float]:
 
 
 def measure_matrix_product() -> float:
-    """Measure the speed of a large matrix product in float32 on one core, in TFLOP/s."""
+    """Measure the speed of the fastest matrix product in float32 on one core, in TFLOP/s."""
     torch.set_num_threads(1)
     matrix = torch.rand(_MATRIX_SIDE, _MATRIX_SIDE)
-    (seconds,) = time_alternately(lambda: matrix @ matrix, clock=time.process_time)
-    return 2 * _MATRIX_SIDE**3 / 1e12 / seconds
+    # On AMD's processors, the default library has under half the speed of oneDNN.
+    products = (partial(linear, item, item) for item in (matrix, matrix.to_mkldnn()))
+    return 2 * _MATRIX_SIDE**3 / 1e12 / min(time_alternately(*products, clock=time.process_time))
 
 
 def main() -> None:
