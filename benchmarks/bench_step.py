@@ -20,14 +20,17 @@ from benchmarks.reference_flow import ITERATIONS, finetune_step_by_step
 from flowpose._utils.allocator import keep_freed_memory
 from tools.pages import make_table, write_results
 
-SIDE_PX, _MATRIX_SIDE = 1000, 2048
+SIDE_PX, _MATRIX_SIDE = 1000, 3072
 BASELINE, STORED, RECOMPUTED = "torchvision's RAFT", "flowpose", "flowpose, recomputing"
 
 
-def measure_step(variant: str) -> tuple[float, float]:
-    """Take a few training steps, and return a step's CPU time in s and the peak memory in GB.
+def measure_step(variant: str) -> tuple[float, float, float]:
+    """Take a few training steps, in turns with matrix products.
 
     A single step would mislead: the first is the slowest, and later ones need more memory.
+
+    Returns:
+        A step's CPU time in s, the peak memory in GB, and the fastest product's speed in TFLOP/s.
     """
     keep_freed_memory()
     torch.set_num_threads(1)
@@ -35,17 +38,11 @@ def measure_step(variant: str) -> tuple[float, float]:
     baseline = partial(finetune_step_by_step, model, frames, zero_flows(frames))
     own = partial(train_step, model, frames, recompute=variant == RECOMPUTED)
     step = baseline if variant == BASELINE else own
-    (seconds,) = time_alternately(step, clock=time.process_time)
-    return seconds, read_peak_mb() / 1e3
-
-
-def measure_matrix_product() -> float:
-    """Measure the speed of the fastest matrix product in float32 on one core, in TFLOP/s."""
-    torch.set_num_threads(1)
-    matrix = torch.rand(_MATRIX_SIDE, _MATRIX_SIDE)
     # On AMD's processors, the default library has under half the speed of oneDNN.
+    matrix = torch.rand(_MATRIX_SIDE, _MATRIX_SIDE)
     products = (partial(linear, item, item) for item in (matrix, matrix.to_mkldnn()))
-    return 2 * _MATRIX_SIDE**3 / 1e12 / min(time_alternately(*products, clock=time.process_time))
+    seconds, *products_s = time_alternately(step, *products, clock=time.process_time)
+    return seconds, read_peak_mb() / 1e3, 2 * _MATRIX_SIDE**3 / 1e12 / min(products_s)
 
 
 def main() -> None:
@@ -54,9 +51,9 @@ def main() -> None:
     # Each variant gets a new process, because the peak memory of a process never falls.
     with multiprocessing.get_context("spawn").Pool(1, maxtasksperchild=1) as pool:
         costs = dict(zip(variants, pool.map(measure_step, variants, chunksize=1), strict=True))
-    baseline_s, baseline_gb = costs[BASELINE]
-    rows, lines, peak = [], [], measure_matrix_product()
-    for variant, (seconds, gb) in costs.items():
+    baseline_s, baseline_gb, _ = costs[BASELINE]
+    rows, lines = [], []
+    for variant, (seconds, gb, peak) in costs.items():
         rows += [
             make_row(variant, seconds, "CPU s", baseline_s),
             make_row(variant, gb, "GB", baseline_gb),
