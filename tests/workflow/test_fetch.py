@@ -95,4 +95,4 @@ def test_a_new_archive_replaces_all_members_of_the_old_one(tmp_path):
         server.files["/1/new.zip"] = server.files["/0/new.zip"]
         shutil.rmtree(project.folder / DOWNLOADS / "op" / "fetched")
         run = project.snakemake(target=f"{DOWNLOADS}/op/fetched/VERIFIED.sha256")
-        assert run.ok and "Warning: fetch_download op: " in run.text, run.text
+        assert not run.ok and "have changed since the first download" in run.text, run.text

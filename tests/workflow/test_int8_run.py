@@ -50,6 +50,8 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     run = project.snakemake(target=target)
     assert run.ok, run.text
 
+    # The toy's joints are random.
+    settings["trust_inputs"] = True
     clip = flowpose.Clip.from_video("inputs/right.avi", estimator=ESTIMATES["right"], **settings)
     dis = flowpose.steps.estimate_flow(clip)
     pose = flowpose.refine_pose(clip, dis)

@@ -144,7 +144,8 @@ def test_ctrl_c_while_a_job_starts_prints_one_line(project):
         time.sleep(0.1)
     os.killpg(process.pid, signal.SIGINT)
     code, lines = finish(process)
-    assert code and len(lines) <= 4 and lines[-2].startswith("Interrupted"), lines
+    # Before the bar are the profile's name and the estimate of the time.
+    assert code and len(lines) <= 5 and lines[-2].startswith("Interrupted"), lines
 
 
 @pytest.mark.release

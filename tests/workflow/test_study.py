@@ -140,7 +140,8 @@ def test_both_methods_and_a_control_are_in_one_figure(project):
     control = GUIDED | {"name": "control", "refinement": "guided-without-flow", "crop_flow": "none"}
     project.set("methods", [PAPER, GUIDED, control | {"compared_with": "guided"}])
     run = project.snakemake(target="all")
-    jobs = {"refine_pose": 1, "score": 1, "draw_methods": 1, "draw_cycles": 1, "all": 1, **TABLES}
+    jobs = {"refine_pose": 1, "score": 1, "draw_methods": 1, "draw_mean_cycles": 1, "all": 1}
+    jobs |= TABLES
     assert run.ok and without_settings(run.jobs()) == jobs, run.text
     assert (project.folder / "results/toy/figure.png").exists()
     summary = project.read_table("results/toy/table.csv").set_index("method")
