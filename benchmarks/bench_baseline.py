@@ -3,7 +3,8 @@
 Both versions are unpacked into temporary folders that share the downloads, and run alternately. The
 medians of the run time, CPU time, disk space, peak memory and lines of terminal output are printed
 and written to results/bench.csv. The working tree includes uncommitted changes, but not untracked
-files. The two versions compute one of the following:
+files. The other commit must be 17536ae5 or a later one.
+The two versions compute one of the following:
 
 * By default, the table of the demo, as `make table` does, on two cores.
 * With VIDEO=my.mp4, the results of `make video`. If VIDEO is a folder of videos, they write the
@@ -63,9 +64,6 @@ def compare_on_video(folders: list[Path], video: Path) -> Iterator[Row]:
 
     def measure(folder: Path) -> Measurement:
         exports = "OPTIONS=--export flo --no-page"
-        # Older commits process a video with Snakemake, and take the exports as config keys.
-        if (folder / "workflow/rules/video.smk").exists():
-            exports = "KEYS=exports=[pose.npz,pose.csv,whole_flow/flo]"
         return measure_run(folder, [*command, "--old-file=.venv/pose", *[exports] * video.is_dir()])
 
     # A first run downloads the networks, so that the downloads are not measured.
@@ -95,13 +93,8 @@ def compare_on_study(folders: list[Path], precision: str, studies: list[str]) ->
     }
 
     def measure(folder: Path) -> Measurement:
-        # Older commits have one config key `flow` instead of named flow presets.
-        has_parts = (folder / "workflow/rules/methods.smk").exists()
-        targets = ["results/table.csv"]
-        if not any(studies):
-            targets += ["all"] if has_parts else ["results/demo/figure.png"]
-        flow = {"precision": precision}
-        keys = f"flows={{raft: {flow}}}" if has_parts else f"flow={flow}"
+        targets = ["results/table.csv"] if any(studies) else ["results/table.csv", "all"]
+        keys = f"flows={{raft: {{precision: {precision}}}}}"
         return measure_run(
             folder, [*SNAKEMAKE, *targets, "--max-threads", "1", *configs[folder], "--config", keys]
         )
