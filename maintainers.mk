@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-pythons test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
-.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes
+.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-bias
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -267,10 +267,10 @@ results-exact: .venv/dev
 	$(ONE_THREAD) -m benchmarks.check_exact resources/mocap/feet --write
 
 OPENCAP_FILES := video/video.mp4 joints/sample_mocap.json wham/sample_wham.json mono/sample_mono.json
-results-toes: .venv/dev
+results-toes results-bias: results-%: .venv/dev
 	$(SNAKEMAKE) $(foreach clip,walk stool,$(addprefix resources/downloads/$(clip)_,$(OPENCAP_FILES))) \
 	  --configfile benchmarks/configs/evidence.yaml
-	$(ONE_THREAD) -m benchmarks.check_toes resources/downloads --write
+	$(ONE_THREAD) -m benchmarks.check_$* resources/downloads --write
 
 $(RENDERED):
 	$(MAKE) scenes

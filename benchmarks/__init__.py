@@ -21,7 +21,8 @@ Accuracy:
 * `h36m_sample` and `h36m_actions` use the parts of Human3.6M that other repositories contain.
 * `check_exact` measures what the guided method harms in motion capture without errors.
 * `check_vertical`, `check_limbs` and `check_repair` test steps of that method on motion capture
-  with simulated errors. `check_toes` measures foot sliding in a real video.
+  with simulated errors.
+* `check_toes` measures foot sliding in two real videos, and `check_bias` systematic errors.
 * `gpu_check` checks the results and the memory use on a GPU.
 
 `measure`, `mocap` and `detector_errors` hold code that these programs share.

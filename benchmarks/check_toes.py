@@ -10,6 +10,7 @@ bvhio reads its BVH file. `--write` also puts the table into docs/explanations/m
 
 import argparse
 import json
+from collections.abc import Iterable
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -46,6 +47,7 @@ _JOINTS = {
     "r_toe": ("toes_r", "RightToeBase"),
     "l_toe": ("toes_l", "LeftToeBase"),
 }
+BODIES = {joint: body for joint, (body, _) in _JOINTS.items()}
 _BODY, _TOES = slice(12), slice(12, 14)
 # A toe rests below the first speed, and clearly moves above the second.
 _RESTING_M_S, _MOVING_M_S = 0.1, 0.5
@@ -87,10 +89,12 @@ def _measure_knees(joints: _Joints) -> Float[np.ndarray, "T 2"]:
     return joint_angles(body)["flexion"][:, KNEES]
 
 
-def read_opencap(path: Path, time: Times) -> _Joints:
-    """Read the joints from a JSON file of OpenCap's visualizer, at given times in seconds."""
+def read_opencap(
+    path: Path, time: Times, bodies: Iterable[str] = BODIES.values()
+) -> Float[np.ndarray, "T J 3"]:
+    """Read the origins of bodies from a JSON file of OpenCap's visualizer, at times in seconds."""
     content = json.loads(path.read_bytes())
-    joints = np.stack([content["bodies"][body]["translation"] for body, _ in _JOINTS.values()], 1)
+    joints = np.stack([content["bodies"][body]["translation"] for body in bodies], 1)
     return resample_linear(joints, np.array(content["time"]), time)
 
 

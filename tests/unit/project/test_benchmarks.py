@@ -15,9 +15,11 @@ from torchvision.models.optical_flow import raft_small
 
 from benchmarks import gpu_check, reference_flow
 from benchmarks.bench_flow import moving_frames
+from benchmarks.check_bias import measure_bias
 from benchmarks.reference_pose import refine_frame_by_frame
 from benchmarks.wide.run import measure
 from benchmarks.wide.tasks import TASKS
+from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.settings import Export
 from tools import ROOT
 
@@ -75,3 +77,26 @@ def test_a_programs_cost_includes_its_children(tmp_path):
     assert measure([sys.executable, "-c", parent], tmp_path).seconds >= 0.2
     with pytest.raises(SystemExit, match="the reason"):
         measure([sys.executable, "-c", "exit('the ' + 'reason')"], tmp_path)
+
+
+def make_legs(knees_deg, ankle_deg):
+    """Two legs with upright shanks, whose thighs and feet are tilted by these angles."""
+    joints = np.full((len(knees_deg), len(WITH_FEET), 3), np.nan)
+    knees, ankle = np.radians(knees_deg), np.radians(ankle_deg)
+    thighs = np.stack([-np.sin(knees), np.cos(knees), 0 * knees], -1)
+    places = {
+        "hip": (0, 1, 0) + thighs,
+        "knee": (0, 1, 0),
+        "ankle": (0, 0, 0),
+        "heel": (0, 0, 0),
+        "toe": (np.cos(ankle), np.sin(ankle), 0),
+    }
+    for name, place in places.items():
+        for side, index in enumerate(WITH_FEET.sides(name)):
+            joints[:, index] = np.add(place, (0, 0, side))
+    return joints
+
+
+def test_the_bias_is_the_estimate_minus_the_markers():
+    errors = measure_bias(0.8 * make_legs([8, 30, 55], 3), make_legs([5, 40, 60], 10))
+    assert list(errors.values()) == pytest.approx([3, -5, -8, -7, -20])
