@@ -143,7 +143,7 @@ def test_a_person_who_runs_across_the_image_stays_inside(fps, speed, reversal, n
 
 @pytest.mark.parametrize(("fps", "out", "seconds"), [(24, 0.35, 0.2), (60, 0.7, 0.4)])
 def test_a_hand_that_goes_out_and_comes_back_stays_inside(fps, out, seconds):
-    """A punch, in heights; of a metre in 0.2 s docs/how-to/own-video.md says that it does not."""
+    """A punch that reaches `out` body heights."""
     time = np.arange(2 * fps) / fps
     keypoints = make_standing(2 * fps)
     phase = 2 * np.pi * np.clip((time - 0.9) / seconds, 0, 1)
