@@ -105,7 +105,9 @@ def test_the_page_compares_two_networks_by_two_estimators(demo):
     (demo.folder / "compare.yaml").write_text(yaml.safe_dump(config))
     target, *arguments = shlex.split(COMMANDS[1])
     run = demo.snakemake(*arguments, target=target)
-    assert run.ok and run.jobs()["finetune"] == 8, run.text
+    # The four controls get a flow, but no finetuning.
+    assert run.ok and run.jobs()["finetune"] == 4, run.text
+    assert run.jobs()["estimate_finetuned_flow"] == 8
     assert run.jobs()["estimate_flow"] == 2
     table = demo.read_table("results/compare/table.csv").sort_values(["estimator", "flow"])
     before, after = (table[table["method"].str.startswith(name)] for name in ("initial", "paper"))

@@ -130,6 +130,8 @@ def test_the_pose_does_not_wait_for_raft(project):
 def test_the_crop_of_a_video_can_follow_an_own_estimator_in_place_of_the_tracker(project, tmp_path):
     project, target = project.copy(tmp_path / "project"), "results/video/right/pose.npz"
     config = {"videos": "inputs/right.avi", "estimators": {"mine": ESTIMATES["right"]}}
+    # The toy's landmarks have no real face.
+    config["trust_inputs"] = True
     project.write_config(config | {"methods": [{"algorithm": "filter", "estimator": "mine"}]})
     assert project.planned(target=target)["find_people"] == 1
     assert "follow: mine" in project.snakemake(target="check").text

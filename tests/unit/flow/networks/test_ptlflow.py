@@ -61,6 +61,8 @@ def test_a_network_runs_in_both_methods_and_learns_and_ptlflow_loads_the_result(
         crop=None,
         frames={"first": 0, "count": 3, "step": 2},
         estimator={"file": inputs / "estimates.npz", "camera": "right"},
+        # The toy's landmarks have no real face.
+        trust_inputs=True,
     )
     # Random weights react more strongly to a step than trained ones.
     finetuning = {"mode": "exact", "epochs": 3, "learning_rate": 1e-8}
