@@ -33,6 +33,13 @@ READ_VIEWS = """() => {
         world: byId("world").toDataURL(),
     };
 }"""
+# A busy browser can report the video's first picture before it reports the video's metadata.
+EARLY_PICTURE = """
+const request = HTMLVideoElement.prototype.requestVideoFrameCallback;
+HTMLVideoElement.prototype.requestVideoFrameCallback = (callback) => {
+    HTMLVideoElement.prototype.requestVideoFrameCallback = request;
+    queueMicrotask(() => callback(0, { mediaTime: 0 }));
+};"""
 
 
 @pytest.fixture
@@ -250,3 +257,12 @@ def test_the_chosen_person_is_marked_and_has_a_table_only_in_their_shot(opened):
     page.fill("#slider", "90")
     settle(page)
     assert page.is_hidden("#peaks") and re.search("no pose of person 2", page.inner_text("#about"))
+
+
+def test_an_early_picture_does_not_change_the_opening_frame(opened):
+    page = opened({1: filmed(*squats(2, 30))})
+    opening = page.input_value("#slider")
+    page.add_init_script(EARLY_PICTURE)
+    page.reload()
+    settle(page)
+    assert page.input_value("#slider") == opening != "0"
