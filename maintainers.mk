@@ -267,10 +267,16 @@ results-exact: .venv/dev
 	$(ONE_THREAD) -m benchmarks.check_exact resources/mocap/feet --write
 
 OPENCAP_FILES := video/video.mp4 joints/sample_mocap.json wham/sample_wham.json mono/sample_mono.json
-results-toes results-bias: results-%: .venv/dev
-	$(SNAKEMAKE) $(foreach clip,walk stool,$(addprefix resources/downloads/$(clip)_,$(OPENCAP_FILES))) \
-	  --configfile benchmarks/configs/evidence.yaml
-	$(ONE_THREAD) -m benchmarks.check_$* resources/downloads --write
+FETCH_OPENCAP = $(SNAKEMAKE) $(foreach clip,walk stool,$(addprefix resources/downloads/$(clip)_,$(OPENCAP_FILES))) \
+  --configfile benchmarks/configs/evidence.yaml
+
+results-toes: .venv/dev
+	$(FETCH_OPENCAP)
+	$(ONE_THREAD) -m benchmarks.check_toes resources/downloads --write
+
+results-bias: .venv/dev
+	$(FETCH_OPENCAP)
+	$(ONE_THREAD) -m benchmarks.check_bias resources/downloads --write
 
 $(RENDERED):
 	$(MAKE) scenes
