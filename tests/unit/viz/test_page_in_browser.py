@@ -261,7 +261,7 @@ def test_the_video_and_the_peaks_are_those_of_the_chosen_person(browser, tmp_pat
     x, height = locate_white(page)
     assert x > 0.55 and height < 0.35
 
-    assert "4 to 8°" in page.inner_text("#peaks") and "Click or drag" not in page.inner_text("body")
+    assert "too low" in page.inner_text("#peaks") and "Click or drag" not in page.inner_text("body")
     page.click("#curve-help summary")
     assert "Click or drag" in page.inner_text("body")
 
