@@ -24,7 +24,12 @@ def test_a_clipped_target_is_a_window_of_a_larger_one(rng, shift):
 def test_only_the_exact_mode_draws_a_person_above_the_image_into_it(monkeypatch, mode, has_bug):
     scene, found = make_scene(), []
     scene.pose.joints_2d[..., 1] -= 135
-    monkeypatch.setattr(finetuning, "train", lambda _, __, targets, *___: found.append(targets[0]))
+
+    def record(_, __, targets, *___):
+        found.append(targets[0])
+        return np.zeros((1, 1))
+
+    monkeypatch.setattr(finetuning, "train", record)
     settings, flows = FinetuningSettings(mode=mode, batch_norm="frozen"), 0 * scene.true_flows
     finetuning.finetune(
         scene.frames, scene.pose, make_network(), settings, TrainingOptions(), flows

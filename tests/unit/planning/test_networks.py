@@ -1,5 +1,6 @@
 """What the `model` of a flow may name, and what a run checks about it before the first job."""
 
+import sys
 from pathlib import Path
 
 import pytest
@@ -80,7 +81,7 @@ def test_two_sequences_cannot_have_one_folder_of_flows():
 def test_missing_and_broken_code_is_found_before_the_first_job(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "mine.py").write_text("import torch\ndef build(:")
-    monkeypatch.setattr(networks, "find_spec", lambda name: name != "ptlflow")
+    monkeypatch.setitem(sys.modules, "ptlflow", None)
     for model, message in (
         ("mien.py:build", ".*mine.py"),
         ("mine.py:build", "mine.py, line 2: "),

@@ -3,6 +3,7 @@
 import ast
 import re
 import sys
+from inspect import unwrap
 
 import pytest
 
@@ -26,9 +27,9 @@ def test_no_message_needs_make_or_a_page_of_the_docs():
 @pytest.mark.parametrize(
     "call",
     [
-        lambda: flowpose.bootstrap(None),
-        lambda: flowpose.steps.finetune(None, None),
-        lambda: flowpose.steps.refine_pose_paper(None, None),
+        lambda: unwrap(flowpose.bootstrap)(None),
+        lambda: unwrap(flowpose.steps.finetune)(None, None),
+        lambda: unwrap(flowpose.steps.refine_pose_paper)(None, None),
         lambda: flowpose.steps.load_raft("raft.pth"),
     ],
 )
@@ -41,4 +42,4 @@ def test_without_pytorch_the_papers_method_names_the_extra(monkeypatch, call):
 
 def test_a_list_of_clips_is_refused():
     with pytest.raises(flowpose.InputError, match=r"clip: .*list.*finetune for each clip"):
-        flowpose.steps.finetune([None, None], [None, None])
+        unwrap(flowpose.steps.finetune)([None, None], [None, None])

@@ -464,4 +464,4 @@ def test_colours_that_ffmpeg_cannot_convert_are_refused(tmp_path, name):
         pytest.raises(InputError, match=f"{name}: .*yuv420p"),
         open_video(tmp_path / name) as video,
     ):
-        list(video.read_images(video.probe().index))
+        list(video.read_images(video.probe().index.tolist()))

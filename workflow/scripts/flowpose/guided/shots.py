@@ -69,8 +69,8 @@ def _select(initial: InitialEstimate, shot: range) -> InitialEstimate:
         tracks = flow.tracks[:, rows].copy()
         for n_steps, ends in enumerate(tracks, 1):
             ends[-n_steps:] = np.nan
-        flow = replace(flow, tracks=tracks, fb_error=flow.fb_error[rows][: len(shot) - 1])
-        flow = replace(flow, votes=take(flow.votes))
+        fb_error = flow.fb_error[rows][: len(shot) - 1]
+        flow = replace(flow, tracks=tracks, fb_error=fb_error, votes=take(flow.votes))
     keypoints = Keypoints(*map(take, vars(initial.keypoints).values()))
     background = initial.background and initial.background.select_frames(rows)
     header = initial.header.select(shot)

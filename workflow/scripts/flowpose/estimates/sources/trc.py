@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Float, Int
 
 from flowpose._utils.text import decode_text
 from flowpose.arrays import File, Indices, Points3D, Values
@@ -231,7 +231,7 @@ def _resample(
     times: Values,
     frame_times: Float[np.ndarray, "F"],
     fps: float,
-) -> tuple[Indices, Points3D]:
+) -> tuple[Int[np.ndarray, "T"], Points3D]:
     """Interpolate the markers at the frames' times, but neither across gaps nor beyond the ends.
 
     Returns:
