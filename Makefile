@@ -1,6 +1,7 @@
 # The targets for users. `make help` lists those that have a comment after ##.
 
-PYTHON ?= python3
+PYTHON_VERSION := $(shell cat .python-version)
+PYTHON ?= python$(PYTHON_VERSION)
 CORES ?= $(shell getconf _NPROCESSORS_ONLN)
 BIN := .venv/bin
 # flowpose lists the errors of failed jobs itself.
@@ -74,7 +75,7 @@ site: .venv/dev ## Build the docs as a website, site/index.html.
 help: ## Show this list.
 	@awk -F ':.* ## ' '/^[a-z.].* ## / { printf "make %-16s%s\n", $$1, $$2 }' Makefile
 	@echo
-	@echo "Options: CORES=4, PYTHON=python3.12, DEVICE=cpu or DEVICE=cuda."
+	@echo "Options: CORES=4, PYTHON=/path/to/python, DEVICE=cpu or DEVICE=cuda."
 	@echo "PROFILE=profiles/slurm runs make h36m-demo on a cluster."
 	@echo "DIRECTORY=h36m-demo shows the status of a run in that folder."
 	@echo "KEYS='height=1.8' changes keys of a study's config."

@@ -10,7 +10,7 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 # The last file that the renderer writes.
 RENDERED := data/scenes/whirl/joints.npz
 
-.PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-pythons test-conda test-windows unit golden faults
+.PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-without-compiler test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
 .PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-bias
 
@@ -32,7 +32,7 @@ test-footage: .venv/dev
 
 # All that CI leaves out. It takes hours, and SLURM needs root.
 test-release: ONE_RUN :=
-test-release: test-shapes test-variants test-conda test-browser test-gltf test-slurm test-footage test-histories test-architectures test-pythons test-windows golden
+test-release: test-shapes test-variants test-conda test-browser test-gltf test-slurm test-footage test-histories test-architectures test-without-compiler test-windows golden
 
 # The tests with the mark `release`: further data sets, other tools, rare failures, and many seeds.
 test-variants: .venv/dev .venv/ptlflow .venv/detectors .venv/trackeval
@@ -57,16 +57,16 @@ test-slurm: .venv/dev
 test-browser: .venv/dev
 	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest $(ONE_RUN) tests/unit/viz/test_*_in_browser.py
 
-# Check a GLB file with Khronos' validator, and play it in three.js and Blender. It needs npm.
+# Check a GLB file with Khronos' validator, and play it in three.js and Blender. It needs npm, and Blender's Python 3.13.
 test-gltf: .venv/dev
 	npm install --silent --prefix .venv/gltf gltf-validator@2.0.0-dev.3.10 three@0.188.0
-	$(BIN)/uv venv --quiet --allow-existing --python 3.11 .venv/gltf/venv
-	$(BIN)/uv pip install --quiet --python .venv/gltf/venv bpy==5.0.1
+	$(BIN)/uv venv --quiet --clear --python 3.13 .venv/gltf/venv
+	$(BIN)/uv pip install --quiet --python .venv/gltf/venv bpy==5.3.1
 	FLOWPOSE_GLTF=.venv/gltf $(BIN)/python -m pytest tests/unit/exports/test_pose_glb.py
 
-# An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
-test-pythons: .venv/dev
-	FLOWPOSE_PYTHONS=1 $(BIN)/python -m pytest tests/workflow/test_pythons.py
+# An own video and `pip install .` without a C compiler, in a Python that micromamba installs.
+test-without-compiler: .venv/dev
+	FLOWPOSE_NO_COMPILER=1 $(BIN)/python -m pytest tests/workflow/test_without_compiler.py
 
 # The installed command and the API in a Python for Windows, under Wine. As root on Debian, it installs Wine.
 test-windows: .venv/dev
@@ -284,10 +284,10 @@ $(RENDERED):
 # Update the versions of all packages.
 lock: .venv/dev
 	cd envs && for name in requirements requirements-pose requirements-dev requirements-detectors; do \
-	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
-	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
-	$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-emit-index-url \
+	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version $(PYTHON_VERSION) --generate-hashes \
+	    --no-emit-index-url --no-annotate --no-header --override overrides.in $$name.in --output-file $$name.txt; done
+	$(BIN)/uv pip compile --quiet --upgrade --universal --python-version $(PYTHON_VERSION) --no-emit-index-url \
 	  --no-annotate --no-header envs/requirements-movement.in --output-file envs/requirements-movement.txt
 	for name in envs/requirements-ptlflow benchmarks/scenes/requirements benchmarks/wild/requirements; do \
-	  $(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-deps --generate-hashes \
+	  $(BIN)/uv pip compile --quiet --upgrade --universal --python-version $(PYTHON_VERSION) --no-deps --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done

@@ -10,20 +10,21 @@ LOGGED = >> $(LOG) 2>&1 || { tail -n 20 $(LOG); echo "The installation failed. I
 # One line for all steps of an installation.
 ANNOUNCE = $(if $(ANNOUNCED),,$(eval ANNOUNCED := yes)echo "Installing packages in .venv (log: $(LOG)). This can take some minutes.")
 
-.venv/bin/python:
-	@$(PYTHON) -c 'import sys; v = sys.version_info; (3, 11) <= v < (3, 15) or sys.exit( \
-	  f"Python 3.11 to 3.14 is needed, {sys.executable} is {v[0]}.{v[1]}: make PYTHON=python3.12 ...")'
+VENV_PYTHON := $(BIN)/python$(PYTHON_VERSION)
+$(VENV_PYTHON):
+	@[ ! -e $(BIN)/python ] || { echo ".venv has another Python than $(PYTHON_VERSION). Delete that folder."; exit 1; }
+	@$(PYTHON) --version 2>&1 | grep -qF "Python $(PYTHON_VERSION)." \
+	  || { echo "Python $(PYTHON_VERSION) is needed, and $(PYTHON) is missing or another version: see docs/how-to/install.md."; exit 1; }
 	@$(PYTHON) -m venv .venv
 
 # The package immutables has no wheel for Python 3.14, and not everybody has a C compiler. The wheel for 3.13 works
 # there, too: it also contains the same in Python. Its tag has to say so, or uv would replace it.
-.venv/pose: envs/requirements-pose.txt | .venv/bin/python
+SITE_PACKAGES := .venv/lib/python$(PYTHON_VERSION)/site-packages
+.venv/pose: envs/requirements-pose.txt | $(VENV_PYTHON)
 	@$(ANNOUNCE)
 	@$(PIP) --require-hashes --constraint $< --no-deps --upgrade \
-	  --only-binary=:all: --python-version=3.13 --target .venv/lib/python3*/site-packages \
-	  'immutables; python_version >= "3.14"' $(LOGGED)
-	@for file in .venv/lib/python3.14/site-packages/immutables-*/WHEEL; do \
-	  if [ -f $$file ]; then printf 'Wheel-Version: 1.0\nTag: py3-none-any\n' > $$file; fi; done
+	  --only-binary=:all: --python-version=3.13 --target $(SITE_PACKAGES) immutables $(LOGGED)
+	@for file in $(SITE_PACKAGES)/immutables-*/WHEEL; do printf 'Wheel-Version: 1.0\nTag: py3-none-any\n' > $$file; done
 	@$(INSTALL) -r $< $(LOGGED)
 	@$(PIP) --no-deps --no-build-isolation --editable . $(LOGGED)
 	@touch $@
@@ -57,9 +58,10 @@ INSTALL_LOCKED = if [ -f .venv/cpu ]; then $(WITHOUT_TORCH) $<; else cat $<; fi 
 	@touch $@
 
 # Without its dependencies, which would replace our pandas, SciPy and OpenCV. The file lists what it needs.
+# ptlflow declares Python 3.13 as its last, but runs with ours.
 .venv/ptlflow: envs/requirements-ptlflow.txt .venv/workflow
 	@$(ANNOUNCE)
-	@$(INSTALL) --no-deps -r $< $(LOGGED)
+	@$(PIP) --require-hashes --ignore-requires-python --no-deps -r $< $(LOGGED)
 	@touch $@
 
 # Without its dependencies, which would add a second OpenCV.

@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - name: Lint, and build the site
         run: make lint DEVICE=cpu
       - run: make test
@@ -35,7 +35,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: python -m pip install . pytest
       # The checkout is on another drive than the user's cache.
       - run: python -m pytest --noconftest --basetemp results/tests -o pythonpath= tests/windows

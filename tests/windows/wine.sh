@@ -9,6 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 folder=$PWD/.venv/wine
 python=$folder/python
+version=$(< .python-version)
 
 if ! command -v wine > /dev/null; then
   # The tests of SLURM and of the browser may be installing their packages at the same time.
@@ -17,7 +18,7 @@ fi
 
 if [ ! -x "$folder/run" ]; then
   rm -rf "$folder"
-  micromamba create --quiet --yes --prefix "$python" --platform win-64 --channel conda-forge python=3.12 > /dev/null
+  micromamba create --quiet --yes --prefix "$python" --platform win-64 --channel conda-forge "python=$version" > /dev/null
 
   # This Wine has three gaps. First, it lacks the WMI, without which Python also works.
   rm "$python/DLLs/_wmi.pyd"
@@ -44,7 +45,7 @@ fi
 # uv fetches the dependencies for Windows much faster than a pip under Wine. That pip only installs
 # flowpose itself, and so makes the command flowpose.exe.
 .venv/bin/uv build --quiet --wheel --out-dir "$folder/dist"
-.venv/bin/uv pip install --quiet --python .venv/bin/python --python-platform windows --python-version 3.12 \
+.venv/bin/uv pip install --quiet --python .venv/bin/python --python-platform windows --python-version "$version" \
   --only-binary :all: --target "$python/Lib/site-packages" --requirements pyproject.toml pytest
 "$folder/run" python -m pip install --quiet --no-index --no-deps --force-reinstall "$folder"/dist/*.whl
 

@@ -66,7 +66,7 @@ def test_the_examples_run(demo, name):
 
 @pytest.mark.release
 def test_the_notebook_of_examples_runs(demo):
-    """`make test-pythons` also runs it after `pip install .`."""
+    """`make test-without-compiler` also runs it after `pip install .`."""
     notebook = nbformat.read(ROOT / "docs/tutorials/example.ipynb", as_version=4)
     nbformat.validate(notebook)
     Path("docs/tutorials").mkdir(parents=True, exist_ok=True)

@@ -33,7 +33,7 @@ def folder(tmp_path_factory):
     """A folder with conda in `conda`, and with Snakemake alone in `bare`."""
     folder = tmp_path_factory.mktemp("conda")
     options = ["--yes", "--quiet", "--prefix", folder / "conda", "--channel", "conda-forge"]
-    subprocess.run(["micromamba", "create", *options, "conda", "python=3.12"], check=True)
+    subprocess.run(["micromamba", "create", *options, "conda", "python=3.14"], check=True)
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", folder / "bare"], check=True)
     package = ["--python", folder / "bare/bin/python", f"snakemake=={version('snakemake')}"]
     subprocess.run([sys.executable, "-m", "uv", "pip", "install", *package], check=True)

@@ -39,7 +39,7 @@ def finished_demo(tmp_path_factory, downloads):
     folder = tmp_path_factory.mktemp("h36m-demo") / "flowpose"
     copy_sources(folder)
     shutil.copytree(ROOT / "tools", folder / "tools")
-    for name in ("Makefile", "maintainers.mk"):
+    for name in ("Makefile", "maintainers.mk", ".python-version"):
         shutil.copy(ROOT / name, folder)
     videos = (DEMO_VIDEO.replace("cam01", item.view) for item in RECORDINGS)
     Project(folder).copy_downloads(downloads, WEIGHTS, *videos)

@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 def start_make(project, *arguments):
     """Start make with the packages of the tests."""
-    for name in ("Makefile", "maintainers.mk"):
+    for name in ("Makefile", "maintainers.mk", ".python-version"):
         shutil.copy(ROOT / name, project.folder)
     command = ["make", "--no-print-directory", "--old-file=.venv/workflow", "--old-file=.venv/pose"]
     command += [f"BIN={Path(sys.executable).parent}", "CORES=2", *arguments]

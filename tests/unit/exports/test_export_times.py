@@ -1,5 +1,7 @@
 """TRC, C3D, MOT and BVH agree in time, also if the pose begins late and skips frames."""
 
+import json
+import subprocess
 import sys
 import warnings
 from dataclasses import replace
@@ -13,6 +15,14 @@ from puppet import changed, filmed, squats
 from flowpose.errors import InputError
 
 FPS = 60
+# The tool that scales a model has a reader of its own, `MarkerData`.
+READ_WITH_OPENSIM = """
+import json, opensim
+markers = opensim.TimeSeriesTableVec3("pose.trc")
+height = markers.flatten().getDependentColumn("r_hip_2").to_numpy().tolist()
+start = opensim.MarkerData("pose.trc").getStartFrameTime()
+print(json.dumps([markers.getIndependentColumn(), height, start]))
+"""
 
 
 def film_squat(first, start_s=None):
@@ -65,20 +75,19 @@ def test_markers_are_lowest_at_the_true_time(tmp_path, first, start_s):
         assert find_lowest(time, height) == pytest.approx(pose.header.time[0] + 1, abs=0.001)
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 14), reason="opensim has no wheels for this Python")
+@pytest.mark.release
 def test_opensim_reads_the_times_of_c3d_in_trc(tmp_path):
-    import opensim
-
     pose = film_squat(150, 4.007)
     for name in ("pose.trc", "pose.c3d", "pose.bvh"):
         pose.save(tmp_path / name)
     time, _ = read_with_ezc3d(tmp_path / "pose.c3d", 0)
-    markers = opensim.TimeSeriesTableVec3(str(tmp_path / "pose.trc"))
-    np.testing.assert_allclose(markers.getIndependentColumn(), time, atol=1e-5)
-    height = markers.flatten().getDependentColumn("r_hip_2").to_numpy()
-    assert find_lowest(time, height) == pytest.approx(5.007, abs=0.005)
-    # The tool that scales a model has a reader of its own.
-    assert opensim.MarkerData(str(tmp_path / "pose.trc")).getStartFrameTime() == time[0]
+    # OpenSim has no build for our Python.
+    uv = [sys.executable, "-m", "uv", "run", "--no-project", "--python=3.13", "--with=opensim~=4.6"]
+    printed = subprocess.check_output([*uv, "python", "-c", READ_WITH_OPENSIM], cwd=tmp_path)
+    trc_time, height, start = json.loads(printed.splitlines()[-1])
+    np.testing.assert_allclose(trc_time, time, atol=1e-5)
+    assert find_lowest(time, np.array(height)) == pytest.approx(5.007, abs=0.005)
+    assert start == time[0]
 
     # BVH has the same frames, without a start time.
     rows = (tmp_path / "pose.bvh").read_text().partition("Frame Time:")[2].splitlines()

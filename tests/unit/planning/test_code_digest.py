@@ -188,7 +188,7 @@ PYTHONS = [shutil.which(f"python3.{minor}") for minor in (11, 12, 13, 14)]
     "python", [sys.executable, *(path for path in PYTHONS if path and runs(path))]
 )
 def test_the_digest_is_the_same_in_every_version_of_python(sample, python):
-    """The number is part of the test: `make test-pythons` checks it in 3.11 and 3.14."""
+    """The number is part of the test: an update of Python must not repeat any job."""
     shutil.rmtree(sample / "stages/__pycache__", ignore_errors=True)
     script = (
         "from planning.code_digest import digest_code; print(*digest_code('sample.py').values())"

@@ -27,7 +27,7 @@ def requirements(path: Path) -> dict[str, Requirement]:
 
 
 def locked(file: str) -> set[tuple[str, str]]:
-    """Packages and their versions in a file; there may be several versions for several Pythons."""
+    """Packages and their versions in a file."""
     text = (ENVS / file).read_text()
     return set(re.findall(r"^([\w.-]+)==([^\s;]+)", text, re.MULTILINE))
 
@@ -76,7 +76,7 @@ def test_the_post_deploy_script_runs_in_plain_sh(tmp_path, status):
     command = [shutil.which("dash") or "/bin/sh", ENVS / "ptlflow.post-deploy.sh"]
     environment = os.environ | {"PATH": str(tmp_path)}
     done = subprocess.run(command, env=environment, capture_output=True, text=True)
-    assert done.returncode == status and "pip install --no-deps ptlflow==" in done.stdout
+    assert done.returncode == status and re.search("pip install --no-deps .*ptlflow==", done.stdout)
 
 
 def test_the_small_installation_has_the_same_versions_without_pytorch():
@@ -84,6 +84,15 @@ def test_the_small_installation_has_the_same_versions_without_pytorch():
     assert small < ALL and small < locked("requirements-dev.txt")
     assert dict(small).keys() > EXECUTORS
     assert {"torch", "torchvision"} <= {name for name, _ in ALL - small}
+
+
+def test_all_environments_have_the_same_python():
+    version = (ENVS.parent / ".python-version").read_text().strip()
+    project = tomllib.loads((ENVS.parent / "pyproject.toml").read_text())["project"]
+    assert project["requires-python"].startswith(f">={version},")
+    assert f"FROM python:{version}-" in CONTAINER
+    pins = {yaml.safe_load(path.read_text())["dependencies"][0] for path in ENVS.glob("*.yaml")}
+    assert pins == {f"python={version}"}
 
 
 def test_container_copies_what_is_there():

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[3]
+VERSION = (ROOT / ".python-version").read_text().strip()
 
 
 def make(*arguments):
@@ -47,11 +48,28 @@ def test_a_video_ignores_no_variable():
 
 @pytest.fixture
 def empty_environment(tmp_path):
-    for name in ("Makefile", "maintainers.mk"):
+    for name in ("Makefile", "maintainers.mk", ".python-version"):
         shutil.copy(ROOT / name, tmp_path)
     shutil.copytree(ROOT / "envs", tmp_path / "envs")
     (tmp_path / ".venv/bin").mkdir(parents=True)
-    (tmp_path / ".venv/bin/python").touch()
+    for name in ("python", f"python{VERSION}"):
+        (tmp_path / ".venv/bin" / name).touch()
+
+
+def test_an_environment_of_another_python_is_refused_and_kept(tmp_path, empty_environment):
+    (tmp_path / f".venv/bin/python{VERSION}").rename(tmp_path / ".venv/bin/python3.12")
+    done = subprocess.run(["make", "pose"], cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode and f".venv has another Python than {VERSION}" in done.stdout
+    assert (tmp_path / ".venv/bin/python3.12").exists()
+
+
+@pytest.mark.parametrize("python", ["no-such-python", "echo Python 3.12.1"])
+def test_another_python_is_refused_before_any_installation(tmp_path, empty_environment, python):
+    shutil.rmtree(tmp_path / ".venv")
+    command = ["make", "pose", f"PYTHON={python}"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode and f"Python {VERSION} is needed" in done.stdout
+    assert not (tmp_path / ".venv").exists()
 
 
 @pytest.mark.parametrize(
@@ -75,6 +93,8 @@ def test_an_installation_prints_one_line_unless_it_fails(tmp_path, empty_environ
         command = ["make", "--no-print-directory", target, "PIP=echo", f"INSTALL={installer}"]
         return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
 
+    (tmp_path / f".venv/lib/python{VERSION}/site-packages/immutables-0").mkdir(parents=True)
+    (tmp_path / f".venv/lib/python{VERSION}/site-packages/immutables-0/WHEEL").touch()
     (line,) = install(".venv/workflow", "echo").stdout.splitlines()
     assert line.startswith("Installing") and ".venv/install.log" in line
     failed = install(".venv/dev", "sh -c 'echo no space; exit 1'")

@@ -174,13 +174,12 @@ def test_each_job_has_its_own_gpu_or_waits_until_a_killed_job_gives_one_back(two
     other.kill()
 
 
-def test_the_command_for_old_gpus_has_the_locked_versions_and_is_in_the_docs(two_gpus):
+def test_the_command_for_old_gpus_has_the_oldest_allowed_pytorch_and_is_in_the_docs(two_gpus):
     for gpu in two_gpus:
         gpu.minor = 0
     python, *words = shlex.split(re.search("`(.*)`", find_gpu_problem())[1])
-    lock = (HOME / "envs/requirements.txt").read_text()
-    locked = re.findall(r"^torch(?:vision)?==\S+", lock, re.MULTILINE)
-    assert python == sys.executable and words[-2:] == [f"{pin}+cu126" for pin in locked]
+    (oldest,) = set(re.findall(r'"torch>=(.+?)"', (HOME / "pyproject.toml").read_text()))
+    assert python == sys.executable and re.fullmatch(rf"torch=={oldest}\.\d+\+cu126", words[-2])
     assert f"python {' '.join(words)}\n" in (HOME / "docs/how-to/cluster.md").read_text()
 
 

@@ -1,4 +1,4 @@
-"""The installations with the oldest and the newest Python, on a machine without a C compiler."""
+"""The installations with make and with pip, on a machine without a C compiler."""
 
 import os
 import re
@@ -13,8 +13,8 @@ from toy import ROOT
 CLIP = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
 
 pytestmark = pytest.mark.skipif(
-    "FLOWPOSE_PYTHONS" not in os.environ,
-    reason="left out, as it installs Pythons: make test-pythons",
+    "FLOWPOSE_NO_COMPILER" not in os.environ,
+    reason="left out, as it installs a Python: make test-without-compiler",
 )
 
 
@@ -23,15 +23,16 @@ def run(folder, *command):
     return subprocess.check_output(command, cwd=folder, env=environment, text=True)
 
 
-@pytest.fixture(scope="module", params=["3.11", "3.14"])
-def clone(request, tmp_path_factory):
+@pytest.fixture(scope="module")
+def clone(tmp_path_factory):
     """A copy of the repository after `make video`."""
     folder = tmp_path_factory.mktemp("python") / "flowpose"
     for name in run(ROOT, "git", "ls-files").splitlines():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, folder / name, follow_symlinks=False)
     options = ["--yes", "--quiet", "--prefix", folder.parent / "python", "--channel", "conda-forge"]
-    run(folder, "micromamba", "create", *options, f"python={request.param}")
+    version = (ROOT / ".python-version").read_text().strip()
+    run(folder, "micromamba", "create", *options, f"python={version}")
     run(folder, sys.executable, "-m", "snakemake", "--cores", "1", CLIP)
     shutil.copy(folder / CLIP, folder / "my.mp4")
     run(
@@ -44,7 +45,6 @@ def clone(request, tmp_path_factory):
     )
     assert not list(folder.glob(".venv/lib/*/site-packages/torch"))
     yield folder
-    # PyTorch takes several GB.
     shutil.rmtree(folder.parent)
 
 
@@ -67,12 +67,3 @@ def test_the_library_alone_finds_the_same_as_the_command(clone):
     run(clone, "../python/bin/python", "-c", "".join(example))
     drawn, shown = (sorted(os.listdir(root / "docs/images/example")) for root in (clone, ROOT))  # noqa: PTH208
     assert drawn == shown
-
-
-def test_the_unit_tests_pass(clone):
-    """`make test` runs them with the Python of this process, so that one only imports the API."""
-    version = run(clone, ".venv/bin/python", "-c", "import sys; print(sys.version_info[:2])")
-    if version.strip() == str(sys.version_info[:2]):
-        run(clone, "../python/bin/python", "-c", "import flowpose; flowpose.video_poses")
-    else:
-        subprocess.run(["make", "unit"], cwd=clone, check=True)
