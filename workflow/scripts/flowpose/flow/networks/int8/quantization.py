@@ -5,13 +5,10 @@ replaced by versions that round their inputs and weights (Jacob et al., CVPR 201
 OpenVINO.
 """
 
-import warnings
 from collections.abc import Iterable
 from contextlib import ExitStack
 from copy import deepcopy
 from dataclasses import replace
-from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
 import torch
@@ -20,7 +17,7 @@ from torch import Tensor, nn
 
 from flowpose.arrays import Frame
 from flowpose.flow.networks.int8.compiled import OpenVinoModel
-from flowpose.flow.networks.int8.estimator import import_openvino
+from flowpose.flow.networks.int8.export import export_to_openvino, fake_quantize
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import pad
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
@@ -75,7 +72,7 @@ def quantize_raft(raft: Network, pairs: Iterable[tuple[Frame, Frame]]) -> dict[s
     for module in modules.values():
         for name, conv in _find_convolutions(module).items():
             module.set_submodule(name, _QuantizedConv(conv, *ranges[conv]))
-    return {name: _convert(module, examples[module]) for name, module in modules.items()}
+    return {name: export_to_openvino(module, examples[module]) for name, module in modules.items()}
 
 
 def _find_convolutions(module: nn.Module) -> dict[str, nn.Conv2d]:
@@ -120,25 +117,6 @@ class _QuantizedConv(nn.Module):
 
     def forward(self, inputs: Tensor) -> Tensor:
         """Round the input to 8 bits, and convolve it with the quantised weights."""
-        rounded = torch.fake_quantize_per_tensor_affine(
-            inputs * self.input_factors, self.input_step, 0, *self.input_bounds
-        )
+        rounded = fake_quantize(inputs * self.input_factors, self.input_step, *self.input_bounds)
         weight = self.weight.float() * self.weight_steps
         return nn.functional.conv2d(rounded, weight, self.bias, self.stride, self.padding)
-
-
-def _convert(module: nn.Module, example: tuple[Tensor, ...]) -> OpenVinoModel:
-    """Convert a PyTorch module to OpenVINO's format by tracing it on example inputs.
-
-    The converted model also accepts inputs of other sizes than those of the example.
-    """
-    openvino = import_openvino()
-    with warnings.catch_warnings(), torch.no_grad():
-        # PyTorch warns that tracing is deprecated, but its successor takes several times as long.
-        warnings.simplefilter("ignore")
-        traced = torch.jit.trace(module.eval(), example, check_trace=False)
-        model = openvino.convert_model(traced, example_input=example)
-    with TemporaryDirectory() as folder:
-        graph, weights = Path(folder, "model.xml"), Path(folder, "model.bin")
-        openvino.save_model(model, graph, compress_to_fp16=False)
-        return OpenVinoModel(graph.read_bytes(), weights.read_bytes())
