@@ -148,7 +148,7 @@ def count_frames(rng: np.random.Generator, joints: Joints3D, fault: str) -> dict
         wrong ("spoilt"), those with a left/right swap ("swapped"), and those of them that are
         correct after the repair ("found"). Frames within a flip are not counted.
     """
-    initial, truth = film(rng, joints, "any", "3D pose with errors", rng.choice(FRAME_STEPS))
+    initial, truth = film(rng, joints, "any", "3D pose with errors", int(rng.choice(FRAME_STEPS)))
     kind, _, part = fault.partition(" of ")
     strength = draw_strength(rng, initial.header.time, drifts=kind == "flip") * bool(part)
     groups = np.array(PARTS.get(part, (0, 0, 0)), bool)

@@ -82,8 +82,9 @@ def _read_frames(video: Path, count: int) -> list[av.VideoFrame]:
     with av.open(str(video)) as file:
         stream = file.streams.video[0]
         step = max(1, round((stream.average_rate or FPS) / FPS))
-        scale = LONG_SIDE_PX / max(stream.width, stream.height)
-        width, height = (2 * round(side * scale / 2) for side in (stream.width, stream.height))
+        size = stream.codec_context.width, stream.codec_context.height
+        scale = LONG_SIDE_PX / max(size)
+        width, height = (2 * round(side * scale / 2) for side in size)
         frames = islice(file.decode(stream), 0, count * step, step)
         return [frame.reformat(width, height, "yuv420p") for frame in frames]
 
@@ -92,9 +93,10 @@ def _write_video(path: Path, frames: Iterable[av.VideoFrame]) -> None:
     """Encode frames as H.264."""
     with av.open(str(path), "w") as file:
         stream = file.add_stream("libx264", FPS, {"preset": "veryfast"})
+        codec = stream.codec_context
         for frame in frames:
-            if not stream.codec_context.is_open:
-                stream.width, stream.height = frame.width, frame.height
+            if not codec.is_open:
+                codec.width, codec.height = frame.width, frame.height
             # A new frame has no timestamp and no type yet, which the encoder then chooses.
             file.mux(stream.encode(av.VideoFrame.from_ndarray(frame.to_ndarray(), "yuv420p")))
         file.mux(stream.encode())

@@ -133,7 +133,7 @@ def calibrate(clips: list[Result]) -> tuple[_Camera, list[float]]:
     ]
     camera, delays = None, [0.0] * len(clips)
     for _ in range(_N_ROUNDS):
-        joints = np.concatenate([*map(Result.resample_truth, clips, delays)])
+        joints = np.concatenate([*map(Result.resample_truth, clips, delays, strict=True)])
         pixels = np.concatenate(keypoints, dtype=float)
         is_known = is_finite(joints) & is_finite(pixels)
         camera = _fit_camera(joints[is_known], pixels[is_known], camera)

@@ -361,7 +361,7 @@ def write_jhmdb(videos: Repository, masks: Repository, joints: Repository, folde
         limbs = points[:N_FRAMES, _JHMDB_LIMBS]
         np.save(folder / name / "joints.npy", limbs)
         content = io.BytesIO(videos.read(f"data/{name}.avi"))
-        with av.open(content, metadata_errors="replace") as video:
+        with av.open(content) as video:
             decoded = video.decode(video=0)
             for t in range(len(limbs)):
                 cv2.imwrite(frames / f"{t:05}.png", next(decoded).to_ndarray(format="bgr24"))

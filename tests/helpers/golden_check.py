@@ -19,10 +19,12 @@ from exact_raft import estimate_flow, finetune_toward
 from golden_compare import (
     BONE_M,
     CPU,
+    EARLY_STEPS,
     EXACT,
     FLOW_PX,
     GRADIENT_RELATIVE,
     LOSS_EARLY,
+    LOSS_LATE,
     PROJECTION_PX,
     RAFT_PX,
     STATISTICS,
@@ -159,11 +161,12 @@ def check_terms(energy, point, golden: np.ndarray, step: int) -> Iterator[Row]:
     """Compare the unweighted terms of the energy. Those between frames start at the second one."""
     terms = energy_terms(energy, *as_variables(*point))
     columns = {"camera": 0, "temporal": 2, "bones": 3, "flow": 4, "keypoints": 5, "prior": 6}
+    tolerance = LOSS_EARLY if step < EARLY_STEPS else LOSS_LATE
     for name, column in columns.items():
         actual = terms[name]
         expected = golden[len(golden) - len(actual) :, column]
         scale = np.abs(expected).max() or 1.0
-        yield absolute(f"term {name} at step {step}", actual / scale, expected / scale, LOSS_EARLY)
+        yield absolute(f"term {name} at step {step}", actual / scale, expected / scale, tolerance)
 
 
 def as_variables(joints: np.ndarray, camera: np.ndarray) -> list[torch.Tensor]:

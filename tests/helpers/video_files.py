@@ -49,8 +49,8 @@ def write_video(
     with av.open(str(path), "w", options=container or {}) as file:
         file.metadata.update(tags or {})
         stream = file.add_stream(codec, rate=fps, options=options or {})
-        stream.height, stream.width = images.shape[1:3]
-        stream.pix_fmt = pixels
+        stream.codec_context.height, stream.codec_context.width = images.shape[1:3]
+        stream.codec_context.pix_fmt = pixels
         stream.codec_context.time_base = unit
         if aspect is not None:
             stream.codec_context.sample_aspect_ratio = aspect

@@ -12,7 +12,7 @@ dependencies:
       - mediapipe==0.10.21
       # flowpose needs the following packages in the environment of any model, to decode the video
       # and to save the results. It also needs OpenCV, which MediaPipe installs here.
-      - av==18.1.1
+      - av==19.2.0
       - filelock
       - h5py
       - jaxtyping

@@ -239,8 +239,10 @@ def test_a_truth_is_in_the_axes_of_each_frame(clip, pose):
 
 
 @pytest.mark.filterwarnings("ignore:`torch.jit")
-@pytest.mark.parametrize("convert", [torch.jit.script, torch.nn.Module.double])
+@pytest.mark.parametrize("convert", [getattr(torch.jit, "script", None), torch.nn.Module.double])
 def test_torchscript_and_float64_are_trained_even_without_gradients(convert):
+    if convert is None:
+        pytest.skip("only the PyTorch for older GPUs has TorchScript")
     clip, network = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3]), convert(Shift())
     with torch.no_grad():
         finetuned = flowpose.steps.finetune(clip, clip.pose, network)

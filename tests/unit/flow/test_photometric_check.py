@@ -43,7 +43,7 @@ def test_exact_and_estimated_flows_get_no_message(scene, caplog):
     frames, flows = scene
     check_flows(flows, frames, "flows")
     check_flows(flows[:1], frames[:2], "flows")
-    check_flows(list(map(search_flow, frames, frames[1:])), frames, "flows")
+    check_flows(list(map(search_flow, frames, frames[1:], strict=False)), frames, "flows")
     assert not caplog.text
 
 
@@ -68,7 +68,7 @@ def test_a_wrong_flow_gets_a_warning(scene, spoil, caplog):
 
 def test_a_backward_flow_gets_a_warning(scene, caplog):
     frames, _ = scene
-    check_flows(list(map(search_flow, frames[1:], frames)), frames, "flows")
+    check_flows(list(map(search_flow, frames[1:], frames, strict=False)), frames, "flows")
     assert "does not fit the video" in caplog.text
 
 
@@ -108,7 +108,7 @@ def test_the_motion_of_the_crop_does_not_hide_a_wrong_flow(sign, caplog):
 def test_flows_that_are_wrong_in_a_part_of_the_video_get_a_warning(scene, caplog):
     """The squares move forth and back three times. The last third of the flows points backward."""
     frames = scene[0][[0, 1, 2, 3, 4, 3, 2, 1] * 3]
-    flows = np.array(list(map(search_flow, frames, frames[1:])))
+    flows = np.array(list(map(search_flow, frames, frames[1:], strict=False)))
     check_flows(flows, frames, "flows")
     assert not caplog.text
     flows[15:] *= -1

@@ -36,7 +36,7 @@ def test_the_steps_equal_pytorchs_also_after_resuming_from_its_state():
             sum(item.abs().pow(3).sum() for item in weights[step % 2 :]).backward()
         adam.step(0.1)
         reference.step()
-        assert all(map(torch.equal, ours, theirs))
+        assert all(map(torch.equal, ours, theirs, strict=True))
 
 
 def test_dynamo_is_imported_only_when_it_is_called():

@@ -29,7 +29,7 @@ def test_images_come_back_at_their_times_in_their_colours(tmp_path):
     np.testing.assert_allclose(np.int16(decoded), np.int16(images), atol=4)
     with av.open(str(path)) as file:
         (stream,) = file.streams
-        assert (stream.codec.name, stream.pix_fmt) == ("h264", "yuv420p")
+        assert (stream.codec_context.name, stream.codec_context.pix_fmt) == ("h264", "yuv420p")
         assert float(stream.duration * stream.time_base) == pytest.approx(0.85, abs=1e-4)
         # BT.601's matrix: without this tag, players assume BT.709 for large images.
         assert stream.codec_context.colorspace in (5, 6)

@@ -315,7 +315,8 @@ def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
             features = parts.encode_features(frame)[0].float()
             hidden_state, *terms = parts.prepare(*parts.encode_context(frame))
             pyramid = [level.float() for level in parts.correlate(features, features)]
-            (flow,) = parts.upsample(*parts.update(hidden_state, flow, flow, *pyramid, *terms))
+            hidden_state, flow = parts.update(hidden_state, flow, flow, *pyramid, *terms)
+            (flow,) = parts.upsample(flow, hidden_state)
     assert (flow.device.type, flow.dtype, flow.shape) == ("cuda", torch.float32, (1, 128, 136, 2))
 
 

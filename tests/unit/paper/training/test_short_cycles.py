@@ -33,7 +33,7 @@ def make_estimator(changes_px, iterations=20):
     """A RAFT whose iterations add these to the flow of its cells. Also return an encoded image."""
     changes = iter(changes_px)
 
-    def upsample(_, flow):
+    def upsample(flow, _):
         return [8 * flow.transpose(0, 2, 3, 1).repeat(8, 1).repeat(8, 2)]
 
     def update(hidden_state, flow, _):

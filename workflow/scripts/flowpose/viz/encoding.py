@@ -45,7 +45,7 @@ def read_as_jpeg(path: File, time: float) -> bytes:
     with av.open(f"file:{path}") as container:
         container.seek(round(time * av.time_base))
         frames = container.decode(video=0)
-        frame = next(frame for frame in frames if frame.time >= time - _TIME_BASE_S)
+        frame = next(frame for frame in frames if (frame.time or 0) >= time - _TIME_BASE_S)
         return cv2.imencode(".jpg", frame.to_ndarray(format="bgr24"))[1].tobytes()
 
 
@@ -77,9 +77,9 @@ def create_video(
         rate = Fraction(fps).limit_denominator(1001)
         options = _FAST_X264_OPTIONS if fast else _X264_OPTIONS
         stream = container.add_stream("libx264", rate=rate, options=options)
-        stream.width, stream.height = size
-        stream.pix_fmt = "yuv420p"
         codec = stream.codec_context
+        codec.width, codec.height = size
+        codec.pix_fmt = "yuv420p"
         codec.time_base = _TIME_BASE_S
         codec.thread_count = threads
         # With slice threading, the caller would wait for each frame instead of drawing the next.

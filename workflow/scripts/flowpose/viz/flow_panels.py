@@ -217,7 +217,8 @@ def _move(flow: Flow, offsets: Flow) -> Flow:
     Where several pixels land on one place, the one with the largest flow wins.
     """
     height, width = flow.shape[:2]
-    speed = cv2.add(*cv2.split(np.abs(flow))).ravel()
+    horizontal, vertical = cv2.split(np.abs(flow))
+    speed = cv2.add(horizontal, vertical).ravel()
     # Pixels that look white can be left out, which saves most of the time.
     pixels = np.flatnonzero(speed > _MIN_VISIBLE_FRACTION * speed.max())
     pixels = pixels[speed[pixels].argsort()]

@@ -37,10 +37,11 @@ class Decoder:
         self.path, self.state = path, read_state(path)
         self.container, self.threads = container, threads
         self.stream = container.streams.video[0]
-        self.stream.thread_type = "AUTO"
-        check_frame_size(path, self.stream.width, self.stream.height)
-        self.stream.codec_context.thread_count = threads
-        self.time_base = self.stream.time_base or Fraction(1)
+        codec = self.stream.codec_context
+        check_frame_size(path, codec.width, codec.height)
+        codec.thread_type, codec.thread_count = "AUTO", threads
+        tick_s = self.stream.time_base or Fraction(1)
+        self.time_base = Fraction(tick_s.numerator, tick_s.denominator)
         self.undecodable: set[int] = set()
         self.n_discarded = 0
 
@@ -111,7 +112,7 @@ def open_container(path: File) -> InputContainer:
         raise DecodingError(f"{path}: no such video (check the path)")
     try:
         # Without `file:`, a name with a colon would be taken for a protocol.
-        return av.open(f"file:{path}", metadata_errors="replace")
+        return av.open(f"file:{path}")
     except av.error.FFmpegError as error:
         check_readable(path)
         problem = "not a video that can be opened: truncated or unknown format (try another copy)"

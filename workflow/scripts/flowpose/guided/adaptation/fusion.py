@@ -143,7 +143,7 @@ def run_round(
     for k, flow in zip(range(N_CANDIDATES), flows, strict=True):
         cv2.split(flow, list(candidates[:, k]))
         images.describe_candidate(flow, present, out=cues[k::N_CANDIDATES])
-    maps_and_numbers = [
+    maps_and_numbers: list[np.ndarray | float] = [
         *images.describe_edges(),
         *(cv2.resize(values, images.shape[::-1]) for values in proposals.maps),
         proposals.disagreement,

@@ -48,7 +48,7 @@ class RaftParts(NamedTuple):
         correlate: Maps the features of two frames to the levels of their correlation pyramid.
         update: Runs one iteration. It takes the hidden state, the coarse flow, the coordinate grid,
             the pyramid and the constant inputs, and returns the new hidden state and flow.
-        upsample: Maps the hidden state and the coarse flow to the flow in pixels, shape (1, h, w,
+        upsample: Maps the coarse flow and the hidden state to the flow in pixels, shape (1, h, w,
             2).
     """
 
@@ -208,7 +208,7 @@ class RaftEstimator(Estimator):
             may_stop = not self.is_exact and _MIN_ITERATIONS <= iteration < iterations
             if may_stop and _has_settled(flow - previous_flow):
                 break
-        (upsampled,) = self.parts.upsample(hidden_state, flow)
+        (upsampled,) = self.parts.upsample(flow, hidden_state)
         return upsampled[0]
 
 

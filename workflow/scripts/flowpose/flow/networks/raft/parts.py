@@ -145,7 +145,8 @@ class _Upsample(nn.Module):
         super().__init__()
         self.mask_predictor = model.mask_predictor
 
-    def forward(self, hidden_state: HiddenState, flow: CellFlow) -> tuple[Tensor]:
+    # OpenVINO drops an unused first input, and the small RAFT does not use the hidden state.
+    def forward(self, flow: CellFlow, hidden_state: HiddenState) -> tuple[Tensor]:
         """Upsample RAFT's coarse flow by a factor of 8, to a flow in pixels of shape (1, h, w, 2).
 
         The large variant of RAFT predicts the upsampling weights from the GRU's `hidden_state`. The

@@ -184,7 +184,7 @@ class FastPass(ForwardPass):
                 for _ in range(self._iterations - 1):
                     hidden_state, flow = parts.update(hidden_state, flow, *constants)
             hidden_state, flow = parts.update(hidden_state, flow, *constants)
-            flow = parts.upsample(hidden_state, flow)[0].permute(0, 3, 1, 2)
+            flow = parts.upsample(flow, hidden_state)[0].permute(0, 3, 1, 2)
         return flow if inputs.window else flow[..., *locate_image(self._shape)]
 
     def _encode(self, inputs: FastInputs) -> tuple[FeatureMap, FeatureMap, FeatureMap]:
@@ -246,7 +246,7 @@ def predict_flow(
         hidden_state, flow = call(parts.update.iterate, *inputs, recompute=recompute)
     # The backward pass does not need the pyramid, and the upsampling needs its memory.
     del pyramid
-    return parts.upsample(hidden_state, flow)[0].permute(0, 3, 1, 2)
+    return parts.upsample(flow, hidden_state)[0].permute(0, 3, 1, 2)
 
 
 def _locate_cells(features: FeatureMap) -> Positions:
