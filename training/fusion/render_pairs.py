@@ -328,8 +328,7 @@ def main() -> None:
     parser.add_argument("folder", type=Path, help="where the pairs are written")
     parser.add_argument("--split", choices=N_GROUPS, help="render only this split")
     args = parser.parse_args()
-    cv2.setNumThreads(1)
-    with ProcessPoolExecutor() as pool:
+    with ProcessPoolExecutor(initializer=partial(cv2.setNumThreads, 1)) as pool:
         # anny writes its cache on first use. Only one process should do that.
         pool.submit(load_body, {}).result()
         for split in [args.split] if args.split else N_GROUPS:

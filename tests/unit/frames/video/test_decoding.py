@@ -173,6 +173,9 @@ def test_the_aspect_ratio_of_the_container_counts_before_that_of_the_stream(tmp_
     path = write_video(tmp_path / "pal.mp4", moving_images(), "libx264", aspect=Fraction(64, 45))
     content, box = path.read_bytes(), b"pasp" + struct.pack(">2i", 64, 45)
     assert content.count(box) == 1
+    # The track's header would tell the ratio, too, by the width at which to show the video.
+    at = content.index(b"tkhd") + 80
+    content = content[:at] + struct.pack(">i", 96 << 16) + content[at + 4 :]
     for other, expected in ((b"pasp" + struct.pack(">2i", 16, 15), 16 / 15), (b"free", 64 / 45)):
         path.write_bytes(content.replace(box[: len(other)], other))
         assert decode(path, ALL_FRAMES)[0].video.aspect == pytest.approx(expected)
