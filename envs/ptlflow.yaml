@@ -39,11 +39,11 @@ dependencies:
       - h11==0.16.0
       - httpcore2==2.18.5
       - httpx2==2.18.5
-      - huggingface-hub==2.9.0
+      - huggingface-hub==2.10.0
       - jsonargparse==5.0.0
       - lightning==2.6.6
       - lightning-utilities==0.15.3
-      - loguru==0.7.3
+      - loguru==0.8.0
       - safetensors==0.8.0
       - timm==1.1.0
       - torchmetrics==1.9.0
