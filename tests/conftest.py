@@ -19,7 +19,7 @@ gc.set_threshold(100_000)
 import numpy as np
 import pytest
 from filelock import FileLock
-from hypothesis import settings
+from hypothesis import given, settings, strategies
 from jaxtyping import install_import_hook
 
 # `make test-shapes` checks the types of arguments, results and fields, and the shapes of arrays.
@@ -84,6 +84,8 @@ def pytest_collection_modifyitems(items):
         return rank, item.path.parent.name != "workflow"
 
     items.sort(key=place)
+    # On first use, Hypothesis searches the objects that are not frozen, and would warn.
+    given(strategies.none())(lambda _: None)()
     # The modules are no garbage. Searching them again and again takes long.
     gc.freeze()
 
