@@ -78,7 +78,7 @@ def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(
     assert run.ok and "Results: results/toy" in run.text, run.text
     tables = (each.read_table() for each in (project, plain))
     pd.testing.assert_frame_equal(*tables, rtol=1e-3)
-    packages = project.folder.glob(".snakemake/conda/*/lib/python3.12/site-packages")
+    packages = project.folder.glob(".snakemake/conda/*/lib/python3.14/site-packages")
     assert sorted((path / "torch").exists() for path in packages) == has_torch
     assert "Nothing to be done" in run_bare(project).text
 

@@ -20,6 +20,7 @@ from torch.overrides import TorchFunctionMode
 
 from flowpose.arrays import File
 from flowpose.errors import FlowposeError, InputError, Message, check, wrap_parse_errors
+from flowpose.flow.networks.legacy_checkpoint import load_legacy_checkpoint
 
 # Training scripts often save the weights under one of these keys, beside the optimizer's state.
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")
@@ -79,6 +80,8 @@ def load_tensors(path: File) -> Any:
     placeholders = torch.serialization.safe_globals([(_Skipped, name) for name in _SKIPPED_TYPES])
     with wrap_parse_errors(path, expected, remedy), placeholders:
         try:
+            if not content.startswith(b"PK"):
+                return load_legacy_checkpoint(content, dict.fromkeys(_SKIPPED_TYPES, _Skipped))
             return torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
         except UnpicklingError as error:
             if called := re.search(r"GLOBAL (\S+)", str(error)):

@@ -1,0 +1,46 @@
+"""Checkpoints in the format of PyTorch before 1.6, which RAFT's authors also used."""
+
+import argparse
+import os
+
+import numpy as np
+import pytest
+import torch
+
+from flowpose.errors import InputError
+from flowpose.flow.networks.weight_files import load_tensors, read_checkpoint
+
+
+def save(content, folder):
+    torch.save(content, folder / "old.pth", _use_new_zipfile_serialization=False)
+    return folder / "old.pth"
+
+
+def test_tensors_keep_their_values_types_and_shapes(tmp_path):
+    values = torch.arange(24.0).view(4, 6)
+    state = torch.nn.BatchNorm2d(3).state_dict()
+    state |= {"turned": values.T, "part": values[1::2, 3:], "empty": torch.zeros(0, 2)}
+    state |= {"half": values.half(), "mask": values > 5, "parameter": torch.nn.Parameter(values)}
+    content = {"model": state, "options": argparse.Namespace(lr=1), "loss": np.float64(2)}
+    loaded, whole = read_checkpoint(save(content | {"epoch": 7}, tmp_path), "RAFT")
+    torch.testing.assert_close(loaded, state, rtol=0, atol=0)
+    assert whole["epoch"] == 7
+
+
+def test_no_code_of_the_file_runs(tmp_path):
+    class MakesFolder:
+        def __reduce__(self):
+            return os.mkdir, (str(tmp_path / "made"),)
+
+    with pytest.raises(InputError, match=r"it calls \w+\.mkdir"):
+        load_tensors(save({"weight": MakesFolder()}, tmp_path))
+    assert not (tmp_path / "made").exists()
+
+
+def test_a_file_that_ends_early_is_refused(tmp_path):
+    path = save({"a": torch.ones(50), "b": torch.ones(3)}, tmp_path)
+    content = path.read_bytes()
+    for length in range(len(content)):
+        path.write_bytes(content[:length])
+        with pytest.raises(InputError, match=r"old\.pth"):
+            load_tensors(path)
