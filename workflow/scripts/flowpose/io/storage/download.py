@@ -172,7 +172,7 @@ def _fetch_from_archives(
                 for file in unzip(archive, Path(folder, "extracted")):
                     if file.name == path.name and hashes.sha256(file) == sha256:
                         if failures:
-                            message = "%s was taken from the fallback %s, with the same SHA-256"
+                            message = "%s: the first source failed, so the same file is from %s"
                             _log.warning(message, path.name, *source.values())
                         return file.replace(path)
             failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
