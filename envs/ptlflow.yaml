@@ -40,7 +40,7 @@ dependencies:
       - httpcore2==2.18.5
       - httpx2==2.18.5
       - huggingface-hub==2.10.0
-      - jsonargparse==5.0.0
+      - jsonargparse==4.55.0
       - lightning==2.6.6
       - lightning-utilities==0.15.3
       - loguru==0.8.0
