@@ -44,3 +44,8 @@ def test_a_file_that_ends_early_is_refused(tmp_path):
         path.write_bytes(content[:length])
         with pytest.raises(InputError, match=r"old\.pth"):
             load_tensors(path)
+
+
+def test_a_small_file_cannot_claim_a_huge_tensor(tmp_path):
+    with pytest.raises(InputError, match="lacks the values"):
+        load_tensors(save({"weight": torch.ones(1).expand(10**6, 10**6)}, tmp_path))

@@ -6,9 +6,11 @@ storage follows, as its number of values in 8 bytes and then its values.
 """
 
 import io
+import math
+import pickle
 from collections import OrderedDict
 from collections.abc import Mapping
-from pickle import Unpickler, UnpicklingError
+from pickle import UnpicklingError
 from typing import Any
 
 import torch
@@ -46,11 +48,16 @@ def load_legacy_checkpoint(content: bytes, placeholders: Mapping[str, type]) -> 
     """
     stream = io.BytesIO(content)
     storages: dict[str, Shaped[Tensor, "_"]] = {}
+
+    def rebuild_tensor(storage: Tensor, offset: int, shape: Any, strides: Any, *_: Any) -> Tensor:
+        # With strides of 0, one value could stand for a tensor whose copy fills the memory.
+        if math.prod(map(int, shape)) > len(content):
+            raise UnpicklingError("the file lacks the values of a tensor")
+        return storage.as_strided(shape, strides, offset)
+
     allowed: dict[str, Any] = {
         "collections.OrderedDict": OrderedDict,
-        "torch._utils._rebuild_tensor_v2": (
-            lambda storage, offset, shape, strides, *_: storage.as_strided(shape, strides, offset)
-        ),
+        "torch._utils._rebuild_tensor_v2": rebuild_tensor,
         "torch._utils._rebuild_parameter": lambda tensor, *_: tensor,
         # This is how a pickle holds bytes.
         "_codecs.encode": lambda text, _: text.encode("latin1"),
@@ -59,7 +66,8 @@ def load_legacy_checkpoint(content: bytes, placeholders: Mapping[str, type]) -> 
     }
     unclaimed_bytes = len(content)
 
-    class RestrictedUnpickler(Unpickler):
+    # A small pickle can make the unpickler in C fill the memory, but not the one in Python.
+    class RestrictedUnpickler(pickle._Unpickler):
         def find_class(self, module: str, name: str) -> Any:
             if (full_name := f"{module}.{name}") not in allowed:
                 raise UnpicklingError(f"GLOBAL {full_name} is not allowed")
