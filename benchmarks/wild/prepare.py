@@ -42,7 +42,7 @@ from benchmarks.wild.clips import (
 )
 from benchmarks.wild.people import N_LIMB_JOINTS
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.npz import read_pickle
+from flowpose.io.pickles import read_pickle
 from tools import ROOT
 
 # Each source is a repository on GitHub, and the commit whose files are read.

@@ -35,7 +35,7 @@ from flowpose.estimates.sources.metro_dcpose import read_dcpose, read_metro
 from flowpose.flow.networks.raft.weights import load_raft
 from flowpose.frames.cropped_frames import jpeg_round_trip
 from flowpose.io.joints.timeline import Timeline
-from flowpose.io.npz import read_pickled
+from flowpose.io.pickles import read_pickled
 from flowpose.types.pose import Pose
 
 ITERATIONS = 20

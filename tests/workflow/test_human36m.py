@@ -17,7 +17,7 @@ from toy import ROOT, Project, copy_sources
 
 from flowpose.estimates.lifting.lifter import WEIGHTS_FILE
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.npz import read_pickled
+from flowpose.io.pickles import read_pickled
 from flowpose.io.storage.frames_file import read_header
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth

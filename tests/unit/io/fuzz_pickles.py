@@ -15,7 +15,7 @@ from pathlib import Path
 import numpy as np
 import torch
 
-from flowpose.io.npz import _ALLOWED, _Unpickler
+from flowpose.io.pickles import _ALLOWED, _Unpickler
 
 FORBIDDEN = ("open", "os.", "subprocess.", "exec", "compile", "socket.", "ctypes.", "shutil.")
 VALID_OBJECTS = [

@@ -15,7 +15,7 @@ from malicious_pickle import Command
 from pickled_npz import save
 
 from flowpose.errors import InputError
-from flowpose.io.npz import _Unpickler, read_pickled
+from flowpose.io.pickles import _Unpickler, read_pickled
 from planning.code_digest import SCRIPTS
 
 

@@ -6,7 +6,7 @@ from human36m_files import ACTIONS, GOLDEN, POSITIONS, save
 from malicious_pickle import Command
 
 from flowpose.errors import InputError
-from flowpose.io.npz import read_pickled
+from flowpose.io.pickles import read_pickled
 from flowpose.labels.datasets.h36m_labels import (
     _read_labels_2d,
     _read_labels_3d,

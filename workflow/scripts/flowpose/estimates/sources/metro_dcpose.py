@@ -24,7 +24,7 @@ from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
 from flowpose.io.joints.conventions import PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.joints.timeline import Timeline
-from flowpose.io.npz import read_pickled
+from flowpose.io.pickles import read_pickled
 from flowpose.types.people import People
 
 # In PoseTrack's order. Hips, head and neck have other names because METRO defines them differently.

@@ -15,14 +15,8 @@ from flowpose.geometry.joint_names import find_skeleton
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton
 from flowpose.io.joints.conventions import PROBABILITIES, is_detected
 from flowpose.io.joints.timeline import Timeline
-from flowpose.io.npz import (
-    Arrays,
-    get_numbers,
-    get_strings,
-    make_camera_reader,
-    read_joblib,
-    read_joints_npz,
-)
+from flowpose.io.npz import Arrays, get_numbers, get_strings, make_camera_reader, read_joints_npz
+from flowpose.io.pickles import read_joblib
 from flowpose.types.people import People
 
 _N_PHALP_JOINTS = 45

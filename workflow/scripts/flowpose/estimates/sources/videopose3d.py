@@ -16,7 +16,8 @@ from flowpose.formats import PoseAxes
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import COCO_17, HUMAN36M_17
 from flowpose.io.joints.timeline import Timeline
-from flowpose.io.npz import as_float_array, read_pickled
+from flowpose.io.npz import as_float_array
+from flowpose.io.pickles import read_pickled
 from flowpose.types.people import People
 
 # The file stores float32, so an interpolated keypoint deviates from a straight line by at most this

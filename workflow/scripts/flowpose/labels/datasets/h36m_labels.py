@@ -18,7 +18,8 @@ from flowpose.arrays import File, Points2D
 from flowpose.errors import Message, check
 from flowpose.geometry.skeletons import HUMAN36M_17, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.io.npz import as_float_array, read_pickled
+from flowpose.io.npz import as_float_array
+from flowpose.io.pickles import read_pickled
 from flowpose.labels.datasets.h36m_cameras import H36mCamera
 from flowpose.labels.datasets.h36m_names import (
     CAMERAS,

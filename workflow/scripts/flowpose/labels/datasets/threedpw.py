@@ -17,7 +17,8 @@ from flowpose.arrays import File
 from flowpose.errors import check, format_count, wrap_parse_errors
 from flowpose.geometry.skeletons import METRO_14, OPENPOSE_18, SMPL_24, convert_joints
 from flowpose.geometry.vectors import mask_points
-from flowpose.io.npz import as_float_array, read_pickle
+from flowpose.io.npz import as_float_array
+from flowpose.io.pickles import read_pickle
 from flowpose.types.ground_truth import Labels
 
 _KEYS = ("jointPositions", "poses2d", "campose_valid", "cam_poses", "cam_intrinsics")
