@@ -14,8 +14,6 @@ import zipfile
 import zlib
 from collections import OrderedDict
 from collections.abc import Callable
-from dataclasses import dataclass
-from operator import index
 from pathlib import Path
 from typing import IO, Any, ClassVar
 
@@ -23,24 +21,10 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.io.torch_legacy import Storage, load_legacy, view_tensor
 
 # The first byte of a zlib stream.
 _ZLIB_MAGIC = b"\x78"
-# The NumPy types of the numbers in PyTorch's classes of storage. bfloat16 is read as its bits.
-_STORAGE_DTYPES = {
-    "DoubleStorage": "<f8",
-    "FloatStorage": "<f4",
-    "HalfStorage": "<f2",
-    "BFloat16Storage": "<u2",
-    "LongStorage": "<i8",
-    "IntStorage": "<i4",
-    "ShortStorage": "<i2",
-    "CharStorage": "i1",
-    "ByteStorage": "u1",
-    "BoolStorage": "?",
-}
-# A tensor may repeat its numbers this often, as `expand` does. More could fill the memory.
-_MAX_EXPANSION = 1000
 
 
 def read_pickled(path: File, name: str) -> Any:
@@ -152,43 +136,11 @@ def _build_scalar(dtype: Any, content: Any) -> object:
     return _build_array(content, dtype, ())[()]
 
 
-@dataclass(frozen=True)
-class _Storage:
-    """The memory of a PyTorch tensor as a flat array, which a pickle can neither get nor change."""
-
-    numbers: np.ndarray
-
-
-def _build_storage(content: Any) -> _Storage:
-    """Read the memory of a pickled PyTorch tensor, without importing PyTorch.
-
-    `content` has the format of `torch.save` before version 1.6. That is five pickles, of which the
-    fourth names the type of the numbers. Then come their count, and the numbers themselves.
-    """
-    stream = io.BytesIO(content)
-    _, _, _, (_, kind, *_), _ = (_StorageUnpickler(stream, "a tensor").load() for _ in range(5))
-    count = int.from_bytes(stream.read(8), "little")
-    numbers = np.frombuffer(stream.read(), _STORAGE_DTYPES[kind]).reshape(count)
-    if kind == "BFloat16Storage":
-        # NumPy has no bfloat16, which is the upper half of a float32.
-        numbers = (numbers.astype("u4") << 16).view("f4")
-    return _Storage(numbers)
-
-
-def _build_tensor(storage: Any, offset: Any, size: Any, stride: Any, *_: Any) -> np.ndarray:
-    """Rebuild a pickled PyTorch tensor as a read-only view of its memory.
-
-    The offset, size and stride come from an untrusted file, and must stay within that memory.
-    """
-    numbers, offset = storage.numbers, index(offset)
-    size, stride = [index(n) for n in size], [index(n) for n in stride]
-    if min(offset, *size, *stride, 0) < 0 or math.prod(size) > _MAX_EXPANSION * len(numbers):
-        raise pickle.UnpicklingError(f"refused: a tensor has the size {size} and stride {stride}")
-    last = offset + sum((n - 1) * step for n, step in zip(size, stride, strict=True))
-    if 0 not in size and last >= len(numbers):
-        raise pickle.UnpicklingError("refused: a tensor is out of bounds of its memory")
-    strides = [step * numbers.itemsize for step in stride]
-    return np.lib.stride_tricks.as_strided(numbers[offset:], size, strides, writeable=False)
+def _build_storage(content: Any) -> Storage:
+    """Read the memory of a pickled PyTorch tensor, which is a file in a format of its own."""
+    if not isinstance(storage := load_legacy(content, {}), Storage):
+        raise pickle.UnpicklingError(f"refused: a tensor's memory is a {type(storage).__name__}")
+    return storage
 
 
 class _JoblibArray:
@@ -206,8 +158,8 @@ _ALLOWED: dict[tuple[str, str], Any] = {
     ("numpy", "dtype"): _build_dtype,
     ("joblib.numpy_pickle", "NumpyArrayWrapper"): _JoblibArray,
     ("collections", "OrderedDict"): OrderedDict,
-    ("torch._utils", "_rebuild_tensor"): _build_tensor,
-    ("torch._utils", "_rebuild_tensor_v2"): _build_tensor,
+    ("torch._utils", "_rebuild_tensor"): view_tensor,
+    ("torch._utils", "_rebuild_tensor_v2"): view_tensor,
     ("torch.storage", "_load_from_bytes"): _build_storage,
     ("torch", "Size"): tuple,
     # Protocol 2 of pickle stores bytes by these calls.
@@ -282,17 +234,3 @@ class _Unpickler(pickle._Unpickler):
             raise pickle.UnpicklingError(f"refused: it sets the state of a {type(target).__name__}")
 
     dispatch: ClassVar[dict] = {**pickle._Unpickler.dispatch, pickle.BUILD[0]: load_build}
-
-
-class _StorageUnpickler(_Unpickler):
-    """A restricted unpickler for the description of a PyTorch tensor's memory."""
-
-    def find_class(self, module: str, name: str) -> str:
-        """Return the name of a class of storage, such as "FloatStorage", and refuse all else."""
-        if module != "torch" or name not in _STORAGE_DTYPES:
-            raise pickle.UnpicklingError(f"refused: a tensor's memory is a {module}.{name}")
-        return name
-
-    def persistent_load(self, pid: Any) -> Any:
-        """Return the description as it is: ("storage", class, key, device, count, ...)."""
-        return pid

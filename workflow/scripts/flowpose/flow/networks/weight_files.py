@@ -7,6 +7,7 @@ belongs to another network raises an error that says what to do.
 import io
 import re
 import zipfile
+from collections import OrderedDict
 from collections.abc import Iterable
 from copy import deepcopy
 from itertools import takewhile
@@ -20,7 +21,7 @@ from torch.overrides import TorchFunctionMode
 
 from flowpose.arrays import File
 from flowpose.errors import FlowposeError, InputError, Message, check, wrap_parse_errors
-from flowpose.flow.networks.legacy_checkpoint import load_legacy_checkpoint
+from flowpose.io.torch_legacy import load_legacy, view_tensor
 
 # Training scripts often save the weights under one of these keys, beside the optimizer's state.
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")
@@ -48,6 +49,17 @@ class _Skipped:
 
     def __setstate__(self, _: object) -> None:
         """Ignore the attributes that the file has for the original type."""
+
+
+# What a checkpoint of PyTorch before 1.6 may call, and the safe replacements.
+_LEGACY_GLOBALS = {
+    "collections.OrderedDict": OrderedDict,
+    "torch._utils._rebuild_tensor_v2": lambda *args: torch.from_numpy(view_tensor(*args)),
+    "torch._utils._rebuild_parameter": lambda tensor, *_: tensor,
+    # This is how a pickle holds bytes.
+    "_codecs.encode": lambda text, _: text.encode("latin1"),
+    **dict.fromkeys(_SKIPPED_TYPES, _Skipped),
+}
 
 
 def load_tensors(path: File) -> Any:
@@ -81,7 +93,7 @@ def load_tensors(path: File) -> Any:
     with wrap_parse_errors(path, expected, remedy), placeholders:
         try:
             if not content.startswith(b"PK"):
-                return load_legacy_checkpoint(content, dict.fromkeys(_SKIPPED_TYPES, _Skipped))
+                return load_legacy(content, _LEGACY_GLOBALS)
             return torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
         except UnpicklingError as error:
             if called := re.search(r"GLOBAL (\S+)", str(error)):
