@@ -504,9 +504,10 @@ def test_columns_of_different_sequences_say_so(write_study, tabulate):
 def test_the_caption_names_the_joints_of_each_metric(write_study, tabulate):
     some = np.where(np.isin(range(14), [1, 2, 3, 12]), 1.0, np.nan)[None]
     errors = {"mpjpe_mm": [some, some], "epe_px": [1, some]}
-    names = "nose", *(f"{side}_toe_{n}" for side in "lr" for n in range(6)), "r_eye"
+    parts = "pinky", "foot", *(f"toe_{n}" for n in range(4))
+    names = "nose", *(f"{side}_{part}" for side in "lr" for part in parts), "r_eye"
     prose = tabulate(
         *write_study([(make_row(INITIAL), errors)], fields={"true_joints": names})
     ).prose
     assert "MPJPE is scored at 4 joints (right knee, hips, neck)." in prose
-    assert re.search(r"EPE at the joints is scored at 4 to 14 joints \(nose, .*right eye\)", prose)
+    assert re.search(r"is scored at 4 to 14 joints \(nose, pinkies, feet, .*right eye\)", prose)

@@ -55,6 +55,14 @@ _ABOUT_POOLED = (
 _NO_BASELINE = "n/a"
 _MAX_WARNINGS = 10
 _SIDES = {"r_": "right", "l_": "left"}
+_IRREGULAR_PLURALS = {
+    "foot": "feet",
+    "pinky": "pinkies",
+    "index": "index fingers",
+    "foot_index": "foot tips",
+    "eye_inner": "inner eye corners",
+    "eye_outer": "outer eye corners",
+}
 
 
 @dataclass(frozen=True)
@@ -434,7 +442,8 @@ def _pair_sides(joints: Collection[str]) -> str:
         side, part = joint[:2], joint[2:]
         if side in _SIDES:
             has_both = all(other + part in joints for other in _SIDES)
-            joint = f"{part}s" if has_both else f"{_SIDES[side]} {part}"
+            plural = _IRREGULAR_PLURALS.get(part, f"{part}s")
+            joint = plural if has_both else f"{_SIDES[side]} {part}"
         words.append(joint.replace("_", " "))
     return ", ".join(dict.fromkeys(words))
 
