@@ -3,6 +3,7 @@
 Caching is off until `keep_networks` is called. Only the workers that process a data set call it.
 """
 
+import atexit
 from collections.abc import Callable, Hashable
 from contextlib import AbstractContextManager, ExitStack, nullcontext
 from functools import partial
@@ -12,6 +13,8 @@ _Network = TypeVar("_Network")
 
 _kept: dict[Hashable, Any] = {}
 _open = ExitStack()
+# Closing a network imports modules, which fails once Python has begun to shut down.
+atexit.register(_open.close)
 _version: object = None
 
 
