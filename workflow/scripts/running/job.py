@@ -25,6 +25,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import product
 from pathlib import Path
+from threading import RLock
 from typing import Any
 
 from flowpose._utils.user_code import list_imported_files
@@ -254,6 +255,8 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
     # Most jobs have no bar, and need not wait for this import.
     from tqdm import tqdm
 
+    # tqdm's own lock starts a second process, which warns if the job is killed.
+    tqdm.set_lock(RLock())
     screen = sys.stderr
     in_terminal = screen.isatty()
     # The logger plugin `progress` reads these bars, and shows them in its own.
