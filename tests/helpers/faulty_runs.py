@@ -27,13 +27,8 @@ from typing import Literal
 from filelock import FileLock, Timeout
 from forked_snakemake import FORKS, LONGEST_S, become_snakemake, execute_in_fork, run_script
 
-# Each job imports these anew: the first for its starting time, and the others as tests edit them.
-_FRESH_MODULES = (
-    "running.job",
-    "flowpose.paper.finetune",
-    "flowpose.evaluation.baselines.filter_pose",
-    "factor",
-)
+# Each job imports these anew: the first for its starting time, and the second as tests edit it.
+_FRESH_MODULES = ("running.job", "factor")
 # A job waits no longer for survivors, because they may be waiting for its own lock.
 _LONGEST_JOB_S = 5
 

@@ -147,7 +147,7 @@ class Installation:
     def __init__(self, home: Path, store: Path) -> None:
         self.home, self.store, self.inputs = home, store, store / "inputs"
         copy_sources(home)
-        self.server = Server(partial(prepare, home / "workflow/scripts"))
+        self.server = self._make_server()
         with FileLock(store / "inputs.lock"):
             if not self.inputs.exists():
                 self._write_inputs()
@@ -158,6 +158,12 @@ class Installation:
             path = self.home / f"workflow/scripts/flowpose/{stage}.py"
             if (new in (text := path.read_text())) != (name in switches):
                 path.write_text(text.replace(new, old) if new in text else text.replace(old, new))
+                # The server would go on with the code that it has imported.
+                self.server.shutdown()
+                self.server = self._make_server()
+
+    def _make_server(self) -> Server:
+        return Server(partial(prepare, self.home / "workflow/scripts"))
 
     def _write_inputs(self) -> None:
         write_inputs(self.inputs)
@@ -344,8 +350,8 @@ class History:
 def installation(tmp_path_factory, shared_folder) -> Iterator[Installation]:
     (store := shared_folder / "histories").mkdir(exist_ok=True)
     installation = Installation(tmp_path_factory.mktemp("home"), store)
-    with installation.server:
-        yield installation
+    yield installation
+    installation.server.shutdown()
 
 
 @pytest.fixture
