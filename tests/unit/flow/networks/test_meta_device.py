@@ -23,7 +23,6 @@ from flowpose.flow.networks.raft.recomputation import should_recompute
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import predict_flow
 from flowpose.flow.networks.tensors import upload
-from flowpose.paper import adam
 from flowpose.paper.finetune import finetune
 from flowpose.paper.training import finetuning
 from flowpose.paper.training.checkpoints import TrainingOptions
@@ -78,14 +77,8 @@ def test_the_fast_finetuning_fits_into_3_gb_and_never_waits():
     assert not audit.mixed and n_waits == 0
 
 
-def test_adam_updates_all_tensors_at_once_on_a_device_and_several_threads_load(
-    model, monkeypatch, two_threads
-):
-    scene, foreach, threads = make_scene(2), [], []
-    step = adam.adam
-    monkeypatch.setattr(
-        adam, "adam", lambda *x, **how: foreach.append(how["foreach"]) or step(*x, **how)
-    )
+def test_several_threads_load_for_a_device(model, monkeypatch, two_threads):
+    scene, threads = make_scene(2), []
     monkeypatch.setattr(
         finetuning, "prefetch_map", lambda f, x, **how: threads.append(how) or map(f, x)
     )
@@ -93,7 +86,6 @@ def test_adam_updates_all_tensors_at_once_on_a_device_and_several_threads_load(
         with Audit():
             options, settings = TrainingOptions(), FinetuningSettings(epochs=2)
             finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
-    assert foreach == [False, False, True, True]
     assert threads == [{"threads": 1}, {"threads": 2}]
 
 

@@ -12,6 +12,7 @@ import pytest
 import torch
 from fake_mediapipe import BODY, FakeMediaPipe
 from one_convolution import OneConvolution
+from torch.optim import Adam
 
 import flowpose
 from flowpose.command import videos
@@ -26,7 +27,6 @@ from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.io.storage.versions import FORMAT_VERSION
-from flowpose.paper.adam import Adam
 from flowpose.paper.training.checkpoints import Checkpoint, CheckpointFile, resumable_training
 from running.records import Recorder, read_records
 
@@ -150,7 +150,7 @@ def test_the_weights_and_the_checkpoints_open(version):
     CheckpointFile("study/unfinished.checkpoint", {}).read().restore(model, optimizer)
     # Each bias had the gradient 4, from its four pixels. Adam's first step is its learning rate.
     torch.testing.assert_close(model.bias.detach(), first - 0.001)
-    torch.testing.assert_close(optimizer.state[1]["exp_avg"], torch.full((2,), 0.4))
+    torch.testing.assert_close(optimizer.state[model.bias]["exp_avg"], torch.full((2,), 0.4))
 
 
 def test_a_run_keeps_the_exported_flows_and_writes_every_array_of_pose_npz_again(version):

@@ -20,7 +20,7 @@ The steps, in their order:
 5. Pose refinement (`refine_pose_paper`). Starting from the initial pose, Adam (`optimisation`)
    minimises an objective (`energy`) that makes the joints follow the new flow (read by `sampling`),
    move smoothly, and stay near the initial pose and the detected 2D keypoints. `user_terms` lets a
-   user add terms to the objective. `adam` is the optimiser of both this step and the finetuning.
+   user add terms to the objective.
 6. Cycles (`cycles`). Steps 2 to 5 are repeated with the refined pose, the new flow and the
    finetuned weights. The last of several cycles leaves out step 5.
 

@@ -21,7 +21,6 @@ from flowpose.geometry.camera import solve_translation
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import WeakCamera
-from flowpose.paper.adam import Adam
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
 from flowpose.paper.sampling import VideoPixels
 from flowpose.settings import PaperSettings
@@ -151,7 +150,7 @@ def _minimize(
         InputError: The loss is not finite.
     """
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
-    optimizer = Adam(variables)
+    optimizer = torch.optim.Adam(variables, settings.learning_rate)
     remedy = "lower refinement.learning_rate or refinement.weights"
     losses: list[float] = []
     for step in progress(range(1, settings.steps + 1)):
@@ -164,7 +163,7 @@ def _minimize(
         optimizer.zero_grad()
         # A user's term may have a network, whose weights need no gradients.
         loss.backward(inputs=variables)
-        optimizer.step(settings.learning_rate)
+        optimizer.step()
         if _has_converged(losses):
             break
     values = {name: (first_terms[name].item(), terms[name].item()) for name in terms}

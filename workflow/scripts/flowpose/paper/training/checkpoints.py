@@ -14,6 +14,7 @@ from typing import Any
 
 import torch
 from torch import Tensor, nn
+from torch.optim import Adam
 
 from flowpose.arrays import File, Progress
 from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
@@ -21,7 +22,6 @@ from flowpose.flow.networks.weight_files import load_tensors
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.versions import VERSION_ITEM, check_version
-from flowpose.paper.adam import Adam
 
 _log = logging.getLogger(__name__)
 
@@ -57,8 +57,13 @@ class Checkpoint:
                 the optimiser unchanged.
         """
         model.load_state_dict(self.weights)
-        if self.optimizer:
-            optimizer.load_state_dict(self.optimizer)
+        if not self.optimizer:
+            return
+        # The training may have begun on another device, with other options and memory layouts.
+        optimizer.load_state_dict(optimizer.state_dict() | {"state": self.optimizer["state"]})
+        for weights, state in optimizer.state.items():
+            for moment in "exp_avg", "exp_avg_sq":
+                state[moment] = torch.empty_like(weights).copy_(state[moment])
 
 
 class CheckpointFile:

@@ -22,7 +22,6 @@ from flowpose.arrays import Flows, Losses
 from flowpose.errors import check, describe_full_gpu
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.tensors import preserve_buffers, upload
-from flowpose.paper.adam import Adam
 from flowpose.paper.training.checkpoints import Checkpoint, TrainingOptions
 from flowpose.paper.training.loss_log import LossLog, check_gradients
 from flowpose.paper.training.schedule import count_steps
@@ -122,7 +121,7 @@ def _take_steps(
     earlier_losses = checkpoint.losses if checkpoint else []
     steps = range(len(earlier_losses), len(order))
     log = LossLog(order, n_pairs, earlier_losses, options)
-    adam = Adam(model.parameters())
+    adam = torch.optim.Adam(model.parameters())
 
     def load_example(step: int) -> tuple[Any, Tensor]:
         t = order[step]
@@ -150,7 +149,8 @@ def _take_steps(
         loss = compute_loss(inputs, target)
         if loss.requires_grad:
             loss.backward()
-        adam.step(learning_rates[step])
+        adam.param_groups[0]["lr"] = learning_rates[step]
+        adam.step()
         log.add(loss.detach())
         if log.ends_epoch(step):
             log.check_weights(model)

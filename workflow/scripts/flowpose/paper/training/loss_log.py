@@ -12,12 +12,12 @@ from pathlib import Path
 import numpy as np
 import torch
 from torch import Tensor, nn
+from torch.optim import Adam
 
 from flowpose.doubts import report_doubt
 from flowpose.errors import check
 from flowpose.flow.networks.weight_files import has_finite_weights
 from flowpose.io.storage.atomic import wrap_disk_full
-from flowpose.paper.adam import Adam
 from flowpose.paper.training.checkpoints import DivergenceError, TrainingOptions
 
 # Reading a loss waits for a GPU. So its losses are read this many at a time, and after each epoch.

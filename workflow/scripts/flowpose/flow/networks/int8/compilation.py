@@ -10,6 +10,7 @@ import time
 from dataclasses import replace
 
 import numpy as np
+from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import File, Flow, Frame
 from flowpose.errors import Message
@@ -18,7 +19,6 @@ from flowpose.flow.networks.int8.dead_leaves import draw_pair
 from flowpose.flow.networks.int8.estimator import OpenVinoEstimator, import_openvino
 from flowpose.flow.networks.int8.quantization import quantize_raft
 from flowpose.flow.networks.network import Network, open_network
-from flowpose.flow.networks.raft.architecture import RAFT
 from flowpose.flow.networks.raft.encoders import hash_encoders
 from flowpose.flow.networks.raft.estimator import RaftEstimator
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator

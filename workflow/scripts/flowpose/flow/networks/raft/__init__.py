@@ -4,8 +4,7 @@ RAFT encodes both images at 1/8 of their resolution, correlates all pairs of pos
 flow in recurrent iterations, and upsamples it. One position of the coarse grid, which covers 8 x 8
 pixels, is called a cell.
 
-* `network` offers RAFT as a `Network`. `architecture` imports the model, and `weights` loads its
-  checkpoints.
+* `network` offers RAFT as a `Network`, and `weights` loads its checkpoints.
 * `encoders` runs the encoders and caches their outputs.
 * `correlation` builds the correlation pyramid and reads from it, and `upsampling` makes the flow
   of the pixels from that of the cells.

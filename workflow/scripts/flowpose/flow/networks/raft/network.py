@@ -3,10 +3,11 @@
 The wrapper creates the objects that run RAFT for inference and for finetuning.
 """
 
+from torchvision.models.optical_flow import RAFT
+
 from flowpose.arrays import File, Flows, Frames
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
-from flowpose.flow.networks.raft.architecture import RAFT
 from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import ExactPass, FastPass

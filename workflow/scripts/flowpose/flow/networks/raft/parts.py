@@ -9,8 +9,8 @@ and covers 8 x 8 pixels.
 import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
+from torchvision.models.optical_flow import RAFT
 
-from flowpose.flow.networks.raft.architecture import RAFT
 from flowpose.flow.networks.raft.correlation import N_LEVELS, build_correlation_pyramid, look_up
 from flowpose.flow.networks.raft.estimator import RaftParts
 from flowpose.flow.networks.raft.upsampling import upsample_flow

@@ -16,13 +16,13 @@ import torch
 from jaxtyping import Float
 from torch import Tensor, nn
 from torch.nn.functional import avg_pool2d
+from torchvision.models.optical_flow import RAFT
 
 from flowpose._utils.memory import count_parallel_pairs
 from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, locate_image, pad
-from flowpose.flow.networks.raft.architecture import RAFT
 from flowpose.flow.networks.raft.correlation import TrainablePyramid
 from flowpose.flow.networks.raft.encoders import Encoders, FeatureMap, PaddedFrame
 from flowpose.flow.networks.raft.estimator import CONTEXT_CELLS, CONTINUED_ITERATIONS

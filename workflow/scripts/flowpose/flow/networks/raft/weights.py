@@ -8,10 +8,11 @@ import re
 from pathlib import Path
 
 import torch
+from torchvision.models import get_model_weights
+from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check
-from flowpose.flow.networks.raft.architecture import RAFT, get_model_weights, raft_large, raft_small
 from flowpose.flow.networks.weight_files import (
     download_weights,
     read_checkpoint,
