@@ -2,8 +2,10 @@ import multiprocessing
 import os
 import re
 import shlex
+import subprocess
 import sys
 import time
+import weakref
 from contextlib import ExitStack, nullcontext
 from types import SimpleNamespace
 
@@ -22,7 +24,7 @@ from flowpose._utils.devices import (
 from flowpose._utils.user_code import explain_errors
 from flowpose.errors import FlowposeError, describe_error
 from flowpose.flow.networks.ptlflow_models import run_model
-from flowpose.home import HOME
+from flowpose.home import HOME, SCRIPTS
 
 
 @pytest.fixture
@@ -30,6 +32,7 @@ def two_gpus(monkeypatch, tmp_path):
     """Make PyTorch report two GPUs."""
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
+    monkeypatch.setattr(torch.cuda, "init", lambda: None)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
     monkeypatch.setattr(torch.cuda, "device", lambda index: nullcontext())
     monkeypatch.setattr(torch.cuda, "get_arch_list", lambda: ["sm_75", "sm_100", "compute_120"])
@@ -60,6 +63,59 @@ def test_a_process_shares_its_gpu_until_the_last_use_ends(two_gpus, tmp_path):
         FileLock(path).acquire(timeout=0)
     second.close()
     FileLock(path).acquire(timeout=0)
+
+
+def test_the_memory_is_given_back_before_the_lock(two_gpus, tmp_path, monkeypatch):
+    class Cycle:
+        """Stands for a tensor that only the garbage collector can free."""
+
+    def empty_cache():
+        assert tensor() is None
+        with pytest.raises(Timeout):
+            FileLock(*tmp_path.glob("*-0.lock")).acquire(timeout=0)
+        calls.append("emptied")
+
+    calls = []
+    monkeypatch.setattr(torch.cuda, "empty_cache", empty_cache)
+    with pytest.raises(KeyError), compute_device("cuda"):
+        cycle = Cycle()
+        cycle.itself, tensor = cycle, weakref.ref(cycle)
+        del cycle
+        raise KeyError
+    assert calls == ["emptied"]
+
+
+def test_a_gpu_in_exclusive_use_is_explained(two_gpus):
+    with pytest.raises(FlowposeError, match=r"one process.*nvidia-smi"), compute_device("cuda"):
+        raise torch.AcceleratorError(
+            "CUDA error: CUDA-capable device(s) is/are busy or unavailable"
+        )
+
+
+def test_partitioned_gpus_are_counted_by_cuda(two_gpus, monkeypatch):
+    counts = [4]
+    monkeypatch.setattr(torch.cuda, "init", lambda: counts.append(1))
+    monkeypatch.setattr(torch.cuda, "device_count", lambda: counts[-1])
+    with compute_device("auto") as device:
+        assert device == torch.device("cuda", 0)
+
+
+@pytest.mark.parametrize(
+    ("built", "capability", "is_usable"),
+    [
+        ("sm_50 sm_86 sm_90", (12, 0), False),
+        ("sm_50 sm_86 sm_90", (8, 0), False),
+        ("sm_50 sm_86 sm_90", (8, 9), True),
+        ("sm_50 sm_90a compute_90", (12, 0), True),
+        ("gfx90a gfx942", (9, 4), True),
+    ],
+)
+def test_a_gpu_needs_kernels_of_its_generation(two_gpus, monkeypatch, built, capability, is_usable):
+    monkeypatch.setattr(torch.cuda, "get_arch_list", built.split)
+    for gpu in two_gpus:
+        gpu.major, gpu.minor = capability
+    problem = find_gpu_problem()
+    assert not problem if is_usable else re.search(r"{}\.{}.*upgrade".format(*capability), problem)
 
 
 def test_the_cpu_is_used_if_the_config_says_so(two_gpus):
@@ -146,13 +202,16 @@ def test_nvidia_smi_is_asked_before_pytorch(two_gpus, tmp_path, monkeypatch):
         assert device.index == 1
 
 
-def test_a_job_waits_for_another_one_rather_than_take_a_filled_gpu(two_gpus, monkeypatch):
+def test_a_job_waits_for_another_one_rather_than_take_a_filled_gpu(two_gpus, monkeypatch, caplog):
     two_gpus[0].free, context = 1, multiprocessing.get_context("fork")
     (job := context.Process(target=hold, args=(indices := context.Queue(),), daemon=True)).start()
     assert indices.get(timeout=30) == 1
     monkeypatch.setattr(time, "sleep", lambda _: job.kill() or job.join())
     with compute_device("cuda") as device:
         assert device.index == 1 and not job.is_alive()
+    assert [record.levelname for record in caplog.records if "wait" in record.message] == [
+        "WARNING"
+    ]
 
 
 def hold(indices):
@@ -232,6 +291,22 @@ def test_tf32_is_allowed_only_on_request_and_the_callers_settings_return(fast):
     with configure_torch(3, tf32=fast):
         assert read_settings() == (3, False, True, fast, fast)
     assert read_settings() == before
+
+
+def test_convolutions_still_follow_a_precision_that_the_caller_sets_later():
+    """Only a new process has the state in which they do."""
+    code = """if True:
+        import torch
+        from flowpose._utils.devices import configure_torch
+        for tf32 in False, True:
+            with configure_torch(1, tf32=tf32):
+                pass
+        print(torch.backends.cudnn.conv.fp32_precision)
+        torch.backends.fp32_precision = "ieee"
+        print(torch.backends.cudnn.conv.fp32_precision)
+    """
+    printed = subprocess.check_output([sys.executable, "-c", code], cwd=SCRIPTS, text=True)
+    assert printed.split() == ["tf32", "ieee"]
 
 
 @pytest.mark.parametrize(("capability", "expected"), [((7, 5), "float32"), ((8, 0), "bfloat16")])

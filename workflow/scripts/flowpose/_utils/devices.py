@@ -4,6 +4,7 @@ A process locks the GPU that it chooses, so that parallel flowpose jobs do not s
 holds only for jobs of the same user, with the same `TMPDIR`.
 """
 
+import gc
 import logging
 import os
 import re
@@ -13,6 +14,7 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from functools import cache
+from itertools import count
 from pathlib import Path
 from tempfile import gettempdir
 from typing import Any, Literal
@@ -64,7 +66,7 @@ def reserve_device(device: Device) -> Iterator[torch.device]:
 
     Each GPU is used by one flowpose process at a time, and other processes wait here. Nested
     reservations in one process do not wait for each other. CUDA_VISIBLE_DEVICES, which clusters
-    set, limits the choice.
+    set, limits the choice. When the block ends, the memory that PyTorch has cached is given back.
 
     Args:
         device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
@@ -82,7 +84,17 @@ def reserve_device(device: Device) -> Iterator[torch.device]:
         yield torch.device("cpu")
         return
     with ExitStack() as locks:
-        yield torch.device("cuda", _reserve_gpu(locks))
+        index = _reserve_gpu(locks)
+        locks.callback(_free_memory)
+        yield torch.device("cuda", index)
+
+
+def _free_memory() -> None:
+    """Give the memory of all unused tensors back to the GPUs, for the next process to use."""
+    gc.collect()
+    # After an error of CUDA, this call fails too, and would hide that error.
+    with suppress(RuntimeError):
+        torch.cuda.empty_cache()
 
 
 @contextmanager
@@ -90,7 +102,7 @@ def select_device(device: torch.device) -> Iterator[None]:
     """Make a GPU the current CUDA device within a `with` block. For the CPU, change nothing.
 
     Raises:
-        FlowposeError: The GPU runs out of memory within the block.
+        FlowposeError: The GPU runs out of memory within the block, or admits no further process.
     """
     try:
         with torch.cuda.device(device.index) if device.type == "cuda" else nullcontext():
@@ -98,6 +110,10 @@ def select_device(device: torch.device) -> Iterator[None]:
     except RuntimeError as error:
         if message := describe_full_gpu(error):
             raise FlowposeError(message) from error
+        if "busy or unavailable" in str(error):
+            problem = "the GPU is busy: it admits only one process, and another process has it"
+            remedy = "end the process that nvidia-smi lists, such as a notebook that has used a GPU"
+            raise FlowposeError(f"{problem} ({remedy})") from error
         raise
 
 
@@ -106,7 +122,7 @@ def find_gpu_problem() -> Message:
 
     Returns:
         An empty string if a GPU is usable. Otherwise, a message with the cause (no GPU, no
-        CUDA, or a driver or GPU that is too old) and a remedy.
+        CUDA, a driver that is too old, or a GPU that PyTorch has no kernels for) and a remedy.
     """
     python = subprocess.list2cmdline([sys.executable])
     install = f"install PyTorch's build for CUDA 12.6 with `{python} -m pip install {_OLDER_BUILD}`"
@@ -118,24 +134,42 @@ def find_gpu_problem() -> Message:
         return f"PyTorch finds no GPU: {reason} ({remedy})"
     if _list_supported_gpus():
         return ""
-    gpu, oldest = torch.cuda.get_device_properties(0), _find_oldest_capability()
+    gpu, built = torch.cuda.get_device_properties(0), _list_capabilities("sm")
+    capability = f"{gpu.name} has compute capability {gpu.major}.{gpu.minor}"
+    if (gpu.major, gpu.minor) < min(built):
+        oldest = "{}.{}".format(*min(built))
+        remedy = f"use a newer GPU, or {install}"
+        return f"{capability}, and this build of PyTorch needs at least {oldest} ({remedy})"
+    remedy = f"install a newer build with `{python} -m pip install --upgrade torch torchvision`"
+    return f"{capability}, for which this build of PyTorch has no kernels ({remedy})"
+
+
+def _list_capabilities(kind: Literal["sm", "compute"]) -> list[tuple[int, int]]:
+    """List the compute capabilities, such as (7, 5), for which PyTorch has kernels.
+
+    The kind "sm" is machine code, and "compute" is code that the driver compiles for any later GPU.
+    """
+    numbers = re.findall(rf"{kind}_(\d+)", " ".join(torch.cuda.get_arch_list()))
+    return [divmod(int(number), 10) for number in numbers]
+
+
+def _has_kernels(major: int, minor: int) -> bool:
+    """Tell whether PyTorch can run on a GPU of this compute capability."""
+    built = _list_capabilities("sm")
     return (
-        f"{gpu.name} has compute capability {gpu.major}.{gpu.minor}, and this build of "
-        f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {install})"
+        # AMD's architectures have other names than sm_75.
+        not built
+        or any((major, 0) <= each <= (major, minor) for each in built)
+        or any(each <= (major, minor) for each in _list_capabilities("compute"))
     )
-
-
-def _find_oldest_capability() -> int:
-    """Find the lowest compute capability for which PyTorch has kernels, such as 75 for 7.5."""
-    # AMD's architectures have other names than sm_75.
-    return min(map(int, re.findall(r"sm_(\d+)", " ".join(torch.cuda.get_arch_list()))), default=0)
 
 
 def _list_supported_gpus() -> list[int]:
     """List the indices of the GPUs that PyTorch can use, which leaves out an old display card."""
+    # Until CUDA has started, PyTorch counts by NVML, which sees more GPUs if they are partitioned.
+    torch.cuda.init()
     gpus = map(torch.cuda.get_device_properties, range(torch.cuda.device_count()))
-    oldest = _find_oldest_capability()
-    return [index for index, gpu in enumerate(gpus) if 10 * gpu.major + gpu.minor >= oldest]
+    return [index for index, gpu in enumerate(gpus) if _has_kernels(gpu.major, gpu.minor)]
 
 
 def _reserve_gpu(locks: ExitStack) -> int:
@@ -156,16 +190,19 @@ def _reserve_gpu(locks: ExitStack) -> int:
     # A process that already has a GPU stays on it.
     held = {index: lock for index, lock in gpu_locks.items() if lock.is_locked}
     gpu_locks = held or gpu_locks
-    while True:
+    for attempt in count():
         with ExitStack() as trial:
             unlocked = [index for index, lock in gpu_locks.items() if _try_lock(lock, trial)]
             index = _choose_gpu(unlocked, can_wait=len(unlocked) < len(gpu_locks))
             if index is not None:
                 _try_lock(gpu_locks[index], locks)
-                _log.info("running on GPU %s", uuids[index])
-                return index
-        _log.info("waiting for a free GPU")
+                break
+        if not attempt:
+            _log.warning("waiting for a GPU, which another flowpose process is using")
         time.sleep(_POLL_INTERVAL_S)
+    assert index is not None
+    _log.info("running on GPU %s", uuids[index])
+    return index
 
 
 def _try_lock(lock: BaseFileLock, stack: ExitStack) -> bool:
@@ -263,27 +300,28 @@ def configure_torch(threads: int, *, tf32: bool = False, gpu: bool = True) -> It
         stack.callback(torch.set_num_threads, torch.get_num_threads())
         torch.set_num_threads(threads)
         if gpu:
-            _set(stack, torch.backends.cudnn, "benchmark", False)
-            _set(stack, torch.backends.cudnn, "deterministic", True)
-            _set_tf32(stack, tf32)
+            _configure_cuda(stack, tf32)
         yield
 
 
-def _set_tf32(stack: ExitStack, is_allowed: bool) -> None:
-    """Allow or forbid TF32 arithmetic on GPUs until the exit stack closes.
+def _configure_cuda(stack: ExitStack, tf32: bool) -> None:
+    """Make cuDNN deterministic, and allow or forbid TF32 on GPUs, until the exit stack closes.
 
-    PyTorch has two interfaces for this setting, `allow_tf32` and `fp32_precision`. The calling code
-    may have used either, so the previous state of both is restored.
+    PyTorch has two interfaces for TF32, `allow_tf32` and `fp32_precision`. The calling code may
+    have used either, so the previous state of both is restored.
     """
     cudnn: Any = torch.backends.cudnn
-    _clear_fp32_precisions(stack, cudnn, cudnn.conv, cudnn.rnn, torch.backends.cuda.matmul)
+    _clear_fp32_precisions(stack, cudnn, torch.backends.cuda.matmul)
     try:
-        was_allowed = cudnn.allow_tf32
+        _ = cudnn.allow_tf32
     except RuntimeError:
-        was_allowed = True
-    stack.callback(setattr, cudnn, "allow_tf32", was_allowed)
+        # The two interfaces contradict each other, which `flags` would refuse.
+        _clear_fp32_precisions(stack, cudnn.conv, cudnn.rnn)
+        cudnn.allow_tf32 = True
+    # Only `flags` restores that convolutions follow a later `torch.backends.fp32_precision`.
+    stack.enter_context(cudnn.flags(enabled=cudnn.enabled, deterministic=True, allow_tf32=tf32))
     stack.callback(torch.set_float32_matmul_precision, torch.get_float32_matmul_precision())
-    cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = is_allowed
+    torch.backends.cuda.matmul.allow_tf32 = tf32
 
 
 def _clear_fp32_precisions(stack: ExitStack, *backends: object) -> None:

@@ -199,8 +199,8 @@ def open_network(
 ) -> Iterator[Network]:
     """Load a flow network onto a device, as a context manager.
 
-    A GPU stays reserved for this process until the `with` block ends. Only the code of the chosen
-    kind of network is imported.
+    A GPU stays reserved for this process until the `with` block ends, and the network then moves to
+    the CPU. Only the code of the chosen kind of network is imported.
 
     Args:
         settings: The model, its default weights, its number of iterations and its precision.
@@ -239,6 +239,10 @@ def open_network(
         if is_lazy:
             active.close()
         yield kind(model, settings.iterations, precision, name, settings.model, cache, activate)
+        if is_gpu:
+            # The caller may keep the module, but the GPU goes to the next process.
+            model.zero_grad()
+            model.cpu()
 
 
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:
