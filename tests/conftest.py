@@ -1,5 +1,6 @@
 """Settings and fixtures for all tests."""
 
+import atexit
 import gc
 import os
 from pathlib import Path
@@ -28,6 +29,7 @@ if os.environ.get("FLOWPOSE_SHAPES"):
     install_import_hook("flowpose", "shapes.checked")
 
 from flowpose._utils.allocator import keep_freed_memory
+from flowpose._utils.shutdown import skip_last_collection
 from flowpose.io.storage.download import fetch
 from flowpose.io.storage.manifest import unpack_download, write_manifest
 from flowpose.io.storage.provenance import Provenance
@@ -88,6 +90,7 @@ def pytest_collection_modifyitems(items):
     given(strategies.none())(lambda _: None)()
     # The modules are no garbage. Searching them again and again takes long.
     gc.freeze()
+    atexit.register(skip_last_collection)
 
 
 @pytest.fixture(scope="session")

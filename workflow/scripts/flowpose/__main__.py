@@ -6,7 +6,6 @@ guide. The subcommand `flowpose study` is in the workflow's package `launching`.
 """
 
 import atexit
-import gc
 import io
 import logging
 import os
@@ -23,6 +22,7 @@ from click import option
 import flowpose
 from flowpose._utils.allocator import keep_freed_memory
 from flowpose._utils.extras import require
+from flowpose._utils.shutdown import skip_last_collection
 from flowpose.errors import (
     FlowposeError,
     SettingsError,
@@ -152,8 +152,7 @@ def main() -> None:
     os.environ["FLOWPOSE_COMMAND"] = "flowpose"
     # NumPy, OpenCV and PyTorch are imported only later, so they still read these variables.
     os.environ.update(choose_thread_variables(os.environ))
-    # Python's last search for garbage among the libraries' objects would take a third of a second.
-    atexit.register(gc.freeze)
+    atexit.register(skip_last_collection)
     keep_freed_memory()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     # On Windows, redirected output has a code page that lacks most letters of file names.

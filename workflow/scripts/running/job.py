@@ -8,6 +8,7 @@ Do not put code that affects results in this module: Snakemake does not rerun jo
 is edited.
 """
 
+import atexit
 import faulthandler
 import gc
 import json
@@ -28,6 +29,7 @@ from pathlib import Path
 from threading import RLock
 from typing import Any
 
+from flowpose._utils.shutdown import skip_last_collection
 from flowpose._utils.user_code import list_imported_files
 from flowpose.doubts import Doubt, collect_doubts
 from flowpose.errors import FlowposeError, InputError, check
@@ -72,8 +74,9 @@ def job(snakemake) -> Iterator[Provenance]:
         The provenance to store in the job's HDF5 outputs: the rule, the settings, the hashes of the
         code and the inputs, the software versions, and the doubts of the job and of its inputs.
     """
-    # Exclude the imported modules from garbage collection, even at the exit. This saves 0.5 s.
+    # The imported modules are no garbage.
     gc.freeze()
+    atexit.register(skip_last_collection)
     log = Path(snakemake.log[0])
     # If Snakemake was killed, an earlier run's process may still work on the same job.
     # The log itself cannot be the lock, because Snakemake deletes it before each job.
