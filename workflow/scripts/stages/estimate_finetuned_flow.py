@@ -44,5 +44,6 @@ with (
             progress(snakemake, "pair", len(frames) - 1)(flows),
             provenance,
             step_px=read_settings(inputs.step)["step_px"],
+            threads=threads,
             **network.hardware,
         )

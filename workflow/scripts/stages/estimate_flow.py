@@ -43,6 +43,7 @@ with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitSta
         progress(snakemake, "pair", len(frames) - 1)(flows),
         provenance,
         step_px=read_settings(inputs.step)["step_px"],
+        threads=threads,
         precision=estimator.precision,
         device=estimator.device,
     )

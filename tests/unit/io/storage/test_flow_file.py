@@ -93,19 +93,34 @@ def test_flow_that_is_not_finite_is_refused(tmp_path, provenance, flows, bad, st
     assert list(tmp_path.iterdir()) == []
 
 
+def test_several_threads_compress_at_once_and_keep_the_order(
+    tmp_path, provenance, rng, monkeypatch
+):
+    flows = rng.integers(-99, 99, (6, 8, 8, 2)).astype(np.float32) / 16
+    compress, barrier = hdf5.compress, threading.Barrier(3, timeout=10)
+
+    def compress_together(*arguments, **options):
+        barrier.wait()
+        return compress(*arguments, **options)
+
+    monkeypatch.setattr(hdf5, "compress", compress_together)
+    write_flows(tmp_path / "flow.h5", flows, provenance, step_px=1 / 16, threads=3)
+    np.testing.assert_array_equal(list(read_pairs(tmp_path / "flow.h5", range(6)).values()), flows)
+
+
 def test_the_next_flow_is_computed_while_one_is_written(tmp_path, provenance, flows, monkeypatch):
-    append, has_asked = hdf5.append, threading.Event()
+    compress, has_asked = hdf5.compress, threading.Event()
 
     def compute():
         yield flows[0]
         has_asked.set()
         yield flows[1]
 
-    def append_later(*arguments, **options):
+    def compress_later(*arguments, **options):
         assert has_asked.wait(10)
-        append(*arguments, **options)
+        return compress(*arguments, **options)
 
-    monkeypatch.setattr(hdf5, "append", append_later)
+    monkeypatch.setattr(hdf5, "compress", compress_later)
     write_flows(tmp_path / "flow.h5", compute(), provenance, step_px=0)
     np.testing.assert_array_equal(read_pairs(tmp_path / "flow.h5", [1])[1], flows[1])
 

@@ -17,6 +17,7 @@ from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.frames_file import add_header
+from flowpose.io.storage.hdf5 import Chunk
 from flowpose.io.storage.provenance import Provenance
 from flowpose.types.flow import FlowResult
 
@@ -32,8 +33,8 @@ class FlowReader:
 
     Attributes:
         precision: The lowest numerical precision in which any layer of the flow network has run:
-            "float32", "tf32", "bfloat16" or "int8". Empty if no network was used, as with DIS or
-            flows imported from a folder.
+            "float32", "tf32", "float16", "bfloat16" or "int8". Empty if no network was used, as
+            with DIS or flows imported from a folder.
         device: The name of the device that computed the flow.
         fb_errors: A lazy sequence with the forward-backward error map of each frame pair, in
             pixels. None if the file has no such maps.
@@ -107,6 +108,7 @@ def write_flows(
     precision: str = "",
     device: str = "cpu",
     header: FramesHeader | None = None,
+    threads: int = 1,
 ) -> None:
     """Write the dense optical flow of a sequence to an HDF5 file, one frame pair at a time.
 
@@ -124,30 +126,33 @@ def write_flows(
         header: The frame numbers, timestamps and crop of the frames. If given, they are stored too,
             with a flag for each pair that spans a cut. Use this if no other file describes the
             frames.
+        threads: The number of flows that are compressed at the same time.
 
     Raises:
         InputError: A flow contains NaN or infinite values.
     """
     # A coarse step is chosen to save disk space, so the slower compression is worth its time.
     is_coarse = step_px > FLOW_STEP_PX
+
+    def compress(item: tuple[int, Flow | FlowResult]) -> tuple[float, Chunk, Chunk | None]:
+        t, result = item
+        flow, fb_error = result if isinstance(result, tuple) else FlowResult(result)
+        problem = f"the flow of frame pair {t} is not finite"
+        remedy = "if the network was finetuned, the training has diverged; lower learning_rate"
+        check(np.isfinite(flow).all(), path, problem, remedy)
+        unit = choose_flow_unit(flow, step_px) if step_px else 1.0
+        stored = np.rint(flow / unit).astype("i2") if step_px else flow.astype("f4")
+        errors = None if fb_error is None else hdf5.compress(fb_error.astype("f2"))
+        return unit, hdf5.compress(stored, smallest=is_coarse), errors
+
     with hdf5.create(path, provenance) as h5:
-
-        def append(item: Flow | FlowResult) -> float:
-            flow, fb_error = item if isinstance(item, tuple) else FlowResult(item)
-            problem = f"the flow of frame pair {len(h5.get('flow', ()))} is not finite"
-            remedy = "if the network was finetuned, the training has diverged; lower learning_rate"
-            check(np.isfinite(flow).all(), path, problem, remedy)
-            unit = choose_flow_unit(flow, step_px) if step_px else 1.0
-            stored = np.rint(flow / unit).astype("i2") if step_px else flow.astype("f4")
-            hdf5.append(
-                h5, "flow", stored, "pair row column xy", "flow_unit px", smallest=is_coarse
-            )
-            if fb_error is not None:
-                hdf5.append(h5, "fb_error", fb_error.astype("f2"), "pair row column", "px")
-            return unit
-
-        # Another thread writes, so that a GPU can compute the next flow in the meantime.
-        units = list(prefetch_map(append, flows, threads=1))
+        units = []
+        # Other threads compress, so that a GPU can compute the next flow in the meantime.
+        for unit, flow, errors in prefetch_map(compress, enumerate(flows), threads):
+            units.append(unit)
+            hdf5.append(h5, "flow", flow, "pair row column xy", "flow_unit px")
+            if errors:
+                hdf5.append(h5, "fb_error", errors, "pair row column", "px")
         hdf5.add(h5, "flow_unit", units, axes="pair", unit="px")
         hdf5.write_text_attribute(h5, "precision", precision)
         hdf5.write_text_attribute(h5, "device", device)

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import MISSING, asdict, fields
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any, NamedTuple, get_args
 
 import h5py
 import numpy as np
@@ -187,47 +187,56 @@ def add(
         write_text_attribute(dataset, "joints", " ".join(joints))
 
 
-@_postpone_interrupts()
-def append(
-    h5: h5py.Group,
-    name: str,
-    image: np.ndarray,
-    axes: str,
-    unit: str = "",
-    *,
-    smallest: bool = False,
-) -> None:
-    """Append one image, flow field or mask to an HDF5 dataset, which the first call creates.
+class Chunk(NamedTuple):
+    """A compressed image, with its shape and type."""
 
-    Each image becomes one HDF5 chunk. The chunk is compressed in this function, which is five times
-    as fast as HDF5's own filters.
+    content: bytes
+    shape: tuple[int, ...]
+    dtype: np.dtype
 
-    Args:
-        h5: An HDF5 file or group that is open for writing.
-        name: The name of the dataset.
-        image: The array to append along the dataset's first axis, such as an RGB frame (H, W, 3).
-        axes: The axis names of the whole dataset, such as "frame row column rgb".
-        unit: The unit of the values, such as "px". Empty for values without a unit.
-        smallest: Whether to compress with zlib, which takes twenty times as long. A flow in steps
-            of 1/16 px then needs a third less space.
 
-    Raises:
-        ValueError: The image has another shape than the previous ones.
+def compress(image: np.ndarray, *, smallest: bool = False) -> Chunk:
+    """Compress an image for `append`, five times as fast as HDF5's own filters, in any thread.
+
+    With `smallest`, zlib is used, which takes twenty times as long. A flow in steps of 1/16 px then
+    needs a third less space.
     """
     # Imported here, so that other jobs start faster.
     from isal import isal_zlib
     from numcodecs import Fletcher32, Shuffle
 
+    shuffled = Shuffle(image.itemsize).encode(np.ascontiguousarray(image))
+    deflated = zlib.compress(shuffled) if smallest else isal_zlib.compress(shuffled)
+    return Chunk(bytes(Fletcher32().encode(deflated)), image.shape, image.dtype)
+
+
+@_postpone_interrupts()
+def append(h5: h5py.Group, name: str, image: np.ndarray | Chunk, axes: str, unit: str = "") -> None:
+    """Append one image, flow field or mask to an HDF5 dataset, which the first call creates.
+
+    Args:
+        h5: An HDF5 file or group that is open for writing.
+        name: The name of the dataset.
+        image: The array to append along the dataset's first axis, such as an RGB frame (H, W, 3),
+            or the result of `compress` for that array. It becomes one HDF5 chunk.
+        axes: The axis names of the whole dataset, such as "frame row column rgb".
+        unit: The unit of the values, such as "px". Empty for values without a unit.
+
+    Raises:
+        ValueError: The image has another shape than the previous ones, or a chunk another type.
+    """
     if name not in h5:
-        add(h5, name, image[None][:0], axes, unit)
+        add(h5, name, np.empty((0, *image.shape), image.dtype), axes, unit)
     dataset = h5[name]
-    if image.shape != dataset.shape[1:]:
-        raise ValueError(f"{dataset.name}: shape {image.shape}, expected {dataset.shape[1:]}")
+    chunk = image if isinstance(image, Chunk) else compress(np.asarray(image, dataset.dtype))
+    if (chunk.shape, chunk.dtype) != (dataset.shape[1:], dataset.dtype):
+        found, expected = (
+            f"{chunk.shape} of {chunk.dtype}",
+            f"{dataset.shape[1:]} of {dataset.dtype}",
+        )
+        raise ValueError(f"{dataset.name}: shape {found}, expected {expected}")
     dataset.resize(len(dataset) + 1, axis=0)
-    image = np.ascontiguousarray(image, dataset.dtype)
-    compress = zlib.compress if smallest else isal_zlib.compress
-    chunk = Fletcher32().encode(compress(Shuffle(image.itemsize).encode(image)))
-    dataset.id.write_direct_chunk((len(dataset) - 1, *[0] * image.ndim), chunk)
+    dataset.id.write_direct_chunk((len(dataset) - 1, *[0] * len(chunk.shape)), chunk.content)
 
 
 @_postpone_interrupts()
