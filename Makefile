@@ -66,6 +66,7 @@ ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/how-to/own-netw
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev ## Check flowpose on a GPU. DEVICE=cpu tries it without one.
 	$(SNAKEMAKE) resources/downloads/raft-sintel/raft-sintel.pth
+	$(if $(filter cuda,$(DEVICE)),$(BIN)/flowpose gpu-check)
 	$(BIN)/python -m benchmarks.gpu_check --device $(DEVICE)
 
 site: .venv/dev ## Build the docs as a website, site/index.html.

@@ -2,7 +2,7 @@
 
 reference_flow.py stands in for the authors' code. The frames are synthetic, and the weights are
 random. This module is a part of `python -m benchmarks.bench`, which writes its rows to
-results/bench.csv, and of `make gpu-check`.
+results/bench.csv.
 """
 
 from collections.abc import Iterator
@@ -137,7 +137,7 @@ def make_model(precision: str, device: torch.device) -> RAFT:
         The model in evaluation mode.
     """
     torch.manual_seed(0)
-    return move_model(raft_large().eval(), device, precision=precision)
+    return move_model(raft_large().eval(), device, channels_last=precision != "float32")
 
 
 def zero_flows(frames: np.ndarray) -> np.ndarray:

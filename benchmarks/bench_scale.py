@@ -22,9 +22,9 @@ import psutil
 import yaml
 
 from benchmarks.bench_baseline import SNAKEMAKE, unpack_both
-from benchmarks.h36m_cost import N_PAIRS
 from benchmarks.measure import make_row, write_rows
 from benchmarks.rehearsal import write_rehearsal
+from flowpose.gpu_check.trial import N_PAIRS
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.provenance import Provenance

@@ -1,8 +1,8 @@
 """Check that flowpose gives correct results on a GPU, and fits its memory: `make gpu-check`.
 
 The sections run the unit tests, compare with the results of the authors' code, repeat runs, compare
-the workflow on the GPU and on the CPU, test the precision of the paper's experiment, and measure
-memory and speed. `--only` selects some of them.
+the workflow on the GPU and on the CPU, and measure memory. `--only` selects some of them. They need
+a clone, unlike `flowpose gpu-check`, which make runs first.
 
 Each result is printed and added to results/gpu-check.md as soon as it is known. The exit status is
 1 if a check fails. `--device cpu` tests this program itself, with small inputs.
@@ -26,14 +26,12 @@ from guided_scene import make_scene
 from random_raft import write_random_raft
 from toy import CONFIG, new_project, write_inputs
 
-from benchmarks.bench_flow import flow_rows, make_model, moving_frames, run_inference, train_step
-from benchmarks.h36m_cost import read_experiment
+from benchmarks.bench_flow import make_model, moving_frames, run_inference, train_step
 from flowpose._utils.devices import configure_torch
-from flowpose.flow.networks.network import open_network
 from flowpose.flow.networks.raft.network import RaftNetwork
-from flowpose.paper.finetune import configure_for_training, finetune
+from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
-from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.settings import FinetuningSettings
 from tools import ROOT
 
 REPORT = ROOT / "results" / "gpu-check.md"
@@ -135,39 +133,6 @@ def repeats(device: torch.device) -> Iterator[Check]:
     )
 
 
-def experiment(device: torch.device) -> Iterator[Check]:
-    """Check that the precision of config/h36m.yaml changes the finetuning's loss by at most 10 %.
-
-    The mean loss of two epochs on synthetic frames is compared with the mean loss in float32.
-    """
-    flow, settings = read_experiment()
-    settings = settings.model_copy(update={"epochs": 2})
-    losses = train_as_a_job(flow, settings, device)
-    expected = train_as_a_job(flow.model_copy(update={"precision": "float32"}), settings, device)
-    description = f"losses of config/h36m.yaml in {flow.precision} and float32, relative difference"
-    yield at_most(description, abs(losses.mean() / expected.mean() - 1), 0.1)
-
-
-def train_as_a_job(
-    flow: FlowSettings, settings: FinetuningSettings, device: torch.device
-) -> np.ndarray:
-    """Finetune the pretrained RAFT on two synthetic frame pairs, set up as in the rule `finetune`.
-
-    Args:
-        flow: The settings of the network, such as its precision.
-        settings: The settings of the training.
-        device: The CPU or GPU. The frames have a side of 1000 pixels on a GPU, and 128 on a CPU.
-
-    Returns:
-        The loss before each optimiser step, shape (epochs, 2).
-    """
-    side, threads = SIDE_PX[device.type], torch.get_num_threads()
-    scene, flow = make_scene(3, (side, side)), configure_for_training(flow, settings)
-    # Random weights would amplify the rounding.
-    with open_network(flow, ROOT / FlowSettings().weights, device.type, threads) as network:
-        return finetune(scene.frames, scene.pose, network, settings, TrainingOptions())
-
-
 def workflow(device: torch.device) -> Iterator[Check]:
     """Check that the tests' toy project has nearly the same errors on this device as on the CPU.
 
@@ -232,21 +197,7 @@ def memory(device: torch.device) -> Iterator[Check]:
             yield f"{name} has run; memory is measured only on a GPU", None
 
 
-def speed(device: torch.device) -> Iterator[Check]:
-    """Report the times of RAFT's inference and training step, which neither pass nor fail.
-
-    The frames have a side of at most 512 pixels, because the baseline, which is the authors' way of
-    training, would need more than 16 GB at the paper's size.
-    """
-    side = min(SIDE_PX[device.type], 512)
-    for row in flow_rows(side, device):
-        yield "{name}: {value:.3g} {unit}, baseline {baseline:.3g}".format(**row), None
-
-
-SECTIONS = {
-    section.__name__: section
-    for section in (tests, golden, repeats, workflow, experiment, memory, speed)
-}
+SECTIONS = {section.__name__: section for section in (tests, golden, repeats, workflow, memory)}
 
 
 def run_section(section: str, device: torch.device) -> Iterator[Check]:

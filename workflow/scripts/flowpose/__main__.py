@@ -2,7 +2,8 @@
 
 This module turns the options into settings, and errors into one-line messages. The work is done by
 `extract_video` and `extract_videos` in `flowpose.command`. docs/how-to/own-video.md is the user's
-guide. The subcommand `flowpose study` is in the workflow's package `launching`.
+guide. The subcommand `flowpose study` is in the workflow's package `launching`, and
+`flowpose gpu-check` in `gpu_check`.
 """
 
 import atexit
@@ -45,7 +46,10 @@ _OTHER_METHOD = (
 )
 
 
-@click.command(context_settings={"help_option_names": ["-h", "--help"]}, epilog=f"{_OTHER_METHOD}.")
+@click.command(
+    context_settings={"help_option_names": ["-h", "--help"]},
+    epilog=f"{_OTHER_METHOD}. To test a GPU, run flowpose gpu-check.",
+)
 @click.argument("videos", nargs=-1, required=True, metavar="VIDEO...")
 @option("-o", "--out", default="results", metavar="OUT", help="Output folder (default: results).")
 @option(
@@ -166,6 +170,8 @@ def main() -> None:
     try:
         if sys.argv[1:2] == ["study"]:
             _run_study(sys.argv[2:])
+        if sys.argv[1:2] == ["gpu-check"]:
+            sys.exit(_check_gpu(sys.argv[2:]))
         sys.exit(command.main(prog_name="flowpose", standalone_mode=False))
     except click.Abort:
         but = ", but without --overwrite," if "--overwrite" in sys.argv else ""
@@ -183,6 +189,15 @@ def _run_study(arguments: list[str]) -> None:
     require("snakemake", "workflow", "flowpose study")
     sys.path.insert(0, str(SCRIPTS))
     resolve_name("launching.study:main")(arguments)
+
+
+def _check_gpu(arguments: list[str]) -> int:
+    """Run the command `flowpose gpu-check`, and return its exit status."""
+    require("torch", "torch", "flowpose gpu-check")
+    # This imports PyTorch, which is slow and optional.
+    from flowpose.gpu_check.report import command as check_gpu
+
+    return check_gpu.main(arguments, "flowpose gpu-check", standalone_mode=False)
 
 
 def _describe_wrong_option(error: click.ClickException) -> str:

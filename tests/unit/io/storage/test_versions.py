@@ -12,12 +12,12 @@ import pytest
 import torch
 from fake_mediapipe import BODY, FakeMediaPipe
 from one_convolution import OneConvolution
-from torch.optim import Adam
 
 import flowpose
 from flowpose.command import videos
 from flowpose.errors import FlowposeError, InputError
 from flowpose.evaluation.metrics.sequence import read_scores
+from flowpose.flow.networks.custom_network import CustomNetwork
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import open_frames, read_header
@@ -28,6 +28,7 @@ from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.io.storage.versions import FORMAT_VERSION
 from flowpose.paper.training.checkpoints import Checkpoint, CheckpointFile, resumable_training
+from flowpose.paper.training.step import Trainer
 from running.records import Recorder, read_records
 
 STORED = Path(__file__).parents[3] / "stored"
@@ -40,7 +41,7 @@ NEWER = {"format_version": FORMAT_VERSION + 1}
 REFUSAL = f"newer flowpose .* format {FORMAT_VERSION + 1}"
 
 
-@pytest.fixture(params=[1, 2])
+@pytest.fixture(params=[1, 2, 3])
 def version(request, tmp_path, monkeypatch):
     """Work in a folder with the inputs and the results of one format, and without workers."""
     monkeypatch.chdir(tmp_path)
@@ -146,11 +147,12 @@ def test_the_weights_and_the_checkpoints_open(version):
     assert np.allclose(sorted(read_loss(PAPER / "weights_1.h5")[0]), sorted(finished.losses))
 
     model = OneConvolution()
-    first, optimizer = model.bias.detach().clone(), Adam(model.parameters())
-    CheckpointFile("study/unfinished.checkpoint", {}).read().restore(model, optimizer)
+    forward = CustomNetwork(model).make_exact_pass(np.zeros((2, 8, 8, 3), np.uint8))
+    first, trainer = model.bias.detach().clone(), Trainer(forward, "l1", 1)
+    CheckpointFile("study/unfinished.checkpoint", {}).read().restore(model, trainer)
     # Each bias had the gradient 4, from its four pixels. Adam's first step is its learning rate.
     torch.testing.assert_close(model.bias.detach(), first - 0.001)
-    torch.testing.assert_close(optimizer.state[model.bias]["exp_avg"], torch.full((2,), 0.4))
+    torch.testing.assert_close(trainer.adam.state[model.bias]["exp_avg"], torch.full((2,), 0.4))
 
 
 def test_a_run_keeps_the_exported_flows_and_writes_every_array_of_pose_npz_again(version):

@@ -5,6 +5,7 @@
 * `fingerprint` hashes the inputs of a finetuning, to name its checkpoint.
 * `checkpoints` saves the state after each epoch, and resumes or reuses an earlier training.
 * `schedule` counts the optimiser steps.
+* `step` takes one optimiser step.
 * `finetuning` plans the steps and runs the loop.
 * `loss_log` reports the loss, and stops a training that diverges or trains no weights.
 """

@@ -14,14 +14,14 @@ from typing import Any
 
 import torch
 from torch import Tensor, nn
-from torch.optim import Adam
 
 from flowpose.arrays import File, Progress
 from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.networks.weight_files import load_tensors
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.locks import exclusive
-from flowpose.io.storage.versions import VERSION_ITEM, check_version
+from flowpose.io.storage.versions import VERSION_ITEM, upgrade_checkpoint
+from flowpose.paper.training.step import Trainer
 
 _log = logging.getLogger(__name__)
 
@@ -37,8 +37,8 @@ class Checkpoint:
     Attributes:
         weights: The `state_dict` of the network.
         losses: The loss before each optimiser step so far. The length is the number of steps taken.
-        optimizer: The `state_dict` of Adam. It is empty after the last epoch, which marks the
-            finetuning as finished.
+        optimizer: The `state_dict` of the `Trainer`. It is empty after the last epoch, which marks
+            the finetuning as finished.
         untrained_losses: The loss of the network before the training, on the frame pairs of the
             training's last steps.
     """
@@ -48,22 +48,16 @@ class Checkpoint:
     optimizer: dict[str, Any] = field(default_factory=dict)
     untrained_losses: list[float] = field(default_factory=list)
 
-    def restore(self, model: nn.Module, optimizer: Adam) -> None:
-        """Load the checkpoint's weights into a network, and its Adam state into the optimiser.
+    def restore(self, model: nn.Module, trainer: Trainer) -> None:
+        """Load the checkpoint's weights into a network, and the rest into the network's trainer.
 
         Args:
             model: The network whose weights are overwritten. It stays on its device.
-            optimizer: The optimiser of that network. The checkpoint of a finished training leaves
-                the optimiser unchanged.
+            trainer: The checkpoint of a finished training leaves the trainer unchanged.
         """
         model.load_state_dict(self.weights)
-        if not self.optimizer:
-            return
-        # The training may have begun on another device, with other options and memory layouts.
-        optimizer.load_state_dict(optimizer.state_dict() | {"state": self.optimizer["state"]})
-        for weights, state in optimizer.state.items():
-            for moment in "exp_avg", "exp_avg_sq":
-                state[moment] = torch.empty_like(weights).copy_(state[moment])
+        if self.optimizer:
+            trainer.load_state_dict(self.optimizer)
 
 
 class CheckpointFile:
@@ -147,7 +141,7 @@ class CheckpointFile:
         A missing or damaged file raises an InputError.
         """
         with wrap_parse_errors(self.path, "a checkpoint"):
-            content = check_version(self.path, load_tensors(self.path))
+            content = upgrade_checkpoint(self.path, load_tensors(self.path))
             hardware = content.pop("hardware")
             return Checkpoint(**content), hardware
 

@@ -15,9 +15,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import torch
 from torch import Tensor
-from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 
-from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flows, Losses
 from flowpose.errors import check, describe_full_gpu
 from flowpose.flow.networks.forward_pass import ForwardPass
@@ -25,9 +23,9 @@ from flowpose.flow.networks.tensors import preserve_buffers, upload
 from flowpose.paper.training.checkpoints import Checkpoint, TrainingOptions
 from flowpose.paper.training.loss_log import LossLog, check_gradients
 from flowpose.paper.training.schedule import count_steps
+from flowpose.paper.training.step import LOSSES, Trainer, compute_loss
 from flowpose.settings import FinetuningSettings
 
-_LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
 # In the fast mode, the learning rate rises during this fraction of the steps.
 _WARM_UP_FRACTION = 0.1
 # The authors' learning rate, which is the default in the exact mode.
@@ -103,6 +101,7 @@ def train(
     message = "out of GPU memory; continuing after step %d with gradient checkpointing"
     _log.warning(message, len(latest.losses))
     # The activations of the failed step may hang in a reference cycle with its traceback.
+    forward.model.zero_grad()
     gc.collect()
     forward.recompute = True
     return take_steps(replace(options, resume_from=latest))
@@ -116,12 +115,11 @@ def _take_steps(
     problem = "the network has no parameters to finetune"
     check(list(model.parameters()), "flow.model", problem, "choose a trainable PyTorch network")
     device = next(model.parameters()).device
-    on_cpu = device.type == "cpu"
     n_pairs, order, learning_rates = plan
     earlier_losses = checkpoint.losses if checkpoint else []
     steps = range(len(earlier_losses), len(order))
     log = LossLog(order, n_pairs, earlier_losses, options)
-    adam = torch.optim.Adam(model.parameters())
+    trainer = Trainer(forward, loss_name, len(steps))
 
     def load_example(step: int) -> tuple[Any, Tensor]:
         t = order[step]
@@ -129,38 +127,29 @@ def _take_steps(
         inputs, target_window = forward.load_step(t, target)
         return inputs, upload(target_window, device).permute(2, 0, 1)[None]
 
-    def compute_loss(inputs: Any, target: Tensor) -> Tensor:
-        return _LOSSES[loss_name](forward.predict(inputs).to(target.dtype), target)
-
     untrained_losses: list[float] = []
     if checkpoint:
-        checkpoint.restore(model, adam)
+        checkpoint.restore(model, trainer)
         untrained_losses = checkpoint.untrained_losses
     if steps and not earlier_losses:
         # The first steps cannot serve as the start: they see other pairs, or a changed network.
         with torch.no_grad(), preserve_buffers(model):
-            before = [compute_loss(*load_example(step)) for step in steps[-_N_COMPARED_STEPS:]]
+            compared = map(load_example, steps[-_N_COMPARED_STEPS:])
+            before = [compute_loss(forward, loss_name, *example) for example in compared]
         untrained_losses = torch.stack(before).cpu().tolist()
 
-    # A GPU may finish a step faster than a single thread can load the next example.
-    examples = prefetch_map(load_example, steps, threads=1 if on_cpu else torch.get_num_threads())
+    examples = forward.prefetch(load_example, steps)
     for step, (inputs, target) in zip(log.show(steps), examples, strict=True):
-        adam.zero_grad()
-        loss = compute_loss(inputs, target)
-        if loss.requires_grad:
-            loss.backward()
-        adam.param_groups[0]["lr"] = learning_rates[step]
-        adam.step()
-        log.add(loss.detach())
+        log.add(trainer.step(inputs, target, learning_rates[step]))
         if log.ends_epoch(step):
             log.check_weights(model)
-            if step < n_pairs and any(log.losses):
-                check_gradients(model, adam)
+            if step < n_pairs and any(log.losses) and not trainer.has_overflowed():
+                check_gradients(model, trainer.adam)
             # After the last step, only the weights are needed.
-            optimizer = adam.state_dict() if step != steps[-1] else {}
+            optimizer = trainer.state_dict() if step != steps[-1] else {}
             options.save(Checkpoint(model.state_dict(), log.losses, optimizer, untrained_losses))
     if untrained_losses:
-        harmless_loss = _LOSSES[loss_name](torch.tensor(_HARMLESS_ERROR_PX), torch.tensor(0.0))
+        harmless_loss = LOSSES[loss_name](torch.tensor(_HARMLESS_ERROR_PX), torch.tensor(0.0))
         log.warn_of_rise(untrained_losses, float(harmless_loss), max(learning_rates))
     model.eval()
     losses = np.full((math.ceil(len(order) / n_pairs), len(targets)), np.nan)
