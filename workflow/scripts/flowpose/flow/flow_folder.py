@@ -16,7 +16,7 @@ from jaxtyping import Float
 from flowpose.arrays import File, Flow, Folder, Mask
 from flowpose.errors import Message, check, format_count
 from flowpose.frames.video.file_names import list_files
-from flowpose.frames.video.frame_order import sort_frames
+from flowpose.io.frame_order import sort_frames
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.warping import flow_to_frames
 

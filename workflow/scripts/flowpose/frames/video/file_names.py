@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path, PurePath
 
-from flowpose.frames.video.frame_order import natural_sort_key, sort_frames
+from flowpose.io.frame_order import natural_sort_key, sort_frames
 from flowpose.io.storage.hashes import hash_file, hash_folder
 
 # The fingerprint is computed whenever a video is opened, so only samples are read. The sizes of two

@@ -13,7 +13,7 @@ from PIL import ExifTags, Image
 from flowpose.arrays import File, RgbImage, Size
 from flowpose.errors import check
 from flowpose.frames.video.file_names import IMAGE_SUFFIXES, fingerprint_video, list_images
-from flowpose.frames.video.frame_order import find_break
+from flowpose.io.frame_order import find_break
 from flowpose.frames.video.image_file import find_gain, read_image
 from flowpose.frames.video.rotation import rotate_image
 from flowpose.geometry.frames import FramesHeader, VideoInfo

@@ -22,7 +22,7 @@ from flowpose.frames.video.file_names import (
     name_video,
     trim_name,
 )
-from flowpose.frames.video.frame_order import find_break
+from flowpose.io.frame_order import find_break
 from flowpose.io.storage.result_folder import ResultFolder
 
 # A subfolder with fewer images than this is not taken for the frames of a video.

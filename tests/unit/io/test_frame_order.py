@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from flowpose.frames.video.frame_order import find_break, sort_frames
+from flowpose.io.frame_order import find_break, sort_frames
 
 N = 40
 
