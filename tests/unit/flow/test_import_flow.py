@@ -54,3 +54,11 @@ def test_flows_of_the_frames_stay_as_they_are(tmp_path):
 def test_files_that_do_not_fit_are_explained(tmp_path, files, problem):
     with pytest.raises(InputError, match=problem):
         list(import_flow(write_flows(tmp_path, **files), HEADER, FRAMES))
+
+
+def test_a_missing_flow_is_named_before_any_is_read(tmp_path):
+    for n in 0, 1, 3, 4:
+        (tmp_path / f"{n}.flo").touch()
+    header = FramesHeader.for_all_frames(VideoInfo((40, 30), 10.0, 5), np.arange(5) / 10)
+    with pytest.raises(InputError, match=r"frame 2: 3.flo follows 1.flo"):
+        import_flow(tmp_path, header, FRAMES)

@@ -14,7 +14,7 @@ from flowpose.io.storage.frames_file import open_frames, read_header
 WIDTH = 40
 HEIGHT = 30
 # In this order; PNG keeps every px.
-NAMES = ["1.png", "2.png", "9.png", "010.png", "10.PNG", "shot 2 of 11.png", "shot 10 of 11.png"]
+NAMES = ["7.png", "8.png", "9.png", "010.png", "11.PNG", "12.png", "13.png"]
 N = len(NAMES)
 
 
@@ -52,7 +52,8 @@ def test_images_are_frames_in_the_order_of_their_numbers(folder):
 
 
 def test_images_become_the_frames_of_a_sequence(folder, tmp_path, provenance):
-    (folder / "010.png").rename(folder / "9 übung.png")
+    for name in NAMES:
+        (folder / name).rename(folder / f"übung {name}")
     selection = {"first": 0, "step": None, "rate": 6, "count": None, "start": 1 / 12, "end": None}
     size = {"crop": (5, 4, 20, 20), "width": None, "max_side": 16}
     extract_with(tmp_path / "frames.h5", folder, provenance, **selection, **size, fps=12, jpeg=True)
@@ -60,7 +61,7 @@ def test_images_become_the_frames_of_a_sequence(folder, tmp_path, provenance):
     assert header.index.tolist() == [1, 3, 5]
     np.testing.assert_allclose(header.time, np.array([1, 3, 5]) / 12)
     assert (header.crop.size, header.fps) == ((16, 16), pytest.approx(6))
-    assert header.video.filenames[2:5] == ("9 übung.png", "9.png", "10.PNG")
+    assert header.video.filenames[2:5] == ("übung 9.png", "übung 010.png", "übung 11.PNG")
     with open_frames(tmp_path / "frames.h5") as frames:
         assert frames[2][..., 2].tolist() == [[150] * 16] * 16
 
@@ -123,7 +124,7 @@ def make_16_bit(folder):
 @pytest.mark.parametrize(
     ("damage", "message"),
     [
-        (resize, r"9.png: .*41 x 30.*1.png.*40 x 30"),
+        (resize, r"9.png: .*41 x 30.*7.png.*40 x 30"),
         (replace_with_text, r"9.png: "),
         (truncate, r"9.png: "),
         (make_16_bit, r"9.png: .*I;16"),
@@ -133,6 +134,27 @@ def test_an_invalid_image_is_named(folder, damage, message):
     damage(folder)
     with pytest.raises(InputError, match=message):
         decode(folder)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("9.png", ".9.png", "010.png follows 8.png"),
+        ("13.png", "9.jpg", "9.png follows 9.jpg"),
+        ("13.png", "cover.png", "cover.png follows 12.png"),
+    ],
+    ids=["missing", "twice", "stray"],
+)
+def test_a_gap_that_would_shift_the_frames_is_named(folder, old, new, message):
+    (folder / old).rename(folder / new)
+    with pytest.raises(InputError, match=f"it's a folder: .*{message}"):
+        decode(folder)
+
+
+def test_images_without_numbers_are_in_alphabetical_order(folder):
+    for name, letter in zip(NAMES, "abcdefg", strict=True):
+        (folder / name).rename(folder / f"{letter}.png")
+    np.testing.assert_array_equal(decode(folder)[1][5], make_image(5))
 
 
 def test_a_folder_needs_a_frame_rate(folder):

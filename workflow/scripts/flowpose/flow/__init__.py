@@ -8,6 +8,7 @@ Dense flow:
 * `estimate_flow`: runs an estimator on all pairs of consecutive frames.
 * `consistency`: the forward-backward error and the occlusion mask of a flow.
 * `import_flow`: reads flow that another program has computed, from a `flow_folder`.
+  `file_matching` finds the frames of its files.
 * `photometric_check`: warns if imported or ground-truth flow does not match the images.
 
 Stages 2 and 3 use flow, too:

@@ -1,7 +1,7 @@
 """Read optical flow from a folder of Middlebury `.flo` or KITTI `.png` files, and masks for it.
 
-The functions match the files to the selected frames of a video, and crop and scale them like those
-frames. They serve both for ground-truth flow and for flow that another program has estimated.
+The functions crop and scale the files like the selected frames of a video. They serve both for
+ground-truth flow and for flow that another program has estimated.
 """
 
 import struct
@@ -14,11 +14,12 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Flow, Folder, Mask
-from flowpose.errors import Message, check, format_count
+from flowpose.errors import Message, check
+from flowpose.flow.file_matching import select_first_frame_files, select_pair_files
 from flowpose.frames.video.file_names import list_files
-from flowpose.io.frame_order import sort_frames
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.warping import flow_to_frames
+from flowpose.io.frame_order import sort_frames
 
 # The header of Middlebury's .flo format: magic bytes, width and height.
 _FLO_HEADER = struct.Struct("<4sii")
@@ -47,8 +48,8 @@ class FlowFiles:
     def iter_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
         """Load the true flow and the masks of each frame pair, cropped and scaled like the frames.
 
-        The ground truth may cover only some of the pairs, if the video is a folder of images. In
-        that case, each flow file must be named like the first image of its pair.
+        The ground truth may cover only some of the pairs, if the files' names show which ones.
+        `select_pair_files` has the rules.
 
         Args:
             header: The numbers and the crop of the T selected frames, with the video's properties.
@@ -63,7 +64,7 @@ class FlowFiles:
                 or a folder of masks has no mask for one of the flow files.
         """
         flow_paths = select_pair_files(self.flows, header)
-        person_paths = _select_first_frame_files(self.persons, header) if self.persons else None
+        person_paths = select_first_frame_files(self.persons, header) if self.persons else None
         occlusion_paths = select_pair_files(self.occlusions, header) if self.occlusions else None
         for t, flow_path in enumerate(flow_paths):
             if flow_path is None:
@@ -142,81 +143,6 @@ def _list_files(folder: File, suffixes: Sequence[str], description: str) -> list
     return sort_frames(paths)
 
 
-def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
-    """Match flow or mask files to frame pairs by name, for a video that is a folder of images.
-
-    A file belongs to the pair whose first image has the same name: `0007.flo` is the flow from
-    `0007.png` to the next image.
-
-    Returns:
-        The file of each pair, or None for a pair without one. The list is empty if the video is not
-        a folder of images, if `frames.step` is not 1, or if the name of some file matches no image.
-    """
-    image_names = header.video.stems
-    by_name = {path.stem: path for path in files}
-    if header.frame_range.step != 1 or not by_name.keys() <= set(image_names):
-        return []
-    return [by_name.get(image_names[frame]) for frame in header.index[:-1]]
-
-
-def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
-    """Choose the flow file or occlusion mask for each pair of consecutive processed frames.
-
-    The folder must have one of these layouts:
-
-    1. The video is a folder of images, and each file is named like the first image of its pair.
-    2. There is exactly one file for each processed pair.
-    3. There is one file for each pair of the whole video.
-
-    Layouts 1 and 3 require `frames.step: 1`.
-
-    Args:
-        files: All files of the folder, sorted by the numbers in their names.
-        header: The numbers of the T video frames that are processed, and the video's properties.
-
-    Returns:
-        The file of each of the T-1 pairs. With matching by name, a pair without a file gets None.
-
-    Raises:
-        InputError: The files fit none of the three layouts.
-    """
-    if matched := _match_by_name(files, header):
-        return matched
-    n_pairs = len(header.index) - 1
-    if len(files) == n_pairs:
-        return files
-    n_video_pairs = header.video.n_frames - 1
-    # Some datasets also have a file for the last frame.
-    covers_video = header.frame_range.step == 1 and len(files) in (n_video_pairs, n_video_pairs + 1)
-    problem = f"found {format_count(len(files), 'file')} for {n_pairs} selected pairs of frames"
-    remedy = (
-        f"provide one file per pair, or one for each of the video's {n_video_pairs} pairs with "
-        "frames.step: 1. If only some pairs have a file, use a folder of images and name each "
-        "file after its image"
-    )
-    check(covers_video, files[0].parent, problem, remedy)
-    return [files[frame] for frame in header.index[:-1].tolist()]
-
-
-def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
-    """Choose the person mask for each pair of consecutive processed frames.
-
-    A pair gets the mask of its first frame. `masks` must have one file per processed frame, or one
-    per frame of the whole video. If the video is a folder of images, the masks may instead be named
-    like these images, and a pair without a mask then gets None.
-    """
-    if matched := _match_by_name(masks, header):
-        return matched
-    n_used = len(header.index)
-    if len(masks) == n_used:
-        return masks[:-1]
-    n_video = header.video.n_frames
-    problem = f"found {format_count(len(masks), 'mask')} for {n_used} selected frames"
-    remedy = f"give one for each selected frame, or one for each of the video's {n_video} frames"
-    check(len(masks) == n_video, masks[0].parent, problem, remedy)
-    return [masks[frame] for frame in header.index[:-1]]
-
-
 def convert_true_flow(
     flow: Float[np.ndarray, "h w 2"], header: FramesHeader, t: int, where: File
 ) -> Flow:
@@ -248,7 +174,7 @@ def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader, 
     """
     if path is not None:
         return _crop_and_resize(_read_mask(path), header, t, path)
-    check(flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow")
+    check(flow_path is None, flow_path, "its frame has no mask", "give a mask for every flow")
     return np.zeros(header.crop.size[::-1], bool)
 
 

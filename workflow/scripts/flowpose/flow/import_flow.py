@@ -8,11 +8,13 @@ from jaxtyping import Float
 
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import Flow, Flows, Folder, Frames
-from flowpose.errors import check
-from flowpose.flow.flow_folder import list_flows, read_flow, select_pair_files
+from flowpose.errors import InputError, check
+from flowpose.flow.file_matching import select_pair_files
+from flowpose.flow.flow_folder import list_flows, read_flow
 from flowpose.flow.photometric_check import check_flows
 from flowpose.geometry.crop_flow import convert_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader
+from flowpose.io.frame_order import find_gap
 
 
 def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
@@ -36,12 +38,15 @@ def import_flow(folder: Folder, header: FramesHeader, frames: Frames) -> Flows:
         InputError: The number or the size of the files is wrong, or a file is damaged or has
             invalid pixels. The error for a single file may come only when that flow is accessed.
     """
-    paths = list(select_pair_files(list_flows(folder), header))
+    files = list_flows(folder)
+    paths = list(select_pair_files(files, header))
+    if None in paths:
+        problem = f"there is no flow file for frame {header.index[paths.index(None)]}"
+        problem += f": {gap}" if (gap := find_gap(files)) else ""
+        raise InputError(f"{folder}: {problem} (add one for each pair of consecutive frames)")
 
     def read(t: int) -> Flow:
         path = paths[t]
-        problem = f"there is no flow file for frame {header.index[t]}"
-        check(path, folder, problem, "add one for each pair of consecutive frames")
         assert path is not None
         flow = read_flow(path)
         problem = "some pixels are invalid: their flow is marked as unknown, or is not finite"

@@ -62,6 +62,34 @@ def find_break(images: Sequence[Path]) -> Message:
     return ""
 
 
+def find_gap(files: Sequence[Path]) -> Message:
+    """Find where the numbers in the names of a video's files show a missing or a stray file.
+
+    Returns:
+        A text for a message, such as "f7.png follows f5.png". It is empty if the names are regular,
+        as `find_break` defines it, or if none of them has a number.
+    """
+    if any(re.search(r"\d", file.stem) for file in files):
+        for first, second in _find_order(files).breaks:
+            return f"{second.name} follows {first.name}"
+    return ""
+
+
+def read_counter(files: Sequence[Path]) -> list[int]:
+    """Read the counter in the names of sorted files: the first number that is not the same in all.
+
+    Returns:
+        The counter of each file. The list is empty if the names differ in their text, or if that
+        number does not rise from each file to the next.
+    """
+    names = [_split(stem, r"\d+") for stem in _drop_hashes([file.stem.lower() for file in files])]
+    if any(name.texts != names[0].texts for name in names):
+        return []
+    columns = zip(*(name.numbers for name in names), strict=True)
+    counter = next((column for column in columns if len(set(column)) > 1), ())
+    return list(map(int, counter)) if all(a < b for a, b in pairwise(counter)) else []
+
+
 def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
     """Make a sort key that orders file names by their numbers, so "9.png" precedes "10.png"."""
     # Text and numbers alternate, so Python never compares one with the other.

@@ -10,9 +10,11 @@ import numpy as np
 
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import Flows, Frames
+from flowpose.doubts import report_doubt
 from flowpose.flow.flow_folder import FlowFiles
 from flowpose.flow.photometric_check import check_flows
 from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.vectors import is_finite
 from flowpose.geometry.warping import flow_to_frames
 from flowpose.types.ground_truth import GroundTruthFlow
 
@@ -42,7 +44,8 @@ def check_true_flows(flows: Flows, frames: Frames, header: FramesHeader, where: 
     """Log a warning if the ground-truth optical flow does not match the motion in the images.
 
     The check is photometric: warping a frame by the correct flow should reproduce the next frame.
-    This catches, for example, a flow with the wrong sign or scale.
+    This catches, for example, a flow with the wrong sign or scale. A flow without any valid pixel
+    gets the doubt "unscored".
 
     Args:
         flows: The T-1 ground-truth flows in pixels of the frames, each of shape (H, W, 2); NaN
@@ -52,6 +55,13 @@ def check_true_flows(flows: Flows, frames: Frames, header: FramesHeader, where: 
             the check allows for the image motion that this causes.
         where: The folder or the argument that the flows came from, for the warning.
     """
+    if not any(is_finite(flow).any() for flow in flows):
+        message = (
+            "%s: the true flow is not scored, as it has no valid pixel in the selected frames (in "
+            "KITTI's format, the third channel must be 1 where the flow is known)"
+        )
+        report_doubt("unscored", message, where)
+        return
     zero = np.zeros((*header.crop.size[::-1], 2), np.float32)
     crop_motion = LazyStream(lambda t: flow_to_frames(zero, header.crop, t), range(len(flows)))
     check_flows(flows, frames, where, crop_motion)

@@ -17,7 +17,7 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import mask_points
-from flowpose.io.joints.conventions import check_row_count, is_detected
+from flowpose.io.joints.conventions import check_first_image, check_row_count, is_detected
 from flowpose.io.joints.plausibility import check_size
 from flowpose.io.joints.timeline import Timeline
 from flowpose.labels.datasets.joint_labels import read_no_labels
@@ -72,6 +72,7 @@ def assemble_truth(
         n_labels = len(labels.joints_3d)
         n_frames = header.video.n_frames
         check_row_count(labels.source, n_labels, n_frames, may_end_early=labels.may_end_early)
+        check_first_image(labels.source, n_labels, header.video.filenames)
         if 0 < n_labels <= header.index[-1]:
             problem = f"the labels cover only {n_labels} of the video's {n_frames} frames"
             _log.warning("%s: %s, so the later frames are not scored", labels.source, problem)

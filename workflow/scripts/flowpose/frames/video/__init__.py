@@ -3,7 +3,6 @@
 In the order in which a video passes through them:
 
 * `search` and `file_names`: find the videos in a folder, hash them, and name their results.
-* `frame_order`: order the images of a folder by their names.
 * `snapshot`: notice that a video has changed.
 * `decoder` and `index`: decode a file with PyAV, find its timestamps, and check it for damage.
 * `decoding`: open a video, and read selected frames as images. `image_folder` and `image_array`

@@ -13,10 +13,10 @@ from PIL import ExifTags, Image
 from flowpose.arrays import File, RgbImage, Size
 from flowpose.errors import check
 from flowpose.frames.video.file_names import IMAGE_SUFFIXES, fingerprint_video, list_images
-from flowpose.io.frame_order import find_break
 from flowpose.frames.video.image_file import find_gain, read_image
 from flowpose.frames.video.rotation import rotate_image
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.io.frame_order import find_break, find_gap
 
 _FOCAL_LENGTH_TAG = ExifTags.Base.FocalLengthIn35mmFilm
 
@@ -38,7 +38,8 @@ class ImageFolder:
             data has it, the 35 mm equivalent focal length.
 
     Raises:
-        InputError: The folder has no images, or the first image cannot be read.
+        InputError: The folder has no images, their numbers have a gap, or the first image cannot
+            be read.
     """
 
     def __init__(self, folder: File, fps: float, rotate: int = 0) -> None:
@@ -93,13 +94,20 @@ class ImageFolder:
 
 @lru_cache(maxsize=4)
 def _list_images(folder: Path, names: frozenset[str]) -> list[Path]:
-    """List a folder's images in frame order, and warn if they are not numbered evenly.
+    """List a folder's images in frame order, and refuse a gap in their numbers.
 
     The result is cached, because the folder is opened again for each shot. `names` is the set of
     the folder's entries, and serves only as a cache key that changes when files are added or
     removed.
     """
     images = list_images(folder)
+    # After a gap, each image would get the time, the labels and the estimates of another frame.
+    gap = find_gap(images)
+    remedy = (
+        "add the missing image, or remove the stray one. If the images are consecutive frames all "
+        "the same, number them anew"
+    )
+    check(not gap, folder, f"its images are not numbered evenly: {gap}", remedy)
     if problem := find_break(images):
         logging.getLogger(__name__).warning("%s: %s", folder, problem)
     return images

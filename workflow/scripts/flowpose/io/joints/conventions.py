@@ -4,12 +4,16 @@ The functions check that a file has as many frames as the video, recognise the p
 undetected keypoints, and convert a detector's scores to confidences from 0 to 1.
 """
 
+from collections.abc import Sequence
+from pathlib import Path
+
 import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.arrays import Pixels
 from flowpose.errors import check, format_count
 from flowpose.geometry.vectors import is_finite
+from flowpose.io.frame_order import read_counter
 
 # Decoders disagree about the number of frames at the end of a video by up to this many.
 FRAME_COUNT_TOLERANCE = 2
@@ -41,6 +45,30 @@ def check_row_count(
     problem = f"{format_count(n_rows, 'row')}, but the video has {n_frames} frames"
     remedy = "is it from another video or frame rate? Give a row for every frame, NaN if unknown"
     check(min_rows <= n_rows <= n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
+
+
+def check_first_image(source: object, n_rows: int, filenames: Sequence[str]) -> None:
+    """Refuse a file with surplus rows, if they may belong to missing first images of a folder.
+
+    Otherwise, surplus rows are taken for the end of the video, and all rows would be shifted.
+
+    Args:
+        source: The name of the file, for the error message.
+        n_rows: The number of frames for which the file has data.
+        filenames: The names of the video's images in frame order; none for a video file.
+
+    Raises:
+        InputError: The file is longer than the folder, whose counter begins a little above 0.
+    """
+    if 0 < len(filenames) < n_rows and (counter := read_counter(list(map(Path, filenames)))):
+        n_before = counter[0] // (counter[1] - counter[0])
+        problem = (
+            f"{format_count(n_rows, 'row')}, but the video has {len(filenames)} images, and those "
+            f"before {filenames[0]} may be missing"
+        )
+        remedy = "add the missing images, or give one row for each image"
+        # The counter may begin at 0 or at 1.
+        check(not 0 < n_before <= FRAME_COUNT_TOLERANCE + 1, source, problem, remedy)
 
 
 def is_detected(points: Pixels) -> Bool[np.ndarray, "*n"]:

@@ -19,7 +19,7 @@ from flowpose.doubts import report_doubt
 from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.joint_names import squash
-from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE
+from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE, check_first_image
 
 _REMEDY = (
     "is the file of another video or frame rate? If not, state which frames it covers: for "
@@ -119,6 +119,8 @@ class Timeline:
         problem = f"the file has {format_count(found, 'frame')}, but the video has {n_frames}"
         if self.frames:
             problem += f", of which the file's setting frames selects {expected}"
+        elif found <= expected + FRAME_COUNT_TOLERANCE:
+            check_first_image(source, found, self.header.video.filenames)
         check(found <= expected + FRAME_COUNT_TOLERANCE, source, problem, _REMEDY)
         if found < expected - FRAME_COUNT_TOLERANCE:
             check(not is_array, source, problem, f"{_REMEDY}. Give NaN for frames without a pose")
