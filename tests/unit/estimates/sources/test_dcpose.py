@@ -71,12 +71,14 @@ def test_an_empty_entry_is_a_frame_without_a_detection(tmp_path, empty):
 EVERY_FIFTH = {"first": 1, "step": 5}
 
 
-def pair_with_metro(tmp_path, names, frames=EVERY_FIFTH, **keys):
+def pair_with_metro(tmp_path, names, frames=EVERY_FIFTH, is_named=True, **keys):
     """Read keypoints beside METRO's six records. Returns the video's frame of each entry."""
     entries = [
         {} if name is None else {"image_path": f"{name:08}.jpg", "keypoints": person(n).tolist()}
         for n, name in enumerate(names)
     ]
+    for entry in entries * (not is_named):
+        entry.pop("image_path", None)
     (tmp_path / "d.json").write_text(json.dumps({"Info": entries}))
     estimator = EstimateSettings(
         pose={"format": "metro", "file": str(METRO), "frames": EVERY_FIFTH},
@@ -90,6 +92,28 @@ def pair_with_metro(tmp_path, names, frames=EVERY_FIFTH, **keys):
 @pytest.mark.parametrize("names", [range(6), range(1, 7), range(1, 30, 5), range(100, 160, 10)])
 def test_evenly_spaced_entries_are_paired_with_as_many_records_of_metro(tmp_path, names):
     assert pair_with_metro(tmp_path, names) == [1, 6, 11, 16, 21, 26]
+
+
+@pytest.mark.parametrize("names", [range(10), range(1, 11), range(1, 50, 5)])
+@pytest.mark.parametrize("is_named", [True, False])
+def test_a_longer_file_is_paired_too_and_ends_with_the_video(tmp_path, names, is_named):
+    assert pair_with_metro(tmp_path, names, is_named=is_named) == [1, 6, 11, 16, 21, 26, 31]
+
+
+def test_a_file_of_all_frames_is_not_taken_for_every_fifth(tmp_path):
+    with pytest.raises(InputError, match=r"d\.json: .*32"):
+        pair_with_metro(tmp_path, range(32))
+
+
+def test_entries_without_names_cannot_be_fewer_than_the_records(tmp_path):
+    with pytest.raises(InputError, match=r"d\.json: 5 .*image_path.* 6 "):
+        pair_with_metro(tmp_path, range(5), is_named=False)
+
+
+def test_without_names_and_metro_an_entry_is_a_frame(tmp_path):
+    entry = {"keypoints": person().tolist()}
+    (tmp_path / "d.json").write_text(json.dumps({"Info": [entry, {}, entry]}))
+    assert read("dcpose", video(3), file=tmp_path / "d.json").frames.tolist() == [0, 2]
 
 
 def test_an_empty_entry_keeps_its_position(tmp_path):

@@ -22,7 +22,7 @@ from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.estimates.sources.conversion import make_people
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import SquareCrop, WeakCamera
-from flowpose.io.joints.conventions import PEAKS_OR_FLAGS, clip_confidence
+from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE, PEAKS_OR_FLAGS, clip_confidence
 from flowpose.io.joints.timeline import Timeline
 from flowpose.io.pickles import read_pickled
 from flowpose.types.people import People
@@ -72,12 +72,12 @@ def read_dcpose(file: File, timeline: Timeline, metro: File | None = None) -> Pe
     Args:
         file: A JSON file like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`.
             Each entry has one person, with `[x, y, score]` for 17 joints, or no keypoints at all.
-            The image's name is the frame number. An entry may also have a `track_id` that
-            identifies the person.
+            The image's name is the frame number. In a file without names, entry n is frame n. An
+            entry may also have a `track_id` that identifies the person.
         timeline: Maps the frames in the file to the frames of the video.
-        metro: METRO's file of the same video. If it has as many records as there are entries, and
-            the images' names are evenly spaced, entry n belongs to record n, whatever its name.
-            The code of Arko et al. always pairs the two files in this way.
+        metro: METRO's file of the same video. If there are at least as many entries as records,
+            and the images' names are absent or evenly spaced, entry n belongs to record n, whatever
+            its name. The code of Arko et al. always pairs the two files in this way.
 
     Returns:
         The keypoints of all people, in px of the original video. The people are numbered from 1.
@@ -89,9 +89,9 @@ def read_dcpose(file: File, timeline: Timeline, metro: File | None = None) -> Pe
     with wrap_parse_errors(file, "a DCPose result file"):
         entries = json.loads(Path(file).read_bytes())["Info"]
         found = [n for n, entry in enumerate(entries) if entry and entry.get("keypoints")]
+        names = [Path((entry or {}).get("image_path") or "").stem for entry in entries]
         # An entry without keypoints needs no name.
-        names = [Path((entry or {}).get("image_path", "")).stem for entry in entries]
-        if not all(names[n] for n in found):
+        if any(names) and not all(names[n] for n in found):
             raise KeyError("image_path")
         ids = [entries[n].get("track_id") for n in found]
         keypoints = np.array([entries[n]["keypoints"] for n in found], np.float64)
@@ -100,8 +100,16 @@ def read_dcpose(file: File, timeline: Timeline, metro: File | None = None) -> Pe
     problem = "some keypoints are not finite (NaN or infinite)"
     check(np.isfinite(keypoints).all(), file, problem, "check DCPose's output")
     records = sorted(_read_records(metro)) if metro else []
-    if len(records) == len(entries) and _are_evenly_spaced(names):
-        frames = timeline.locate(file, np.array(records))[found]
+    if numbers := _pair_by_position(names, records, timeline):
+        found = [n for n in found if n < len(numbers)]
+        check(found, file, "the video's frames contain no people", "check DCPose's output")
+        ids, keypoints = ids[: len(found)], keypoints[: len(found)]
+        frames = timeline.locate(file, np.array(numbers))[found]
+    elif not any(names):
+        problem = f"{len(names)} entries without image_path, but {metro} has {len(records)} records"
+        remedy = "add each entry's image_path, or an empty entry for each frame without a person"
+        check(not records, file, problem, remedy)
+        frames = timeline.locate(file, np.array(found), len(names))
     else:
         images = sorted(set(filter(None, names)))
         frame_by_name = dict(zip(images, timeline.locate_names(file, images, first=0), strict=True))
@@ -114,6 +122,30 @@ def read_dcpose(file: File, timeline: Timeline, metro: File | None = None) -> Pe
     return make_people(
         file, timeline.header, frames, DCPOSE_17, ids=ids if any(ids) else None, **arrays
     )
+
+
+def _pair_by_position(names: Sequence[str], records: list[int], timeline: Timeline) -> list[int]:
+    """Give each entry of DCPose's file the frame number of METRO's record at the same position.
+
+    Args:
+        names: The name of each entry's image, or "".
+        records: The frame numbers in METRO's file, ascending.
+        timeline: Maps these numbers to the frames of the video.
+
+    Returns:
+        The numbers of the entries, which end early if there are entries past the video's end. The
+        list is empty if the positions cannot be trusted.
+    """
+    if not 0 < len(records) <= len(names) or not _are_evenly_spaced(names):
+        return []
+    if len(records) == len(names):
+        return records
+    # A longer file is out of step if it has entries for the frames that METRO has skipped.
+    n_used, n_video = len(timeline.video_frames), timeline.header.video.n_frames
+    has_all = len(names) > max(n_used + FRAME_COUNT_TOLERANCE, n_video - FRAME_COUNT_TOLERANCE)
+    if records != list(range(len(records))) or (has_all and n_used < n_video):
+        return []
+    return list(range(max(len(records), min(len(names), n_used))))
 
 
 def _are_evenly_spaced(names: Sequence[str]) -> bool:
