@@ -22,9 +22,11 @@ def save(tmp_path):
         "shot,first_frame\n1,0\n2,30\n",
         "\ufeffshot;first_frame;first_time_s\r\n1;0;0,0\r\n2;30;0,5",
         'first_frame\tnote\r0\ta, b; c\r30\t5" wide\r',
-        'My cuts,,\n,,\n Shot , "First Frame" ,\n1, 0 ,\n\n,,\n2,0030,,,\n',
+        'My cuts,,\n,,\n Shot , "First Frame" ,\n1, 0 ,\n\n,,\n2,0030,\n',
         "first_frame\nfirst_frame;shot\n0,0;1\n30,00;2\n",
         ',note,first_frame,note\n0,"two\nlines",0.0,"a, b"\n1,,30.0\n',
+        "note,first_frame\nwide,0,\nclose,30,\n",
+        "first_frame\n0\t\t\n30\n",
         "sep=;\nFIRST_FRAME\n0\n30",
     ],
 )
@@ -45,9 +47,13 @@ def test_every_spelling_gives_the_same_cuts(save, text):
         ("first_frame;shot\n1.000;1\n", "line 2: .*'1.000'"),
         ("first_frame;shot\n30,5;1\n", "line 2: .*'30,5'"),
         ("first_frame\n-3\n", "line 2: .*'-3'"),
+        ("time,first_frame,note\n0,0,\n1,5,30,\n", "line 3: .*4 cells.* 3"),
+        ("time,first_frame,note\n1,5,30,\n", "line 2: .*4 cells.* 3"),
+        ("who;first_frame;note\nAda; 2;30;\n", "line 2: .*4 cells.* 3"),
+        ("who\tfirst_frame\tnote\na\t0\t\n\t2\t30\t\n", "line 3: .*4 cells.* 3"),
         ("last_frame\n3\n", "first_frame is missing"),
     ],
-    ids=range(11),
+    ids=range(15),
 )
 def test_an_ambiguous_table_is_refused(save, text, message):
     with pytest.raises(InputError, match=f"my.csv.*{message}"):

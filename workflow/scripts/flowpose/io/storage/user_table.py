@@ -17,6 +17,8 @@ from flowpose.io.storage.user_files import suggest_path
 
 # The tab is first, so that a table with a single column may have commas in its cells.
 _DELIMITERS = "\t;,"
+# A delimiter that looks like a part of its cell, as in 1,64 or "Doe, Jane".
+_SPLIT_CELL = r"\d(?={0}),\d|{0} +[^\s{0}]"
 # A title above the header has fewer lines than this.
 _MAX_HEADER_LINE = 100
 
@@ -78,21 +80,31 @@ def read_table(
 
     Raises:
         InputError: The file is missing or not UTF-8. Or the table lacks the required column or a
-            cell of it, or has a column twice, an unclosed quote, or a cell without a heading.
+            cell of it, or has a column twice, an unclosed quote, a cell without a heading, or a
+            row that an unquoted delimiter may have shifted.
     """
     if not Path(path).is_file():
         raise InputError(f"{path}: no such file ({suggest_path(str(path))})")
     lines = io.StringIO(decode_text(Path(path).read_bytes(), path), newline=None).readlines()
     start, delimiter = _find_header(path, lines, required)
-    (where, headings), *records = _split_records(path, lines, start, delimiter)
+    (where, headings, _), *records = _split_records(path, lines, start, delimiter)
     columns = list(map(name_column, headings))
     for column in filter(None, columns):
         check(columns.count(column) == 1, where, f"the column {column} is repeated", "remove one")
     rows = []
-    for where, record in records:
+    # Some programs end every row but the header with a delimiter.
+    are_alike = len({len(record) for _, record, _ in records if any(record)}) == 1
+    for where, record, text in records:
         cells = {name: cell for name, cell in zip_longest(columns, record, fillvalue="") if cell}
         problem = f"the row has more filled cells than the header has names: {cells.get('')!r}"
-        check("" not in cells, where, problem, f"put a cell that contains {delimiter!r} in quotes")
+        remedy = f"put a cell that contains {delimiter!r} in quotes"
+        check("" not in cells, where, problem, remedy)
+        # An unquoted delimiter shifts the later cells, even if only an empty one passes the end.
+        if len(record) > len(headings) and any(record[1:]):
+            problem = f"the row has {len(record)} cells, but the header has {len(headings)}"
+            remedy += ", write decimals with a point, or remove the surplus delimiter"
+            is_split = re.search(_SPLIT_CELL.format(delimiter), text)
+            check(are_alike and not is_split, where, problem, remedy)
         if cells:
             problem = f"the column {required} is empty"
             check(required in cells, where, problem, "fill the cell, or remove the row")
@@ -116,19 +128,20 @@ def _find_header(path: Path | str, lines: list[str], required: str) -> tuple[int
 
 def _split_records(
     path: Path | str, lines: list[str], start: int, delimiter: str
-) -> Iterator[tuple[str, list[str]]]:
-    """Yield the place and the cells of each record, from the line with the index `start` on."""
+) -> Iterator[tuple[str, list[str], str]]:
+    """Yield the place, the cells and the text of each record, from the line of index `start` on."""
     # With the added empty row, a quote that is still open in the last line swallows a row, too.
     reader = csv.reader(
         [*lines[start:], "\n", delimiter], delimiter=delimiter, skipinitialspace=True
     )
     remedy = "close or remove the quote; a cell must not have both a line break and a delimiter"
-    where = f"{path}, line {start + 1}"
+    where, first = f"{path}, line {start + 1}", start
     try:
         for record in reader:
             has_row = any("\n" in cell and delimiter in cell for cell in record)
             check(not has_row, where, "a quote is not closed in this line", remedy)
-            yield where, [cell.strip() for cell in record]
-            where = f"{path}, line {start + reader.line_num + 1}"
+            end = start + reader.line_num
+            yield where, [cell.strip() for cell in record], "".join(lines[first:end])
+            where, first = f"{path}, line {end + 1}", end
     except csv.Error as error:
         raise InputError(f"{where}: {error} (is a quote not closed?)") from None
