@@ -5,11 +5,13 @@ merely moved or touched. The module also has `exit_on_input_error`, which replac
 bad input by a short message.
 """
 
+import json
 import os
 import sys
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import TypeVar
 
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.hashes import hash_file
@@ -17,6 +19,9 @@ from flowpose.io.storage.user_files import digest_network
 from flowpose.settings.config_file import parse_config
 
 _HASH_CACHE = Path(".snakemake/flowpose/sha256")
+_OUTLINE_CACHE = Path(".snakemake/flowpose/outlines")
+
+_Outline = TypeVar("_Outline")
 
 
 @contextmanager
@@ -47,6 +52,24 @@ def digest_file(path: Path | str) -> str:
     with suppress(OSError, FlowposeError):
         return hash_file(path, _HASH_CACHE)
     return ""
+
+
+def remember(read: Callable[[Path], _Outline], path: Path) -> _Outline:
+    """Return `read(path)`, which JSON must be able to hold, and keep it until the file changes.
+
+    Every run and every job on a cluster plans anew, and should not unpack a large file for that.
+    """
+    if not (digest := digest_file(path)):
+        return read(path)
+    entry = _OUTLINE_CACHE / f"{read.__name__}-{digest}.json"
+    with suppress(OSError, ValueError):
+        saved: _Outline = json.loads(entry.read_bytes())
+        return saved
+    outline = read(path)
+    with suppress(OSError):
+        entry.parent.mkdir(parents=True, exist_ok=True)
+        entry.write_text(json.dumps(outline))
+    return outline
 
 
 def digest_user_code(functions: Mapping[str, Sequence[str]]) -> dict[str, str]:

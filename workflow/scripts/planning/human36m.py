@@ -5,11 +5,17 @@ The Snakemake workflow uses this module to plan its jobs. The estimates are thos
 """
 
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from itertools import product
 from pathlib import Path
 from typing import Any
 
-from flowpose.errors import Message
+from flowpose.errors import InputError, Message
+from flowpose.labels.datasets.h36m_contents import (
+    find_raw_files,
+    list_archive_actions,
+    list_label_keys,
+)
 from flowpose.labels.datasets.h36m_names import (
     DAMAGED_VIDEOS,
     INTRINSICS,
@@ -17,9 +23,11 @@ from flowpose.labels.datasets.h36m_names import (
     RAW_SUFFIXES,
     SHIFTED_RECORDINGS,
     UNLABELLED_RECORDINGS,
+    canonical_action,
     split_video_name,
 )
 from flowpose.settings import DOWNLOADS, FrameSettings
+from planning.given_files import remember
 
 # METRO evaluates these sequences and frames.
 _TEST_SUBJECTS, _TEST_CAMERA, _N_TEST_SEQUENCES = {"S9", "S11"}, "60457274", 60
@@ -43,6 +51,8 @@ def human36m_sequences(
 ) -> tuple[dict[str, dict[str, Any]], dict[str, str]]:
     """List the Human3.6M videos that the config selects, with their cameras and ground truth.
 
+    A video that the labels list is included even if its file is missing.
+
     Args:
         human36m: The config section `human36m`, with the paths, subjects, actions and cameras.
         labels: The folder for the ground-truth files that the workflow creates from Human3.6M's
@@ -59,8 +69,7 @@ def human36m_sequences(
     sequences: dict[str, dict[str, Any]] = {}
     left_out: dict[str, str] = {}
     for subject in human36m["subjects"]:
-        # Videos with names like _ALL.mp4 show all cameras in one image. A Mac adds ._*.mp4 files.
-        for video in sorted(Path(human36m["folder"], subject, "Videos").glob("[!_.]*.mp4")):
+        for video in _list_videos(human36m, subject):
             action, camera = split_video_name(video)
             if camera not in human36m["cameras"] or not _is_selected(action, human36m["actions"]):
                 continue
@@ -84,6 +93,34 @@ def human36m_sequences(
                 | {"format": "human36m", "file": labels_3d, "file_2d": labels_2d, "camera": camera},
             }
     return sequences, left_out
+
+
+def _list_videos(human36m: Mapping[str, Any], subject: str) -> list[Path]:
+    """List the videos of a subject that exist, and those that should because they have labels."""
+    folder = Path(human36m["folder"], subject, "Videos")
+    # Videos with names like _ALL.mp4 show all cameras in one image. A Mac adds ._*.mp4 files.
+    videos = list(folder.glob("[!_.]*.mp4"))
+    found = set(map(split_video_name, videos))
+    for key in _list_labelled(human36m, subject):
+        action, _, own_camera = key.partition(".")
+        for camera in human36m["cameras"]:
+            if own_camera in ("", camera) and (canonical_action(action), camera) not in found:
+                videos.append(folder / f"{action}.{camera}.mp4")
+    return sorted(videos)
+
+
+def _list_labelled(human36m: Mapping[str, Any], subject: str) -> list[str]:
+    """List a subject's labelled recordings, as "Walking 1" or as "Walking 1.60457274"."""
+    # A missing file is named before the run, and a damaged one by the job that reads it.
+    with suppress(InputError):
+        if not human36m["raw"]:
+            return remember(list_label_keys, Path(human36m["labels_3d"])).get(subject, [])
+        if subject in human36m["raw"]:
+            path = Path(human36m["raw"][subject])
+            if path.is_dir():
+                return list(find_raw_files(path))
+            return remember(list_archive_actions, path)
+    return []
 
 
 def _explain_unusable(

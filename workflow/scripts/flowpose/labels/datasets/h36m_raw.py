@@ -26,6 +26,7 @@ from flowpose.geometry.skeletons import HUMAN36M_17
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.hdf5 import open_unlocked
 from flowpose.labels.datasets.h36m_cameras import H36mCamera
+from flowpose.labels.datasets.h36m_contents import ARCHIVE_MEMBERS, find_raw_files
 from flowpose.labels.datasets.h36m_labels import H36M_32, RawJoints, infer_coordinate_frame
 from flowpose.labels.datasets.h36m_names import (
     CAMERAS,
@@ -159,22 +160,16 @@ def write_labels(path_3d: File, path_2d: File, subjects: Mapping[str, Actions]) 
 def _iter_folder(folder: Path, subject: str) -> Iterator[_RawFile]:
     """Yield the files with a Human3.6M subject's 3D joint positions from a folder, one per action.
 
-    The known formats (.cdf, .cdf.mat, .h5) and subfolders are tried in order, and only the first
-    combination that has files is used. An InputError is raised if there is none, or if the folder
-    is named after another subject.
+    An InputError is raised if there is none, or if the folder is named after another subject.
     """
     root = folder.resolve()
     for subfolder in RAW_FOLDERS:
         if subfolder != "." and root.match(subfolder):
             root = root.parents[subfolder.count("/")]
     _check_subject(root.name, subject, folder)
-    for suffix in RAW_SUFFIXES:
-        for subfolder in RAW_FOLDERS:
-            # A Mac adds a hidden file ._NAME to each file that it copies or packs.
-            if paths := sorted((folder / subfolder).glob(f"[!.]*{suffix}")):
-                for path in paths:
-                    yield _RawFile(path.name.removesuffix(suffix), path, str(path))
-                return
+    if files := find_raw_files(folder):
+        yield from (_RawFile(action, path, str(path)) for action, path in files.items())
+        return
     patterns = ", ".join(f"*{suffix}" for suffix in RAW_SUFFIXES)
     subfolders = " or in ".join(name for name in RAW_FOLDERS if name != ".")
     raise InputError(f"{folder}: no 3D positions: expected {patterns} in it, in {subfolders}")
@@ -195,7 +190,7 @@ def _iter_archive(path: Path, subject: str) -> Iterator[_RawFile]:
     ):
         for member in archive:
             name = PurePosixPath(member.name)
-            if not name.match("D3_Positions/[!.]*.cdf"):
+            if not name.match(ARCHIVE_MEMBERS):
                 continue
             where = f"{path}: {member.name}"
             _check_member(member, where)
