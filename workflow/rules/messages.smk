@@ -30,6 +30,8 @@ def print_changes():
     if changes:
         print(format_changes(changes), file=sys.stderr)
     if IS_DRY_RUN:
+        for line in dataset.describe_labels():
+            print(line, file=sys.stderr)
         print_duration()
 
 

@@ -91,3 +91,41 @@ def test_sequences_adds_keys_to_single_videos():
 def test_a_mistake_is_named(keys, message):
     with pytest.raises(InputError, match=f"^{message}"):
         read_dataset(CONFIG | keys)
+
+
+@pytest.mark.parametrize(
+    ("video", "labels"),
+    [
+        ("jump (1)", "jump (1)"),
+        ("jump (1)", "jump _1_"),
+        ("-Bob's", "-Bob's"),
+        ("Mu\u0308ller", "Mu\u0308ller"),
+        ("Mu\u0308ller (2)", "M\xfcller (2)"),
+        ("M\xfcller", "Mu\u0308ller"),
+    ],
+)
+def test_files_are_found_by_the_videos_own_name(video, labels):
+    touch(f"clips/{video}.mp4", f"labels/{labels}.npz", f"poses/{labels}/pose.npz")
+    estimators = {"mediapipe": {"format": "npz", "file": "poses/{sequence}/pose.npz"}}
+    dataset = read_dataset(CONFIG | {"videos": f"clips/{video}.mp4", "estimators": estimators})
+    (item,) = dataset.sequences.values()
+    assert Path(item.truth.files["truth_file"]).samefile(f"labels/{labels}.npz")
+    assert not dataset.list_missing()
+
+
+def test_a_sequence_with_a_name_of_its_own_does_not_get_its_videos_labels():
+    touch("labels/second.npz")
+    config = {"sequences": {"second": {"video": "clips/a.mp4"}}, "truth": TRUTH}
+    assert list_files(config) == [["labels/second.npz"]]
+
+
+def test_videos_in_subfolders_are_named_but_not_results_or_flows():
+    images = [f"clips/{name}/{n}.png" for name in ("stills", "a-flow") for n in range(3)]
+    touch("clips/day2/x/later.MP4", "clips/out/d/overlay.mp4", "clips/notes/logo.png", *images)
+    Path("clips/notes/loop").symlink_to("..")
+    config = {"videos": "clips", "results": "clips/out"}
+    dataset = read_dataset(config | {"true_flow": {"folder": "clips/{sequence}-flow"}})
+    named = re.findall(r"clips/[\w/.-]+", dataset.describe_labels()[0])
+    assert named == ["clips/day2/x/later.MP4", "clips/stills"]
+    with pytest.raises(InputError, match=r"clips/day2: .*clips/day2/x/later.MP4"):
+        read_dataset({"videos": "clips/day2"})

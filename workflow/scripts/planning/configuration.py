@@ -325,7 +325,9 @@ class Config(SequenceSettings):
     """Name of the dataset; results are in `results/<dataset>/`."""
 
     videos: FilePath | None = None
-    """A folder of videos, one video, or a folder of images."""
+    """A folder of videos, one video, or a folder of images. Videos in subfolders are left out, and
+    the run names them.
+    """
 
     # The path of a table is replaced by the table's sequences before the validation.
     sequences: dict[SequenceName, SequenceEntry] = {}

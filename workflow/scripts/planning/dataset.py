@@ -28,6 +28,7 @@ from planning.human36m import (
 )
 from planning.labels import match_truth_files
 from planning.methods import TRUE_FLOW_ROW, Study, describe_preset
+from planning.named_videos import describe_subfolders
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
 from planning.pose_models import check_models
@@ -137,7 +138,7 @@ class Dataset:
         return f"{key}: {path}: no such file or folder ({suggest_path(path)})"
 
     def describe_labels(self) -> list[str]:
-        """Return status lines that say how many of the video sequences have a ground-truth file.
+        """Return status lines that say which videos are left out, and how many have ground truth.
 
         The config may give one path pattern for the ground truth of all sequences, such as
         `labels/{sequence}.npz`. A sequence whose file does not exist is treated as having no ground
@@ -145,9 +146,14 @@ class Dataset:
 
         Returns:
             One line for the ground-truth poses (config key `truth`), and one for the ground-truth
-            flow (`true_flow`). A line is omitted if the config has no such pattern.
+            flow (`true_flow`). A line is omitted if the config has no such pattern. Before these,
+            a line names any videos in subfolders of the config's `videos`.
         """
         lines = []
+        if self.config.videos:
+            # A folder of a sequence's flows or masks has images, too.
+            ignored = [self.config.results, DOWNLOADS, *self._list_all_files()]
+            lines += describe_subfolders(self.config.videos, ignored)
         for kind in TRUTH_KEYS:
             if not getattr(self.config, kind):
                 continue
@@ -260,7 +266,10 @@ class Dataset:
         missing = find_missing_videos(human36m)
         if not self.is_module:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
-            files = (path for item in self.sequences.values() for path in self._list_files(item))
+            files = []
+            for item in self.sequences.values():
+                # Without the video, it is unknown how its other files spell the action.
+                files += [item.video] if self._is_missing(item.video) else self._list_files(item)
             absent = filter(self._is_missing, dict.fromkeys([*labels, *files]))
             missing += [path for path in absent if not self.may_have_own_rule(path)]
         if missing:

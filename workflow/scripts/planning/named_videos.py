@@ -11,9 +11,10 @@ from typing import Any
 
 from snakemake.utils import update_config
 
+from flowpose._utils.messages import name_some
 from flowpose.errors import InputError, advise_key, check
 from flowpose.frames.video.file_names import name_sequence
-from flowpose.frames.video.search import list_sequences
+from flowpose.frames.video.search import find_nested_videos, list_sequences
 from flowpose.io.storage.user_files import suggest_path
 from flowpose.io.storage.user_table import fold_heading, read_table
 
@@ -68,6 +69,24 @@ def sequences_from_videos(path: str, keys: Mapping[str, Any]) -> dict[str, Any]:
         # A value that is not a dictionary is passed on, so that the validation rejects it.
         sequences[name] = sequences[name] | dict(own) if isinstance(own, Mapping) else own
     return sequences
+
+
+def describe_subfolders(path: str, ignored: Iterable[str]) -> list[str]:
+    """Name the videos that a study leaves out, because they are in subfolders of `videos`.
+
+    Args:
+        path: The value of the config key `videos`.
+        ignored: The folders that hold no videos of the user's, such as that of the results.
+
+    Returns:
+        One line for the user, or none if no subfolder has a video.
+    """
+    folders = [Path(folder).resolve() for folder in ignored]
+    if not (nested := find_nested_videos(Path(path).expanduser(), folders)):
+        return []
+    remedy = f"move them into {path}, or list all videos under the key sequences"
+    names = name_some(list(map(str, nested)))
+    return [f"videos: those in subfolders are left out, such as {names} ({remedy})"]
 
 
 def sequences_from_table(table: str, estimators: Iterable[str]) -> dict[str, dict[str, Any]]:

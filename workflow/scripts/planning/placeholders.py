@@ -1,17 +1,26 @@
 """Placeholders such as `{sequence}`, with which one path in a config names a file per sequence."""
 
+import os
 import re
+import unicodedata
 from collections.abc import Mapping
+from itertools import product
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from flowpose.errors import check
+from flowpose.frames.video.file_names import drop_suffix, name_sequence
 
 _PLACEHOLDER = re.compile(r"\{([^{}]*)\}")
 
 
 def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) -> Any:
     """Replace placeholders such as `{sequence}` in a path by their values for one video.
+
+    A sequence that is named after its video has underscores for special characters, but a user's
+    files have the video's own name: `labels/jump (1).npz` belongs to the sequence "jump _1_". So
+    the spelling that names an existing file is taken. This also finds a name whose accents are
+    stored apart from their letters, as on a Mac.
 
     Args:
         path: A value from the config, such as `poses/{subject}/{action}.npz`. A value that is not a
@@ -35,6 +44,23 @@ def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) 
     remedy = "the placeholders are " + ", ".join(f"{{{known}}}" for known in values)
     for found in _PLACEHOLDER.findall(path):
         check(found in values, key, f"the sequence {name!r} has no value for {{{found}}}", remedy)
+    filled = _fill(path, values)
+    names = [name]
+    if name_sequence(video := entry.get("video", name)) == name:
+        names.insert(0, drop_suffix(Path(video)).name or name)
+    if names[0] == name and all(value.isascii() for value in values.values()):
+        return filled
+    spellings = (
+        _fill(path, values | {"sequence": own}, form)
+        for own, form in product(names, (None, "NFC", "NFD"))
+    )
+    return next(filter(os.path.lexists, spellings), filled)
+
+
+def _fill(path: str, values: Mapping[str, str], form: Literal["NFC", "NFD"] | None = None) -> str:
+    """Replace each placeholder by its value, in one of Unicode's normal forms or as it is."""
+    if form:
+        values = {label: unicodedata.normalize(form, value) for label, value in values.items()}
     return _PLACEHOLDER.sub(lambda match: values[match[1]], path)
 
 

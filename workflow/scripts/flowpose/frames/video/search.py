@@ -6,11 +6,11 @@ it plans the jobs, so it must not import third-party packages.
 
 import logging
 import os
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from pathlib import Path
 
 from flowpose._utils.messages import name_some
-from flowpose.errors import check
+from flowpose.errors import InputError, check
 from flowpose.frames.video.file_names import (
     VIDEO_SUFFIXES,
     drop_suffix,
@@ -47,6 +47,35 @@ def list_sequences(path: Path | str) -> dict[str, str]:
     """
     videos = _find_videos(path, deep=False, sequences=[])
     return _collect_names((name_sequence(video), video) for video in videos)
+
+
+def find_nested_videos(folder: Path, ignored: Collection[Path] = ()) -> list[Path]:
+    """Find the subfolders with videos, which `list_sequences` leaves out.
+
+    Args:
+        folder: A folder of videos.
+        ignored: Resolved folders that are not searched, such as that of the results.
+
+    Returns:
+        For each such subfolder, its first video file or folder of images at any depth.
+    """
+    subfolders = [path for path in list_files(folder) if path.is_dir()]
+    seen = {folder.resolve(), *ignored}
+    return list(filter(None, (_find_first_video(path, seen) for path in subfolders)))
+
+
+def _find_first_video(folder: Path, seen: set[Path]) -> Path | None:
+    """Find one video in or below a folder. `seen` grows by each searched one, to end at a loop."""
+    if folder.resolve() in seen:
+        return None
+    seen.add(folder.resolve())
+    paths = list_files(folder)
+    if video := next((path for path in paths if path.suffix.lower() in VIDEO_SUFFIXES), None):
+        return video
+    if sum(map(is_image_file, paths)) >= _MIN_FRAMES:
+        return folder
+    below = (_find_first_video(path, seen) for path in paths if path.is_dir())
+    return next(filter(None, below), None)
 
 
 def list_videos(*paths: Path | str, fps: object = None) -> dict[str, str]:
@@ -121,7 +150,12 @@ def _find_videos(path: Path | str, *, deep: bool, sequences: list[Path]) -> list
     videos = _search(Path(path), deep, skipped, sequences)
     if not videos:
         images = list_frames(Path(path))
-        check(images != [Path(path)], path, "a folder without images or videos", "check the path")
+        if images == [Path(path)]:
+            nested = [] if deep else find_nested_videos(Path(path))
+            names = list(map(str, nested))
+            advice = f"a study does not search subfolders, so name the one of {name_some(names)}"
+            problem = "a folder without images or videos"
+            raise InputError(f"{path}: {problem} ({advice if nested else 'check the path'})")
         problem = find_break(images)
         check(not problem, path, problem, "keep only the frames in the folder, numbered evenly")
         skipped = sorted(set(skipped) - set(images))
