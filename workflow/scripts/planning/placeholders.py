@@ -12,6 +12,9 @@ from flowpose.errors import check
 from flowpose.frames.video.file_names import drop_suffix, name_sequence
 
 _PLACEHOLDER = re.compile(r"\{([^{}]*)\}")
+# An accent is a part of its letter in the first of Unicode's forms, and apart in the second.
+_Form = Literal["NFC", "NFD"] | None
+_FORMS: tuple[_Form, ...] = (None, "NFC", "NFD")
 
 
 def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) -> Any:
@@ -51,13 +54,12 @@ def fill_placeholders(path: Any, name: str, entry: Mapping[str, Any], key: str) 
     if names[0] == name and all(value.isascii() for value in values.values()):
         return filled
     spellings = (
-        _fill(path, values | {"sequence": own}, form)
-        for own, form in product(names, (None, "NFC", "NFD"))
+        _fill(path, values | {"sequence": own}, form) for own, form in product(names, _FORMS)
     )
     return next(filter(os.path.lexists, spellings), filled)
 
 
-def _fill(path: str, values: Mapping[str, str], form: Literal["NFC", "NFD"] | None = None) -> str:
+def _fill(path: str, values: Mapping[str, str], form: _Form = None) -> str:
     """Replace each placeholder by its value, in one of Unicode's normal forms or as it is."""
     if form:
         values = {label: unicodedata.normalize(form, value) for label, value in values.items()}

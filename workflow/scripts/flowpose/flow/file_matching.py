@@ -4,12 +4,15 @@ A file is never taken for another frame because one before it is missing. Its na
 folder is refused.
 """
 
+import logging
 from collections.abc import Sequence
 from pathlib import Path
 
 from flowpose.errors import check, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.frame_order import find_gap, read_counter
+
+_log = logging.getLogger(__name__)
 
 
 def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
@@ -135,5 +138,6 @@ def _match_by_number(
         "folder of images and name each file after its image"
     )
     check(origin is not None, files[0].parent, problem, remedy)
+    _log.warning("%s: %s, so the files are placed by their numbers", files[0].parent, gap)
     by_number = dict(zip(numbers, files, strict=True))
     return [by_number.get(frame + origin) for frame in index[:-1]]

@@ -55,7 +55,7 @@ def check_true_flows(flows: Flows, frames: Frames, header: FramesHeader, where: 
             the check allows for the image motion that this causes.
         where: The folder or the argument that the flows came from, for the warning.
     """
-    if not any(is_finite(flow).any() for flow in flows):
+    if not any(is_finite(flows[t]).any() for t in range(len(flows))):
         message = (
             "%s: the true flow is not scored, as it has no valid pixel in the selected frames (in "
             "KITTI's format, the third channel must be 1 where the flow is known)"
