@@ -2145,7 +2145,10 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: A folder of videos, one video, or a folder of images.
+    description: 'A folder of videos, one video, or a folder of images. Videos in subfolders are left
+      out, and
+
+      the run names them.'
   sequences:
     anyOf:
     - default: {}
