@@ -105,7 +105,7 @@ def score_clip(labelled: LabelledClip, tables: list[str], detector: str = "media
     found = {
         "seconds": (time.process_time() - start) / len(video),
         "tracks": tracked.count,
-        "sure_tracks": tracked.count - len(tracked.doubts),
+        "sure_tracks": tracked.count - len(tracked.unsure),
         "doubled_tracks": people.count_doubled_tracks(poses),
     }
     if labelled.dataset == NOBODY:

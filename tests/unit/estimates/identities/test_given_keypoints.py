@@ -135,13 +135,13 @@ def test_spectators_are_left_out_with_a_warning_unless_a_number_is_given(place, 
     assert re.search(r"\b2\D+3\D+3\b.*people=3", with_limit)
     assert re.search(r"\b1\D+3\b.*spectator.*people=3", without_limit)
     caplog.clear()
-    things = replace(people, doubts={2: "it is dim", 3: "it is dim"})
+    things = replace(people, unsure={2: "it is dim", 3: "it is dim"})
     assert choose_people(things, HEADER, None, None) == [1] and not caplog.messages
 
 
 def test_an_unsure_track_is_not_counted_as_another_person(place):
     people = detect(place(FRAMES, 800), *(place(FRAMES, x, px_per_m=99) for x in (200, 1400)))
-    people = replace(people, doubts={3: "it is dim"})
+    people = replace(people, unsure={3: "it is dim"})
     initial = assemble_estimates(people, None, VideoSettings(), header=HEADER)
     assert initial.track.n_other_people == 1
 

@@ -216,7 +216,7 @@ def test_an_id_that_goes_on_after_a_cut_gets_another_number(load, caplog):
 def test_a_brief_id_is_unsure_and_the_result_names_the_id(draw):
     frames, xs, ids = zip(*track(500, 9), *track(800, 3, range(5)), strict=True)
     people = from_arrays("a", HEADER, frames, ids=ids, joints_2d=np.array([draw(x) for x in xs]))
-    assert list(people.doubts) == [2] and people.get_tool_id(2) == "3"
+    assert list(people.unsure) == [2] and people.get_tool_id(2) == "3"
     assert assemble_estimates(people, None, VideoSettings(), header=HEADER).track.tool_id == "9"
 
 

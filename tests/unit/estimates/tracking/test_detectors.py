@@ -100,7 +100,7 @@ def test_a_detectors_box_persists_although_the_pose_is_never_sure():
     box = [80, 80, 120, 165]
     people = track(draw_spot(30) // 2, Doubtful(), detector=lambda image: [[*box, 1]])
     np.testing.assert_allclose(people.boxes, [box] * 30, atol=1)
-    assert list(people.doubts) == [1] and "0.43" in people.doubts[1]
+    assert list(people.unsure) == [1] and "0.43" in people.unsure[1]
 
 
 def track_images(images, detector="mediapipe"):

@@ -72,7 +72,7 @@ def test_a_short_track_is_dropped(video):
 def test_the_only_track_is_kept_with_a_doubt_even_if_it_is_brief(video):
     shadow = [(160, 120, 255) if n < 4 else None for n in range(30)]
     people = track_people(video(shadow, fps=10), NETWORKS, frames=EVERY_FRAME)
-    assert people.frames.tolist() == list(range(4)) and "brief" in people.doubts[1]
+    assert people.frames.tolist() == list(range(4)) and "brief" in people.unsure[1]
 
 
 class NeedsAFace(FakeMediaPipe):

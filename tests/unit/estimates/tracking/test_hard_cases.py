@@ -91,12 +91,12 @@ def test_a_track_does_not_stay_on_the_traffic_when_a_cyclist_has_left(track, dow
 @pytest.mark.release
 def test_a_rabbit_is_no_sure_person(track, downloads):
     people = track(read(downloads(f"{CLIPS}/bigbuckbunny.mp4"), 0.5)[::4], 6.25)
-    assert len(people.doubts) == people.count
+    assert len(people.unsure) == people.count
 
 
 def test_a_close_up_is_one_sure_person_without_legs(track, downloads):
     people = track(read(downloads(f"{CLIPS}/carphone_pristine.mp4"))[::3], 10)
-    assert people.numbers.tolist() == [1] * 40 and not people.doubts
+    assert people.numbers.tolist() == [1] * 40 and not people.unsure
     np.testing.assert_allclose(np.median(people.joints_2d[:, NOSE], 0), [76, 69], atol=6)
     assert people.confidence[:, LEGS].max() < 0.5 < people.confidence[:, NOSE].min()
 
@@ -106,7 +106,7 @@ def test_the_woman_of_cave_4_is_a_person_and_the_dragon_is_none(track, footage):
     files = [footage(f"{CAVE_4}/{name}", digest) for name, digest in CAVE_4_FRAMES.items()]
     video = np.concatenate([read(file) for file in files])[[0, 1, 2, 3, 2, 1] * 4]
     people = track(video, 12)
-    assert people.numbers.tolist() == [1] * 24 and not people.doubts
+    assert people.numbers.tolist() == [1] * 24 and not people.unsure
     np.testing.assert_allclose(np.median(people.joints_2d[:, NOSE], 0), [332, 189], atol=30)
     assert track(video[:, :, 420:], 12).count == 0
 
@@ -116,6 +116,6 @@ def test_a_red_screen_is_no_second_person_after_a_jump_cut(track, footage):
     """A woman walks past the screen twice."""
     walk = read(footage(*WALK), 0.5)[::4]
     people = track([*walk, *walk], 15)
-    assert people.frames.tolist() == list(range(38)) and not people.doubts
+    assert people.frames.tolist() == list(range(38)) and not people.unsure
     first, second = np.split(people.joints_2d[:, NOSE], 2)
     assert np.median(np.abs(first - second)) < 3

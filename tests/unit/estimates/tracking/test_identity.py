@@ -170,7 +170,7 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
     assert 1 < estimate.header.time[-1] < 1.6
     assert estimate.track == TrackInfo(number, 1, ends_at_crossing=True)
 
-    estimate = assemble_tracks(replace(people, doubts={1: "a doubt"}), settings)
+    estimate = assemble_tracks(replace(people, unsure={1: "a doubt"}), settings)
     write_initial_estimate(tmp_path / "pose_0.h5", tmp_path / "keypoints.h5", estimate, provenance)
     assert (
         read_track(tmp_path / "pose_0.h5") == estimate.track and estimate.track.doubt == "a doubt"

@@ -58,7 +58,7 @@ def test_a_small_sure_person_outranks_a_large_unsure_one(tmp_path, provenance):
     found = track((420, 5, [SURE] * 20), (240, 9, [UNSURE] * 20), (70, 9, [FALSE] * 20))
     write_people(tmp_path / "people.h5", {"tracks": found}, provenance)
     people = read_people(tmp_path / "people.h5")
-    assert people.count == 2 and list(people.doubts) == [2] and not people.spectators
+    assert people.count == 2 and list(people.unsure) == [2] and not people.spectators
     for number, score in (1, SURE), (2, UNSURE):
         np.testing.assert_allclose(people.select_person(number).scores, [score] * 20, atol=0.01)
 
@@ -82,12 +82,12 @@ def test_the_score_starts_and_ends_a_track(scores, n_frames):
 @pytest.mark.parametrize(("score", "is_sure"), [(UNSURE, True), (FALSE, False)])
 def test_whom_a_users_detector_finds_stays(score, is_sure):
     people = track((240, 6, [score] * 30), detector=lambda image: [[220, 70, 260, 175, 1]])
-    assert people.numbers.tolist() == [1] * 30 and (not people.doubts) == is_sure
+    assert people.numbers.tolist() == [1] * 30 and (not people.unsure) == is_sure
 
 
 def test_an_unsure_track_is_not_linked_to_a_sure_person_with_the_same_colours():
     people = track((240, 6, [SURE] * 20 + [0] * 15 + [UNSURE] * 20))
-    assert people.numbers.tolist() == [1] * 20 + [2] * 20 and list(people.doubts) == [2]
+    assert people.numbers.tolist() == [1] * 20 + [2] * 20 and list(people.unsure) == [2]
 
 
 def test_an_unsure_track_does_not_displace_the_only_clear_person_who_is_brief():

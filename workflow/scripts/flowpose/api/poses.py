@@ -255,7 +255,7 @@ def refine_poses(
                     _log.info("person %d has failed", number, exc_info=error)
                     _log.warning("left out, because the pose estimation has failed: %s", error)
                     # The tracker's unsure track may be an object, in a video without people.
-                    if keypoints.needs_checks or number not in keypoints.doubts:
+                    if keypoints.needs_checks or number not in keypoints.unsure:
                         failures.append(f"person {number}: {error}")
     if failures:
         check(people, video.source, f"the pose estimation has failed for everybody: {failures[0]}")

@@ -191,9 +191,9 @@ def _describe_track(
     is_at_end = person.frames[-1] < used[-1] + used.step
     return TrackInfo(
         person=number,
-        n_other_people=len(set(range(1, everybody.count + 1)) - {number, *everybody.doubts}),
+        n_other_people=len(set(range(1, everybody.count + 1)) - {number, *everybody.unsure}),
         ends_at_crossing=bool(is_at_end and number in person.ending_at_crossing),
-        doubt=scored.doubts.get(int(scored.numbers[0]), ""),
+        doubt=scored.unsure.get(int(scored.numbers[0]), ""),
         scores=None if np.isnan(scored.scores).all() else spread(scored, scored.scores),
         face=None if np.isnan(face).all() else spread(person, face),
         tool_id=person.get_tool_id(number),

@@ -64,7 +64,7 @@ def choose_people(
             taken.append(number)
             n_taken.update(own)
     # A low-confidence track that hardly moves is usually an object, so it needs no warning.
-    wanted = performers + [number for number in spectators if number not in people.doubts]
+    wanted = performers + [number for number in spectators if number not in people.unsure]
     if left_out := set(wanted) - set(taken):
         most = int(np.bincount(frames[np.isin(numbers, wanted)]).max())
         reason = f"{most} are visible at the same time"

@@ -90,7 +90,7 @@ class People:
         estimator: The name, version and licence of the pose estimator.
         ending_at_crossing: The numbers of the people whose track ends where they can no longer be
             distinguished from another person.
-        doubts: The tracks that may be false detections. Each track's number is mapped to the reason
+        unsure: The tracks that may be false detections. Each track's number is mapped to the reason
             for the doubt. These tracks are numbered last.
         spectators: The numbers of the people who hardly move, and are small compared with the most
             prominent person of their shot.
@@ -123,7 +123,7 @@ class People:
     shots: tuple[Shot, ...] = ()
     estimator: str = ""
     ending_at_crossing: tuple[int, ...] = ()
-    doubts: dict[int, str] = field(default_factory=dict)
+    unsure: dict[int, str] = field(default_factory=dict)
     spectators: tuple[int, ...] = ()
     motionless: tuple[int, ...] = ()
     prominence: tuple[float, ...] = ()

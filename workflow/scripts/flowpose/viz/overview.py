@@ -75,7 +75,7 @@ def _draw_thumbnail(people: People, frame: int, time: float, image: RgbImage) ->
         # Another tool's keypoints may lack the neck.
         box_corner = people.boxes[row, :2] * size / video.size
         corner = np.where(np.isnan(joints[NECK]), box_corner, joints[NECK] - 10)
-        label = f"{number}?" if number in people.doubts else str(number)
+        label = f"{number}?" if number in people.unsure else str(number)
         label += f" (ID {tool_id})" if (tool_id := people.get_tool_id(number)) else ""
         draw_label(thumbnail, label, corner, _TEXT_PX, colour)
     return thumbnail

@@ -63,14 +63,14 @@ def describe_people(people: list[Identity], searched_s: float) -> dict[str, Any]
     Returns:
         Keyword arguments for the table `People`. Three of them list IDs: `spectators` (small people
         who hardly move), `motionless`, and `ending_at_crossing` (people whose track ends as they
-        cross another person). `doubts` maps the ID of each possible false positive to the reason
+        cross another person). `unsure` maps the ID of each possible false positive to the reason
         for suspecting it. `prominence` has a score for each person, which is higher for large,
         central and moving people.
     """
     numbered = list(enumerate(people, 1))
     return {
         "ending_at_crossing": tuple(n for n, p in numbered if p.ends_at_crossing),
-        "doubts": {n: doubt for n, p in numbered if (doubt := find_doubt(p, searched_s))},
+        "unsure": {n: doubt for n, p in numbered if (doubt := find_doubt(p, searched_s))},
         "spectators": tuple(n for n, p in numbered if is_spectator(p, people[0])),
         "motionless": tuple(n for n, p in numbered if p.join("motion").mean() < _MIN_LIVING_MOTION),
         "prominence": tuple(float(p.join("prominence").sum()) for p in people),
@@ -95,7 +95,7 @@ def number_across_shots(shots: list[People]) -> dict[str, Any]:
         information, such as the list `spectators`, with the new IDs.
     """
     ranked = sorted(
-        (n in people.doubts, -prominence, shot, n)
+        (n in people.unsure, -prominence, shot, n)
         for shot, people in enumerate(shots)
         for n, prominence in enumerate(people.prominence, 1)
     )
@@ -109,10 +109,10 @@ def number_across_shots(shots: list[People]) -> dict[str, Any]:
         """
         return tuple(numbers[s, n] for s, people in enumerate(shots) for n in getattr(people, name))
 
-    doubts = [doubt for people in shots for doubt in people.doubts.values()]
+    reasons = [doubt for people in shots for doubt in people.unsure.values()]
     return {
         "numbers": np.array(renumber("numbers"), int),
-        "doubts": dict(zip(renumber("doubts"), doubts, strict=True)),
+        "unsure": dict(zip(renumber("unsure"), reasons, strict=True)),
         "prominence": tuple(shots[shot].prominence[n - 1] for shot, n in numbers),
         **{name: renumber(name) for name in ("ending_at_crossing", "spectators", "motionless")},
     }

@@ -34,7 +34,7 @@ _END = object()
 # These fields of `People` describe the video and its tracks, and do not depend on the joints.
 _TRACK_FIELDS = (
     *("header", "searched", "shots", "background", "estimator"),
-    *("ending_at_crossing", "doubts", "spectators", "motionless", "prominence"),
+    *("ending_at_crossing", "unsure", "spectators", "motionless", "prominence"),
 )
 
 

@@ -98,7 +98,7 @@ def find_people(
         if count and settings.person == "largest":
             people = search(detector, count + _MARGIN_FRAMES)
         # Frames are counted from where the main person enters, which may be later.
-        if people is None or 1 in people.doubts or (people.numbers == 1).sum() < count:
+        if people is None or 1 in people.unsure or (people.numbers == 1).sum() < count:
             people = search(detector, None)
         log_people(people)
     remedy: Message = "try another value of the key `detector`, or set `crop`"

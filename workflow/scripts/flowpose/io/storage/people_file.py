@@ -106,7 +106,7 @@ def _read_people(h5: h5py.Group, header: FramesHeader) -> People:
         background=read_background_flow(h5),
         searched=range(*h5.attrs["searched"].tolist()),
         shots=tuple(Shot(range(*frames), (width, height)) for *frames, width, height in shots),
-        doubts=dict(read_json("doubts")),
+        unsure=dict(read_json("doubts")),
         **{name: read_json(name) for name in _VALUES},
         **{name: tuple(read_json(name)) for name in _TUPLES},
     )
@@ -135,6 +135,6 @@ def _add_people(h5: h5py.Group, people: People) -> None:
     h5.attrs["searched"] = people.searched.start, people.searched.stop, people.searched.step
     shots = [(used.start, used.stop, used.step, *bars) for used, bars in people.shots]
     h5.attrs["shots"] = np.array(shots, int)
-    hdf5.write_text_attribute(h5, "doubts", json.dumps(list(people.doubts.items())))
+    hdf5.write_text_attribute(h5, "doubts", json.dumps(list(people.unsure.items())))
     for name in *_VALUES, *_TUPLES:
         hdf5.write_text_attribute(h5, name, json.dumps(getattr(people, name)))
