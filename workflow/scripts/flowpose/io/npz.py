@@ -3,6 +3,7 @@
 import logging
 import reprlib
 from collections.abc import Callable
+from difflib import get_close_matches
 from typing import Any
 
 import numpy as np
@@ -10,11 +11,16 @@ import numpy as np
 from flowpose._utils.text import decode_text
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.geometry.joint_names import squash
 
 Arrays = dict[str, np.ndarray]
 
 # The arrays that a user's npz file of estimates or labels may have.
 _JOINT_ARRAYS = ("joints", "joints_2d", "joints_3d", "confidence")
+# A name of at least this similarity is taken for a misspelling: "keypoints_2d" is, "config" is not.
+_MIN_SIMILARITY = 0.7
+# An abbreviation, such as "conf", has at least this many letters.
+_MIN_LETTERS = 4
 
 _log = logging.getLogger(__name__)
 
@@ -43,10 +49,10 @@ def read_npz(path: File) -> Arrays:
 
 
 def read_joints_npz(path: File) -> Arrays:
-    """Load a user's npz file of pose estimates or labels, and warn about unknown arrays.
+    """Load a user's npz file of pose estimates or labels, and refuse a misspelt array.
 
-    The format `npz` defines the arrays `joints`, `joints_2d`, `joints_3d` and `confidence`. Any
-    other name gets a warning, because the readers ignore that array.
+    The format `npz` defines the arrays `joints`, `joints_2d`, `joints_3d` and `confidence`. The
+    readers ignore any other array, which gets a warning.
 
     Args:
         path: The user's npz file.
@@ -55,13 +61,27 @@ def read_joints_npz(path: File) -> Arrays:
         All arrays of the file by name.
 
     Raises:
-        InputError: The file is missing or damaged, or contains pickled objects.
+        InputError: The file is missing or damaged, or contains pickled objects. Or it lacks one of
+            the format's arrays, but has an array with a similar name.
     """
     arrays = read_npz(path)
-    if unknown := [name for name in arrays if name not in _JOINT_ARRAYS]:
+    unknown = [name for name in arrays if name not in _JOINT_ARRAYS]
+    for name in unknown:
+        if meant := _guess_array(name):
+            problem = f"the file has an array {name}, but none named {meant}"
+            check(meant in arrays, path, problem, f"rename the array to {meant}, or remove it")
+    if unknown:
         message = "%s: the arrays %s are ignored (the npz format has only %s)"
         _log.warning(message, path, ", ".join(unknown), ", ".join(_JOINT_ARRAYS))
     return arrays
+
+
+def _guess_array(name: str) -> str | None:
+    """Return the array of the format `npz` that a name misspells or abbreviates, if any."""
+    known, name = {squash(item): item for item in _JOINT_ARRAYS}, squash(name)
+    similar = get_close_matches(name, known, 1, _MIN_SIMILARITY)
+    longer = [item for item in known if item.startswith(name) and len(name) >= _MIN_LETTERS]
+    return next((known[item] for item in similar + longer), None)
 
 
 def get_array(data: Arrays, path: File, name: str) -> np.ndarray:
