@@ -5,7 +5,9 @@ and the pose may have been estimated only in every n-th frame. So the joints are
 uniform timestamps, which are the same in all these formats.
 """
 
+import logging
 from collections.abc import Sequence
+from pathlib import Path
 
 import numpy as np
 
@@ -15,7 +17,12 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points
+from flowpose.guided.world.vertical import measure_heights
 from flowpose.people.person import Person
+
+_UP = np.array([0.0, 1.0, 0.0])
+
+_log = logging.getLogger(__name__)
 
 
 def measure_fps(header: FramesHeader) -> float:
@@ -56,9 +63,12 @@ def ground_aligned_joints(
 ) -> Points3D:
     """Resample a person's refined 3D joints, in world coordinates, to a constant frame rate.
 
+    The formats have no place for a mark. So if the person's path over the ground is unknown in any
+    frame, the path is left out of all frames, with a warning.
+
     Args:
         person: The person's estimated pose over time.
-        path: The file that is being exported, for the error message.
+        path: The file that is being exported, for messages.
         required: The indices of the METRO_14 joints that must be known in every frame.
 
     Returns:
@@ -72,7 +82,25 @@ def ground_aligned_joints(
     missing = [METRO_14.joints[j] for j in required if not is_finite(joints[:, j]).all()]
     problem = f"this format needs the 3D positions of {', '.join(missing)}, but they are missing"
     check(not missing, path, problem, "export pose.csv, pose.npz, pose.coco.json or openpose")
+    if person.path_unknown.any():
+        message = (
+            "%s: person %d moves on the spot, because the path over the ground is unknown in %d of "
+            "%d frames (for the path, film with a camera that neither travels nor zooms, or select "
+            "frames in which `path_unknown` of pose.npz is false)"
+        )
+        counts = person.path_unknown.sum(), len(joints)
+        _log.warning(message, Path(path).name, person.track.person or 1, *counts)
+        joints = _leave_out_path(joints)
     return resample_cubic(joints, person.time, uniform_times(person.header))
+
+
+def _leave_out_path(joints: Points3D) -> Points3D:
+    """Keep the hips above their first position, and the body's lowest point on the ground."""
+    hips = joints[:, HIPS].mean(1)
+    shift = hips[0] - hips
+    # A camera that rises, or a wrong vertical, makes the height as false as the other two axes.
+    shift[:, 1] = -measure_heights(joints, _UP).min(1)
+    return joints + shift[:, None]
 
 
 def find_seen_joints(person: Person, frames: Values) -> JointMask:
