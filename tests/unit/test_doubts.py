@@ -7,13 +7,17 @@ from typing import get_args
 import numpy as np
 import pandas as pd
 import pytest
-from given_people import from_arrays, video
+from bvh_reader import read_back
+from coco_file import write_coco_results
+from given_people import from_arrays, read, video
 from textured_man import FOCAL_PX, JOINTS, draw_frames, project
 
 import flowpose
-from flowpose.doubts import Doubt, DoubtKind, VerdictError, collect_doubts, report_doubt
+from flowpose.doubts import Doubt, DoubtKind, VerdictError, collect_doubts, name_kinds, report_doubt
 from flowpose.estimates.joint_order import check_joint_order
-from flowpose.geometry.skeletons import BODY_25, COCO_17, HUMAN36M_17, OPENPOSE_18
+from flowpose.exports.trajectories import make_markers
+from flowpose.geometry.skeletons import BODY_25, COCO_17, HUMAN36M_17, METRO_14, OPENPOSE_18
+from flowpose.io.npz import read_joints_npz
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.provenance import Provenance
 from flowpose.types.pose import CameraEstimate
@@ -48,9 +52,9 @@ def test_the_docs_explain_every_kind():
 def test_a_doubt_is_a_warning_and_does_not_pass_from_one_person_to_the_next(caplog):
     with collect_doubts() as of_video:
         report_doubt("frames", "frame %d is damaged", 3)
-        with collect_doubts() as first:
+        with collect_doubts(*of_video) as first:
             report_doubt("sideways", "100 % sideways")
-        with collect_doubts() as second:
+        with collect_doubts(*of_video) as second:
             pass
     assert of_video == second == [Doubt("frames", "frame 3 is damaged")]
     assert [doubt.message for doubt in first] == caplog.messages and len(first) == 2
@@ -119,7 +123,9 @@ def test_another_estimate_of_the_same_frames_and_a_pose_of_arrays_are_accepted(c
 def test_the_exports_and_the_page_say_what_is_unknown(clip, tmp_path):
     travels = np.arange(T) >= 4
     lifted = replace(clip.pose, traits=replace(clip.pose.traits, needs_lifting=True))
-    doubtful = replace(clip, pose=lifted, doubts=(Doubt("reflection", ""), Doubt("sideways", "")))
+    doubtful = replace(
+        clip, pose=replace(lifted, doubts=(Doubt("reflection", ""), Doubt("sideways", "")))
+    )
     pose = replace(flowpose.refine_pose(clip), camera_estimate=CameraEstimate(travels=travels))
     person = flowpose.Person(doubtful, pose)
     for name in "pose.npz", "pose.csv":
@@ -141,3 +147,96 @@ def test_a_sound_pose_with_a_known_size_has_no_mark(clip):
     for item in clip, tall:
         person = flowpose.Person(item, flowpose.refine_pose(item))
         assert not (person.metres_guessed or person.path_unknown.any() or list_doubts(person))
+
+
+def test_each_step_returns_the_doubts_of_a_wrong_flow_and_the_initial_estimate_has_none(clip):
+    right = flowpose.steps.estimate_flow(clip)
+    wrong = -3 * np.asarray(right)
+    pose = flowpose.refine_pose(clip, wrong)
+    results = [
+        flowpose.Person(clip, pose),
+        flowpose.steps.refine_pose_paper(clip, wrong, refinement={"steps": 1}),
+        flowpose.steps.adapt_flow(clip, wrong, clip.pose),
+        flowpose.steps.adapt_flow(clip, right, pose)[1:],
+        flowpose.steps.filter_pose(replace(clip, pose=replace(clip.pose, doubts=pose.doubts))),
+    ]
+    assert [name_kinds(result.doubts) for result in results] == ["flow"] * 5
+    assert flowpose.evaluate(clip, pose)["doubts"].tolist() == ["", "flow"]
+    assert not (clip.doubts or right.doubts or flowpose.refine_pose(clip, right).doubts)
+
+
+@pytest.mark.parametrize(("shift", "expected"), [(0, ""), (1, "later"), (-1, "earlier")])
+def test_shifted_keypoints_are_a_doubt_with_labels_and_without(tmp_path, shift, expected):
+    rows, file = slice(1, T + 1), tmp_path / "pose.npz"
+    keypoints, true = project(JOINTS[1 + shift : T + 1 + shift]), project(JOINTS[rows])
+    np.savez(file, joints=METRO_14.joints, joints_2d=true, joints_3d=JOINTS[rows])
+    keys = {"keypoints": keypoints, "focal_length": f"{FOCAL_PX} px"}
+    for source in {"format": "npz", "file": str(file)}, {"format": "none"}:
+        clip = flowpose.Clip.from_arrays(FRAMES[rows], 25, estimator={"pose": source}, **keys)
+        found = [doubt.message for doubt in clip.doubts if "pose.npz" in doubt.message]
+        assert len(found) == bool(shift and "file" in source) and all(expected in x for x in found)
+    clip = replace(clip, pose=replace(clip.pose, doubts=()))
+    table = flowpose.evaluate(clip, clip.pose, truth_2d=true)
+    assert list(table.get("doubts", [])) == ["estimate"] * 2 * abs(shift)
+
+
+@pytest.mark.parametrize(
+    ("n_frames", "keys", "kinds"),
+    [(40, {}, ""), (23, {}, "estimate"), (23, {"frames": {"first": 0, "step": 1}}, "")],
+)
+def test_a_file_that_ends_early_is_a_doubt_until_its_step_is_stated(
+    tmp_path, n_frames, keys, kinds
+):
+    file = write_coco_results(tmp_path / "a.json", [project(JOINTS[:n_frames])], METRO_14)
+    assert name_kinds(read(header=video(40), **file, **keys).doubts) == kinds
+
+
+@pytest.mark.parametrize(("n_missing", "kinds"), [(2, ""), (5, "estimate")])
+def test_a_pose_in_barely_half_of_the_frames_is_a_doubt(n_missing, kinds):
+    joints = JOINTS[:T].copy()
+    joints[1::2][:n_missing] = np.nan
+    assert name_kinds(make_clip(joints_3d=joints).doubts) == kinds
+
+
+@pytest.mark.parametrize(
+    ("name", "meant"),
+    [
+        *[(name, "joints_2d") for name in ("joints2d", "Joints_2D", "keypoints_2d")],
+        *[(name, "confidence") for name in ("confidences", "confidance", "conf")],
+        *[(name, None) for name in ("fps", "config", "joints_3d_raw", "joint_names")],
+    ],
+)
+def test_a_misspelt_array_is_refused_and_another_one_is_ignored(tmp_path, name, meant):
+    np.savez(file := tmp_path / "a.npz", joints=["metro14"], joints_3d=JOINTS, **{name: 1})
+    if meant:
+        with pytest.raises(flowpose.InputError, match=rf"a\.npz: .*{name}.*{meant}"):
+            read_joints_npz(file)
+    else:
+        np.testing.assert_array_equal(read_joints_npz(file)["joints_3d"], JOINTS)
+
+
+@pytest.mark.parametrize(
+    "cause",
+    [
+        {},
+        {"has_doubtful_slope": True},
+        {"camera_estimate": CameraEstimate(travels=np.arange(T) > 8)},
+    ],
+    ids=["known", "slope", "travels"],
+)
+def test_motion_capture_files_leave_out_an_unknown_path(clip, tmp_path, cause):
+    pose = replace(flowpose.refine_pose(clip), **cause)
+    # The false path also rises.
+    rising = pose.root_translation - np.outer(np.linspace(0, 0.5, T), [0, 1, 0])
+    person = flowpose.Person(clip, replace(pose, root_translation=rising))
+    person.save(tmp_path / "a.bvh")
+    world, markers = person.joints_world, make_markers(person, "a.trc")
+    true = world[:, 2:4].mean(1)
+    assert np.ptp(true[:, 0]) > 0.3 and np.ptp(true[:, 1]) > 0.4
+    for hips in markers[:, 2:4].mean(1), read_back(tmp_path / "a.bvh", T)["Hips"]:
+        if cause:
+            assert (np.ptp(hips, axis=0) < [0.01, 0.1, 0.01]).all() and 0.7 < hips[0, 1] < 1.1
+        else:
+            np.testing.assert_allclose(hips, true, atol=0.03)
+    limbs = [joints[:, :14] - joints[:, 2:3] for joints in (markers, world)]
+    np.testing.assert_allclose(*limbs, atol=1e-4)

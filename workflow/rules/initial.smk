@@ -44,9 +44,6 @@ rule assemble_estimates:
         estimator=settings("sequences/{sequence}/estimators/{estimator}"),
         frames=FRAMES,
         video=video,
-        # A given height only silences this job's warning about the person's size. The results are
-        # the same, so a new height does not repeat the job.
-        height=lambda w: ancient(settings("sequences/{sequence}/height").format(**w)),
         trigger=run_if_missing(INITIAL_POSE, KEYPOINTS),
     output:
         pose=INITIAL_POSE,

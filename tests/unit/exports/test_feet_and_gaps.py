@@ -142,7 +142,7 @@ def test_the_table_of_angles_has_a_row_for_each_time_and_the_marks(tmp_path):
     person.save(tmp_path / "angles.csv")
     table = pd.read_csv(tmp_path / "angles.csv", index_col="time_s")
     names = list(person.angles)
-    assert list(table) == names + [f"{name} uncertain" for name in names]
+    assert list(table) == names + [f"{name} uncertain" for name in names] + ["doubts"]
     np.testing.assert_allclose(table.index, time, atol=1e-6)
     np.testing.assert_allclose(table[names], person.angles, atol=0.006)
     assert table["right knee flexion"].iloc[30] == 90 and table[names].iloc[100].isna().all()

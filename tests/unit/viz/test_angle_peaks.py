@@ -96,7 +96,7 @@ def test_the_csv_file_has_the_table_of_the_page(tmp_path):
     confidence[:60, WITH_FEET.index["l_ankle"]] = 0.1
     person, page = filmed(joints, time, confidence), tmp_path / "page.html"
     person.save(tmp_path / "peaks.csv")
-    table = pd.read_csv(tmp_path / "peaks.csv", index_col="angle")
+    table = pd.read_csv(tmp_path / "peaks.csv", index_col="angle").drop(columns="doubts")
     assert table.index.tolist() == person.angles.columns.tolist()
     rows = table.loc[["right knee flexion", "left knee flexion", "left elbow flexion"]]
     expected = [

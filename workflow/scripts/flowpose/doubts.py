@@ -1,15 +1,19 @@
-"""Doubts: the known reasons why a result may be wrong, which are stored with that result.
+"""Doubts: the known reasons why a result may be wrong, which are a part of that result.
 
-For example, `report_doubt("flow", "...")` logs a warning about a given flow. The flow's file then
-has the doubt, so do all files that are computed from that file, and the tables show "flow" in their
-column `doubts`. An input that is certainly wrong is refused instead, with `errors.check`.
+For example, `report_doubt("flow", "...")` logs a warning about a given flow. The flow's attribute
+`doubts` then has the doubt, so does every result that is computed from the flow, and the tables
+show "flow" in their column `doubts`. A step gives its result the doubts with `passes_doubts`. An
+input that is certainly wrong is refused instead, with `errors.check`.
 """
 
+import inspect
 import logging
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Literal, NamedTuple
+from dataclasses import replace
+from functools import wraps
+from typing import Any, Literal, NamedTuple, ParamSpec, TypeVar
 
 from flowpose.errors import InputError, Message, advise_key
 
@@ -26,6 +30,9 @@ DoubtKind = Literal[
     "overridden",
     "versions",
 ]
+
+_Arguments = ParamSpec("_Arguments")
+_Result = TypeVar("_Result")
 
 _log = logging.getLogger(__name__)
 
@@ -50,23 +57,72 @@ _found: ContextVar[list[Doubt] | None] = ContextVar("found", default=None)
 _is_trusting = ContextVar("is_trusting", default=False)
 
 
-@contextmanager
-def collect_doubts(inherited: Iterable[Doubt] = ()) -> Iterator[list[Doubt]]:
-    """Collect the doubts about the result that a `with` block computes.
+def gather_doubts(*sources: object) -> tuple[Doubt, ...]:
+    """Join doubts, each one once.
 
     Args:
-        inherited: The doubts about the block's inputs.
+        *sources: Single doubts, and results that have an attribute `doubts`. Any other source, such
+            as None or an array, has no doubts.
+    """
+    found = ([item] if isinstance(item, Doubt) else getattr(item, "doubts", ()) for item in sources)
+    return tuple(dict.fromkeys(doubt for doubts in found for doubt in doubts))
+
+
+def add_doubts(result: _Result, *sources: object) -> _Result:
+    """Copy a dataclass, and add the doubts of `sources` to its field `doubts`.
+
+    If no doubt is new, the result itself is returned, because some callers test its identity.
+    """
+    item: Any = result
+    doubts = gather_doubts(item, *sources)
+    return result if doubts == item.doubts else replace(item, doubts=doubts)
+
+
+@contextmanager
+def collect_doubts(*inputs: object) -> Iterator[list[Doubt]]:
+    """Collect the doubts of the one step that a `with` block computes.
+
+    A block shares nothing with an enclosing block. Only results take doubts from step to step, so
+    one person's doubts never pass to the next person.
+
+    Args:
+        *inputs: The step's inputs, as `gather_doubts` takes them.
 
     Yields:
-        A list that grows with each reported doubt. It begins with the doubts of an enclosing block,
-        but adds none to that block. So one person's doubts never pass to the next person.
+        A list that begins with the doubts of the inputs, and grows with each reported doubt.
     """
-    doubts = list(dict.fromkeys([*(_found.get() or ()), *inherited]))
+    doubts = list(gather_doubts(*inputs))
     token = _found.set(doubts)
     try:
         yield doubts
     finally:
         _found.reset(token)
+
+
+def passes_doubts(
+    *inputs: str,
+) -> Callable[[Callable[_Arguments, _Result]], Callable[_Arguments, _Result]]:
+    """Decorate a step, so that its result has the doubts of its inputs and those that it reports.
+
+    Args:
+        *inputs: The names of the step's arguments whose doubts the result inherits. The result must
+            be a dataclass with a field `doubts`.
+    """
+
+    def decorate(step: Callable[_Arguments, _Result]) -> Callable[_Arguments, _Result]:
+        signature = inspect.signature(step)
+        assert signature.parameters.keys() >= set(inputs), f"{step} lacks one of {inputs}"
+
+        @wraps(step)
+        def run(*args: _Arguments.args, **kwargs: _Arguments.kwargs) -> _Result:
+            arguments = signature.bind(*args, **kwargs).arguments
+            with collect_doubts(*map(arguments.get, inputs)) as doubts:
+                result = step(*args, **kwargs)
+            return add_doubts(result, *doubts)
+
+        return run
+
+    return decorate
 
 
 @contextmanager

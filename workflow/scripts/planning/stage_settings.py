@@ -221,10 +221,14 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
                 )
             return _with_video(sequence, content)
         case ["estimators", name]:
+            # A height ends the doubt about a small body, which only another tool's pose can get.
+            pose = sequence.get_estimator(name).pose or {"format": "mediapipe"}
+            has_own_size = pose.get("format") not in ("mediapipe", "none")
             content = _describe_sources(
                 sequence.locate_estimates(name),
                 **sequence.select(*ESTIMATE_KEYS, estimator=name),
                 calibrated_size=sequence.entry.get("calibrated_size"),
+                has_height=has_own_size and sequence.settings.height is not None,
             )
             return _with_video(sequence, content)
         case ["errors", name]:

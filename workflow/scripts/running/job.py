@@ -20,7 +20,7 @@ import subprocess
 import sys
 import time
 import traceback
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from dataclasses import replace
 from functools import partial
@@ -60,7 +60,7 @@ _MAX_WARNING_CHARACTERS = 600
 
 
 @contextmanager
-def job(snakemake) -> Iterator[Provenance]:
+def job(snakemake, *, unrelated: Collection[str] = ()) -> Iterator[Provenance]:
     """Wrap the body of a rule's script with logging, locking and checks of its inputs.
 
     An exception in the body ends the process with a one-line message, which is also the last line
@@ -69,6 +69,7 @@ def job(snakemake) -> Iterator[Provenance]:
 
     Args:
         snakemake: The object that Snakemake defines in a rule's script.
+        unrelated: The names of the inputs whose doubts the job's outputs do not inherit.
 
     Yields:
         The provenance to store in the job's HDF5 outputs: the rule, the settings, the hashes of the
@@ -83,7 +84,7 @@ def job(snakemake) -> Iterator[Provenance]:
     with (
         exclusive(log.with_name(f".{log.stem}.lock")),
         logged(snakemake),
-        collect_doubts(_read_input_doubts(snakemake)) as doubts,
+        collect_doubts(*_read_input_doubts(snakemake, unrelated)) as doubts,
     ):
         provenance = replace(_collect_provenance(snakemake), doubts=doubts)
         _check_unchanged(snakemake, provenance.inputs)
@@ -429,11 +430,10 @@ def _collect_provenance(snakemake) -> Provenance:
     )
 
 
-def _read_input_doubts(snakemake) -> list[Doubt]:
-    """Read the doubts of the earlier results from which a job computes its own results."""
-    inputs, folder = snakemake.input, f"{snakemake.config['folder']}/"
-    # The person's mask is drawn from one estimator for all rows, and is no part of a row's result.
-    paths = [path for name, path in inputs.items() if isinstance(path, str) and "mask_" not in name]
+def _read_input_doubts(snakemake, unrelated: Collection[str]) -> list[Doubt]:
+    """Read the doubts of a job's named inputs that are results of earlier jobs."""
+    inputs, folder = snakemake.input.items(), f"{snakemake.config['folder']}/"
+    paths = [path for name, path in inputs if isinstance(path, str) and name not in unrelated]
     results = [path for path in paths if path.startswith(folder) and path.endswith(".h5")]
     if not results:
         return []

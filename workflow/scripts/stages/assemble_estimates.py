@@ -23,10 +23,11 @@ with job(snakemake) as provenance:
     estimate = assemble_estimates(
         found["keypoints"],
         found.get("pose"),
-        get_video_settings(values | read_settings(inputs.height)),
+        get_video_settings(values),
         header=header,
         video=video,
         calibrated_size=tuple(size) if size else None,
+        has_height=values["has_height"],
         progress=progress(snakemake, "frame"),
     )
     write_initial_estimate(snakemake.output.pose, snakemake.output.keypoints, estimate, provenance)

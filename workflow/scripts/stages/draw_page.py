@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from running.job import job, progress, read_settings
 
 from flowpose._utils.allocator import keep_freed_memory
+from flowpose.doubts import gather_doubts
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.frames.video.source import VideoSource
 from flowpose.io.storage.flow_file import open_flows
@@ -38,6 +39,8 @@ with job(snakemake), ExitStack() as stack:
         parts = ", ".join(f"{part} {name}" for part, name in snakemake.params.parts.items())
         # The config's exports are not made in the folders of further methods.
         contents["links"] = [] if snakemake.wildcards.row else read_settings(inputs.code)["links"]
+        doubts = gather_doubts(person, *contents["evaluation"].scores)
+        contents["warnings"] = [doubt.message for doubt in doubts]
         draw_page(*snakemake.output, people, header, video, method=f"Method: {parts}.", **contents)
     else:
         write_overlay(snakemake.output[0], video, people, header, **contents)

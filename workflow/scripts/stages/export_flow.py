@@ -9,4 +9,6 @@ from flowpose.io.storage.frames_file import read_header
 with job(snakemake), open_flows(snakemake.input.flow) as flows:
     fields = (flows[t] for t in progress(snakemake, "pair")(range(len(flows))))
     header = read_header(snakemake.input.before)
-    export_flow(snakemake.output[0], fields, header, snakemake.wildcards.format)
+    export_flow(
+        snakemake.output[0], fields, header, snakemake.wildcards.format, doubts=flows.doubts
+    )

@@ -14,7 +14,8 @@ from flowpose.frames.video.decoding import probe_video
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.io.storage.atomic import write_text
 
-with job(snakemake) as provenance:
+# The followed keypoints only place the crop, and their doubts must not mark other estimators.
+with job(snakemake, unrelated=["keypoints_file"]) as provenance:
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
     settings, threads = get_video_settings(values), snakemake.threads
     video = rotate_video(inputs.video, settings.rotate)

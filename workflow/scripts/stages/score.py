@@ -18,7 +18,8 @@ inputs, wildcards = snakemake.input, snakemake.wildcards
 has_flow = bool(inputs.get("flow"))
 
 with (
-    job(snakemake) as provenance,
+    # The person's mask is drawn from one estimator for all rows, and is no part of a row's result.
+    job(snakemake, unrelated=("mask_pose", "mask_keypoints")) as provenance,
     override_verdicts(read_settings(inputs.trust)["trust_inputs"]),
     open_flows(inputs.flow) if has_flow else nullcontext() as flows,
     open_frames(inputs.frames) if has_flow else nullcontext() as frames,

@@ -22,7 +22,7 @@ from flowpose.types.ground_truth import without_masks
 inputs = snakemake.input
 
 with (
-    job(snakemake) as provenance,
+    job(snakemake, unrelated=("mask_pose", "mask_keypoints")) as provenance,
     override_verdicts(read_settings(inputs.trust)["trust_inputs"]),
     open_frames(inputs.frames) as frames,
     open_true_flow(inputs.true_flow) as true,
@@ -32,7 +32,8 @@ with (
     scores = score(
         initial.pose, initial, truth, flows=without_masks(true), frames=frames, true_flows=true
     )
-    # The pose estimate only provides the person's mask, so its own errors are dropped.
+    # The pose estimate only provides the person's mask, so its errors and doubts are dropped.
     of_flow = {metric.name: scores.metrics[metric.name] for metric in FLOW_METRICS}
     scores = replace(scores, metrics=of_flow, method="truth", sequence=snakemake.wildcards.sequence)
-    write_scores(snakemake.output[0], scores, provenance)
+    own = [item for item in scores.doubts if item.kind != "estimate" and item not in initial.doubts]
+    write_scores(snakemake.output[0], replace(scores, doubts=tuple(own)), provenance)

@@ -166,7 +166,8 @@ def test_the_crop_and_the_pose_are_of_the_same_person(place, body, caplog, has_p
     np.testing.assert_allclose(estimate.keypoints.joints_2d[:80], figures[index][1])
     assert bool(re.search(r"a\.trc: .*\b2 people", caplog.text)) == has_pose
     names_others = bool(re.search(r"a\.json\D+2 people", caplog.text))
-    assert names_others == (not has_pose and person == "largest")
+    assert names_others == (person == "largest")
+    assert ("person" in {doubt.kind for doubt in estimate.doubts}) == (has_pose or names_others)
 
 
 def test_somebody_who_moves_outranks_a_larger_person_who_rests(place):

@@ -9,7 +9,7 @@ import pytest
 from video_files import all_frames
 
 from flowpose.errors import InputError
-from flowpose.evaluation.check_data import describe_shift
+from flowpose.estimates.shift import describe_shift
 from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.tables.check_table import show_check, write_check
 from flowpose.settings import FrameSettings

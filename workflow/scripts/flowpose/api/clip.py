@@ -29,7 +29,7 @@ from flowpose.api.array_checks import (
 from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorLike, Keys, parse_part, parse_video, select_video_keys
 from flowpose.arrays import File, Frames, Points3D
-from flowpose.doubts import collect_doubts
+from flowpose.doubts import add_doubts, collect_doubts
 from flowpose.errors import check
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.matching import match_poses
@@ -342,7 +342,6 @@ class Clip(InitialEstimate):
         self.check_origin(pose)
 
 
-@collect_doubts()
 def _make_clip(
     snapshot: Snapshot,
     given: dict[str, People],
@@ -375,13 +374,14 @@ def _make_clip(
     )
     keypoints, poses = complete_estimates(outputs | files | given, estimator, tracks)
     are_tracked = estimator.are_tracked and not given
-    frames = extract_frames(video, keypoints, settings, only_with_person=are_tracked)
-    # Only decoding shows how many frames there are. The images are discarded, because the initial
-    # estimate does not need them.
-    deque(frames, maxlen=0)
+    with collect_doubts() as of_frames:
+        frames = extract_frames(video, keypoints, settings, only_with_person=are_tracked)
+        # Only decoding shows how many frames there are. The images are discarded, because the
+        # initial estimate does not need them.
+        deque(frames, maxlen=0)
     initial = assemble_estimates(keypoints, poses, settings, header=frames.header, video=video)
     origin = snapshot.identify(initial.header)
-    initial = replace(initial, pose=replace(initial.pose, origin=origin))
+    initial = replace(initial, pose=add_doubts(replace(initial.pose, origin=origin), *of_frames))
     joints = None
     if poses and (estimator.pose or "pose" in given):
         joints = match_poses(poses, keypoints, initial.track.person or 1)

@@ -10,7 +10,7 @@ from numpy.typing import ArrayLike
 from flowpose.api.array_checks import SkeletonLike, parse_skeleton, to_floats
 from flowpose.api.clip import Clip
 from flowpose.api.flows import OpticalFlow, check_origin, parse_fields
-from flowpose.doubts import collect_doubts, name_kinds, override_verdicts
+from flowpose.doubts import add_doubts, collect_doubts, name_kinds, override_verdicts
 from flowpose.errors import check
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
@@ -70,7 +70,8 @@ def evaluate(
         A table with the rows "initial estimate" and "refined", and a column for each metric that
         could be computed, such as `mpjpe_mm`. Columns such as `n_joints` give the numbers of joints
         or frames that were evaluated. (`n_mpjpe_mm` is not a count, but the scale-normalised
-        MPJPE.) If there are doubts (docs/reference/doubts.md), a column `doubts` names them.
+        MPJPE.) If there are doubts (docs/reference/doubts.md), a column `doubts` names those of
+        each row.
 
     Raises:
         InputError: A shape or a unit is wrong, or the pose is of another clip. Also if the labels
@@ -87,24 +88,31 @@ def evaluate(
     clip.check_owns(pose)
     remedy = "also pass the estimated flow to score, as the argument `flows`"
     check(flows is not None or true_flows is None, "true_flows", "no effect without flows", remedy)
-    with collect_doubts(clip.doubts) as doubts, override_verdicts(clip.settings.trust_inputs):
-        refined = None if flows is None else parse_fields(clip, flows)
-        if initial_flows is None and isinstance(flows, OpticalFlow):
-            initial_flows = flows.source.initial
-        initial = (
-            None if initial_flows is None else parse_fields(clip, initial_flows, "initial_flows")
-        )
-        labels = _assemble_labels(clip, truth, truth_2d, skeleton)
-        true = None if true_flows is None else _parse_true_flows(clip, true_flows)
-        scores = [
-            score(own_pose, clip, labels, flows=fields, frames=clip.frames, true_flows=true)
-            for own_pose, fields in ((clip.pose, initial), (pose, refined))
-        ]
+    if initial_flows is None and isinstance(flows, OpticalFlow):
+        initial_flows = flows.source.initial
+    with override_verdicts(clip.settings.trust_inputs):
+        with collect_doubts(flows) as of_refined:
+            refined = None if flows is None else parse_fields(clip, flows)
+        with collect_doubts(initial_flows) as of_initial:
+            name = "initial_flows"
+            initial = None if initial_flows is None else parse_fields(clip, initial_flows, name)
+        with collect_doubts() as of_labels:
+            labels = _assemble_labels(clip, truth, truth_2d, skeleton)
+        with collect_doubts(true_flows) as of_true:
+            true = None if true_flows is None else _parse_true_flows(clip, true_flows)
+        scores = []
+        for own_pose, fields, of_flow in (
+            (clip.pose, initial, of_initial),
+            (pose, refined, of_refined),
+        ):
+            item = score(own_pose, clip, labels, flows=fields, frames=clip.frames, true_flows=true)
+            scores.append(add_doubts(item, *of_labels, *of_flow, *(of_true if fields else ())))
     rows = [average_scores(item) for item in scores]
     methods = pd.Index(["initial estimate", "refined"], name="method")
     table = pd.DataFrame(rows, methods).filter(_COLUMNS)
+    kinds = [name_kinds(item.doubts) for item in scores]
     # Without that column of text, `table.diff()` and `table.mean()` work.
-    return table.assign(doubts=name_kinds(doubts)) if doubts else table
+    return table.assign(doubts=kinds) if any(kinds) else table
 
 
 def _assemble_labels(

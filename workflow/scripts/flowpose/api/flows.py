@@ -17,6 +17,7 @@ from flowpose._utils.streams import Stream
 from flowpose.api.array_checks import to_floats
 from flowpose.api.clip import Clip
 from flowpose.arrays import File, Flow, Indices, Mask
+from flowpose.doubts import Doubt, collect_doubts
 from flowpose.errors import check, format_count
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.consistency import find_occlusions
@@ -81,6 +82,7 @@ class FlowSource:
         settings: The settings of the flow estimator, which are recorded in a saved HDF5 file.
         initial: The unimproved flows from which these flows were derived, or None. They are kept so
             that `evaluate` can report the error before and after the improvement.
+        doubts: The known reasons why the flows may be wrong.
     """
 
     video: Snapshot
@@ -91,6 +93,7 @@ class FlowSource:
     is_dis: bool = False
     settings: dict[str, Any] = field(default_factory=dict)
     initial: "OpticalFlow | None" = None
+    doubts: tuple[Doubt, ...] = ()
 
     def read(
         self, pairs: range, *, backward: bool = False
@@ -140,6 +143,8 @@ class OpticalFlow:
         is_cut: For each pair of frames, whether a scene cut lies between them. `video_flow` gives
             such a pair a flow of zero.
         shape: The shape of all flows as one array, (T-1, H, W, 2).
+        doubts: The known reasons why the flows may be wrong (docs/reference/doubts.md), each with a
+            `kind` and a `message`. They include those of the poses that have improved the flows.
         source: The object that stores or computes the flows. All slices share it.
         pairs: The indices of this sequence's pairs of frames within `source`.
 
@@ -156,6 +161,7 @@ class OpticalFlow:
         self.source, header = source, source.header
         self.pairs = range(len(source.has_pose)) if pairs is None else pairs
         self.has_pose = source.has_pose[self.pairs]
+        self.doubts = source.doubts
         self.is_cut = header.is_cut[self.pairs]
         width, height = header.video.size if source.is_whole else header.crop.size
         self.shape = len(self.pairs), height, width, 2
@@ -237,7 +243,9 @@ class OpticalFlow:
         else:
             check_no_files(path)
             flows = (result.flow for (result,) in self.source.read(self.pairs))
-            export_flow(path, flows if kind == "denseflow" else self, header, kind, bound)
+            export_flow(
+                path, flows if kind == "denseflow" else self, header, kind, bound, self.doubts
+            )
 
     def __repr__(self) -> str:
         n_pairs, height, width, _ = self.shape
@@ -292,7 +300,7 @@ class OpticalFlow:
     def _write_hdf5(self, path: Path, backward: bool) -> None:
         """Write the flows to an HDF5 file, optionally with backward flows and occlusion masks."""
         provenance = Provenance("save", self.source.settings, 0, "", {}, get_software_versions())
-        with hdf5.create(path, provenance) as h5:
+        with hdf5.create(path, provenance, self) as h5:
             hdf5.add(h5, "frames", self.frames, "frame")
             hdf5.add(h5, "has_pose", self.has_pose, "pair")
             hdf5.add(h5, "is_cut", self.is_cut, "pair")
@@ -308,13 +316,16 @@ def round_flows(results: Iterable[FlowResult], flow: FlowSettings) -> Iterator[F
     return iter(results) if flow.inference == "exact" else map(FlowResult.round, results)
 
 
-def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) -> OpticalFlow:
+def collect_flows(
+    clip: Clip, results: Iterable[FlowResult], *inputs: object, **attributes: Any
+) -> OpticalFlow:
     """Compute or read all optical flows of a clip, and return them as an in-memory `OpticalFlow`.
 
     Args:
         clip: The clip whose T frames the flows connect.
         results: The T-1 flows in pixels of the clip's frames. Each may come with a map of its
             forward-backward error.
+        *inputs: The doubts, or the results with doubts, that the flows inherit.
         **attributes: Values for further fields of the underlying `FlowSource`, such as the flow
             estimator's `settings`.
 
@@ -322,11 +333,16 @@ def collect_flows(clip: Clip, results: Iterable[FlowResult], **attributes: Any) 
         The T-1 flows, ready to be returned to the user.
     """
     unguided = np.zeros(len(clip.frames) - 1, bool)
-    source = FlowSource(clip.video, clip.header, list(results), unguided)
-    return OpticalFlow(replace(source, **attributes))
+    # A flow is computed from the clip's frames, and not from its estimate.
+    of_frames = [doubt for doubt in clip.doubts if doubt.kind == "frames"]
+    with collect_doubts(*of_frames, *inputs) as doubts:
+        source = FlowSource(clip.video, clip.header, list(results), unguided)
+    return OpticalFlow(replace(source, doubts=tuple(doubts), **attributes))
 
 
-def find_initial_flows(clip: Clip, flows: ArrayLike, fields: list[Flow]) -> OpticalFlow:
+def find_initial_flows(
+    clip: Clip, flows: ArrayLike, fields: list[Flow], doubts: Iterable[Doubt]
+) -> OpticalFlow:
     """Return the unimproved flow estimate from which `flows` was derived.
 
     Every function that improves a flow, for example by finetuning, stores the unimproved estimate
@@ -337,13 +353,14 @@ def find_initial_flows(clip: Clip, flows: ArrayLike, fields: list[Flow]) -> Opti
         clip: The video clip to which the flows belong.
         flows: The flows that the user has passed to one of these functions.
         fields: The same flows as validated arrays, in pixels of the clip's frames.
+        doubts: The doubts about these flows.
 
     Returns:
         The unimproved estimate that is stored in `flows`. If there is none, `flows` has not been
         improved yet, and `fields` is returned as an `OpticalFlow`.
     """
     initial = flows.source.initial if isinstance(flows, OpticalFlow) else None
-    return initial or collect_flows(clip, map(FlowResult, fields))
+    return initial or collect_flows(clip, map(FlowResult, fields), *doubts)
 
 
 def parse_flows(clip: Clip, flows: ArrayLike, name: str = "flows") -> list[FlowResult]:

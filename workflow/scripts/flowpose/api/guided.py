@@ -16,9 +16,10 @@ from flowpose.api.flows import (
     parse_flows,
     round_flows,
 )
-from flowpose.api.networks import load_estimator, load_network
+from flowpose.api.networks import get_network_doubts, load_estimator, load_network
 from flowpose.api.settings import FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import Frames
+from flowpose.doubts import collect_doubts, passes_doubts
 from flowpose.errors import check
 from flowpose.evaluation.baselines.filter_pose import filter_pose as filter_pose_stage
 from flowpose.flow.estimate_flow import estimate_flow as estimate_flow_stage
@@ -101,16 +102,21 @@ def run_flow(
         InputError: The network cannot be loaded, or the flow files do not fit the clip.
     """
     if flow.folder:
-        given = import_flow(flow.folder, clip.header, clip.frames)
-        return collect_flows(clip, (FlowResult(given[t]) for t in range(len(given))))
+        with collect_doubts() as of_files:
+            given = import_flow(flow.folder, clip.header, clip.frames)
+        return collect_flows(clip, (FlowResult(given[t]) for t in range(len(given))), *of_files)
+    doubts = get_network_doubts(network)
     if flow.inference == "exact":
         with load_network(flow, network, device, clip.frames) as loaded:
-            return collect_flows(clip, map(FlowResult, loaded.estimate_exactly(clip.frames)))
+            return collect_flows(
+                clip, map(FlowResult, loaded.estimate_exactly(clip.frames)), *doubts
+            )
     with load_estimator(flow, network, device, cached_frames) as estimator:
         results = round_flows(estimate_flow_stage(clip.frames, estimator), flow)
-        return collect_flows(clip, results, is_dis=not flow.is_network)
+        return collect_flows(clip, results, *doubts, is_dis=not flow.is_network)
 
 
+@passes_doubts("flows")
 def refine_pose(
     clip: Clip,
     flows: ArrayLike | None = None,
@@ -209,7 +215,8 @@ def adapt_flow(
     check(not flow.folder, "crop_flow", problem, "use a flow estimator, such as dis or raft")
     clip.check_owns(pose)
     clip.video.check_unchanged()
-    earlier = parse_flows(clip, flows)
+    with collect_doubts(flows) as of_flows:
+        earlier = parse_flows(clip, flows)
     stage = GuidedFlow(
         clip.video.source,
         clip.header,
@@ -221,8 +228,9 @@ def adapt_flow(
     )
     with load_estimator(flow, network, device) as estimator:
         results = round_flows((forward for (forward,) in stage.run(estimator)), flow)
-        initial = find_initial_flows(clip, flows, [result.flow for result in earlier])
-        return collect_flows(clip, results, has_pose=stage.has_pose, initial=initial)
+        initial = find_initial_flows(clip, flows, [result.flow for result in earlier], of_flows)
+        inputs = pose, *of_flows, *get_network_doubts(network)
+        return collect_flows(clip, results, *inputs, has_pose=stage.has_pose, initial=initial)
 
 
 def filter_pose(clip: Clip, *, refinement: str | FilterSettings | Keys = "gaussian") -> Pose:

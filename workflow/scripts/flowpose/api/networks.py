@@ -19,6 +19,7 @@ from flowpose._utils.extras import require
 from flowpose._utils.loading import open_once
 from flowpose._utils.resources import count_cores
 from flowpose.arrays import File, Frames
+from flowpose.doubts import Doubt
 from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
@@ -30,6 +31,8 @@ from flowpose.settings.downloads import DEMO_VIDEO, LANDMARKS
 
 # The default limit of threads. The rules of the Snakemake workflow have the same limit.
 _MAX_THREADS = 4
+# A finetuned network is the user's own class, so the name must not clash with its attributes.
+DOUBTS_ATTRIBUTE = "flowpose_doubts"
 
 
 def load_network(
@@ -93,6 +96,11 @@ def load_estimator(
     # The preview flow for the web page differs only in settings that the network does not read, so
     # it can share the loaded network.
     return open_once(flow.model_dump_json(exclude={"crop_area_px", "fusion"}), opening)
+
+
+def get_network_doubts(network: Module | None) -> tuple[Doubt, ...]:
+    """Return the doubts that `finetune` has left on a network. Any other network has none."""
+    return getattr(network, DOUBTS_ATTRIBUTE, ())
 
 
 def locate_file(path: str) -> File:

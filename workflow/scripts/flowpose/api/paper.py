@@ -19,9 +19,10 @@ from flowpose.api.flows import (
     round_flows,
 )
 from flowpose.api.guided import run_flow
-from flowpose.api.networks import count_threads, load_network
+from flowpose.api.networks import DOUBTS_ATTRIBUTE, count_threads, get_network_doubts, load_network
 from flowpose.api.settings import FinetuningLike, FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import File
+from flowpose.doubts import collect_doubts, passes_doubts
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.limits import MAX_CYCLES
@@ -176,7 +177,8 @@ def finetune(
     Returns:
         The finetuned network, for `estimate_finetuned_flow`. The fast mode only teaches the network
         to correct this clip's flow near the person. So do not use such a network to estimate a flow
-        from scratch: its background may be much worse than the pretrained network's.
+        from scratch: its background may be much worse than the pretrained network's. The network
+        passes the doubts of its training, such as "loss", to the flows that it estimates.
 
     Raises:
         InputError: PyTorch is not installed, `clip` is not a single `Clip`, a setting is not valid,
@@ -200,12 +202,14 @@ def finetune(
 
     if flows is None and settings.batch_norm == "frozen":
         flows = run_flow(clip, flow, network, device, clip.frames)
-    fields = None if flows is None else parse_fields(clip, flows)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
     flow = configure_for_training(flow, settings)
-    with load_network(flow, network, device, clip.frames) as loaded:
-        finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
-        return loaded.model
+    with collect_doubts(pose, flows, *get_network_doubts(network)) as doubts:
+        fields = None if flows is None else parse_fields(clip, flows)
+        with load_network(flow, network, device, clip.frames) as loaded:
+            finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
+            setattr(loaded.model, DOUBTS_ATTRIBUTE, tuple(doubts))
+            return loaded.model
 
 
 def estimate_finetuned_flow(
@@ -255,15 +259,18 @@ def estimate_finetuned_flow(
     _check_clip("estimate_finetuned_flow", clip)
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
-    earlier = parse_fields(clip, flows)
+    with collect_doubts(flows) as of_flows:
+        earlier = parse_fields(clip, flows)
     from flowpose.paper.estimate_finetuned_flow import estimate_finetuned_flow as stage
 
     with load_network(flow, network, device, clip.frames) as loaded:
         pairs = stage(clip.frames, earlier, clip, loaded, flow, settings, threads=count_threads())
-        initial = find_initial_flows(clip, flows, earlier)
-        return collect_flows(clip, round_flows(pairs, flow), initial=initial)
+        initial = find_initial_flows(clip, flows, earlier, of_flows)
+        doubts = *of_flows, *get_network_doubts(network)
+        return collect_flows(clip, round_flows(pairs, flow), *doubts, initial=initial)
 
 
+@passes_doubts("flows")
 def refine_pose_paper(
     clip: Clip,
     flows: ArrayLike,

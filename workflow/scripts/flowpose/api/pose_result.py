@@ -10,6 +10,7 @@ from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import OpticalFlow
 from flowpose.api.networks import count_threads
 from flowpose.arrays import File, Flows
+from flowpose.doubts import Doubt, gather_doubts
 from flowpose.errors import check
 from flowpose.exports.pose_formats import write_coco
 from flowpose.frames.frame_selection import select_span
@@ -61,11 +62,18 @@ class VideoPoses(dict[int, Person]):
         header: FramesHeader,
         settings: VideoSettings,
         warnings: list[str],
+        doubts: Sequence[Doubt] = (),
     ) -> None:
         super().__init__(people)
         self.video, self.header, self.warnings = video, header, warnings
         self.settings, self.span = settings, select_span(settings.frames, video.header.time)
         self.shots = tabulate_shots(video.header.select(self.span).with_cuts(header.video.cuts))
+        self._doubts = doubts
+
+    @property
+    def doubts(self) -> tuple[Doubt, ...]:
+        """The known reasons why any of the poses may be wrong (docs/reference/doubts.md)."""
+        return gather_doubts(*self._doubts, *self.values())
 
     def __missing__(self, number: int) -> Person:
         found = f"the people are {list(self)}"
@@ -118,6 +126,8 @@ class VideoPoses(dict[int, Person]):
         with ExitStack() as stack:
             panels = None if flows is None else self._open_panels(flows, stack)
             if path.suffix == ".html":
+                own = self.doubts
+                of_flows = [item.message for item in gather_doubts(flows) if item not in own]
                 draw_page(
                     path,
                     f"{path}.mp4",
@@ -127,7 +137,7 @@ class VideoPoses(dict[int, Person]):
                     title=title,
                     flows=panels,
                     links=links,
-                    warnings=self.warnings,
+                    warnings=[*self.warnings, *of_flows],
                 )
             else:
                 write_overlay(path, images, self, self.header, title=title, flows=panels)

@@ -14,7 +14,7 @@ from flowpose.api.clip import find_tracks, make_progress_bar
 from flowpose.api.networks import count_threads
 from flowpose.api.pose_result import Person, VideoPoses
 from flowpose.api.settings import parse_part, parse_selection, parse_video, select_video_keys
-from flowpose.doubts import collect_doubts
+from flowpose.doubts import Doubt, add_doubts, collect_doubts
 from flowpose.errors import DecodingError, InputError, ModelError, advise_key, check
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.choice import choose_main_people, choose_people
@@ -166,22 +166,31 @@ class PoseEstimation:
                 fails for everybody.
         """
         video, plan, estimator = self.video, self.plan, self.plan.estimator
-        cuts = self.find_cuts()
+        cuts, of_frames = self.find_cuts()
         header = select_used(video.source, video.header, plan.video.frames).with_cuts(cuts)
-        with collect_warnings() as warnings, collect_doubts():
+        with collect_warnings() as warnings:
             files = read_estimates(video.source, header, estimator)
             settings = plan.video.model_copy(update={"cuts": cuts})
             tracks = self.track(settings) if estimator.needs_tracks else None
             chosen = self.choose(tracks, header) if tracks and estimator.has_boxes else []
             outputs = self.run_models(header, tracks, chosen) if estimator.models else {}
             keypoints, poses = complete_estimates(outputs | files, estimator, tracks)
+            # One table that gives both must stay one object, or its people would be matched anew.
+            is_one_table, keypoints = poses is keypoints, add_doubts(keypoints, *of_frames)
+            poses = keypoints if is_one_table else poses
             # A model without boxes finds the people itself, so the choice has to wait for it.
             if not estimator.has_boxes:
                 chosen = self.choose(keypoints, header)
             people = refine_poses(video, plan, keypoints, poses, chosen)
-        return VideoPoses(place_people(people, plan.heights), video, header, plan.video, warnings)
+        placed = place_people(people, plan.heights)
+        return VideoPoses(placed, video, header, plan.video, warnings, keypoints.doubts)
 
-    def find_cuts(self) -> list[int]:
+    def find_cuts(self) -> tuple[list[int], list[Doubt]]:
+        """Return the result of `search_cuts`, and the doubts about the frames that it has read."""
+        with collect_doubts() as doubts:
+            return self.search_cuts(), doubts
+
+    def search_cuts(self) -> list[int]:
         """Return the first frame after each cut, as detected or as the settings list them."""
         source, settings = self.video.source, self.plan.video
         span, bar = check_span(self.video, settings), make_progress_bar("Finding the shots")
@@ -277,12 +286,14 @@ def _refine_one(
     settings = plan.video.model_copy(update={"person": number, "height": height})
     whole = replace(video.header, video=track.header.video)
     header = choose_frames(video.source, whole, track, settings, only_with_person=True)
-    if not track.shots:
-        # The default focal length depends on the size of the image without any black bars. The
-        # tracker has not measured these bars, so the frames must be decoded here.
-        deque(frames := FrameExtraction(video.source, header, video.fps), maxlen=0)
-        header = frames.header
+    with collect_doubts() as of_frames:
+        if not track.shots:
+            # The default focal length depends on the size of the image without any black bars. The
+            # tracker has not measured these bars, so the frames must be decoded here.
+            deque(frames := FrameExtraction(video.source, header, video.fps), maxlen=0)
+            header = frames.header
     initial = assemble_estimates(keypoints, poses, settings, header=header, video=video.source)
+    initial = replace(initial, pose=add_doubts(initial.pose, *of_frames))
     error_mm, bar = plan.estimator.error_mm, make_progress_bar("Refining a pose")
     pose = refine_pose(initial, plan.refinement, height=height, error_mm=error_mm, progress=bar)
     return Person(initial, replace(pose, origin=video.identify(header)))

@@ -18,11 +18,18 @@ from flowpose._utils.resources import count_cores, measure_free_memory
 from flowpose.api.array_checks import parse_source
 from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow, round_flows
-from flowpose.api.networks import check_device, count_threads, list_network_files, load_estimator
+from flowpose.api.networks import (
+    check_device,
+    count_threads,
+    get_network_doubts,
+    list_network_files,
+    load_estimator,
+)
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import PoseEstimation, plan_poses
 from flowpose.api.settings import FlowLike, Keys, list_keys, parse_flow, parse_selection
 from flowpose.arrays import File, Size
+from flowpose.doubts import add_doubts, collect_doubts
 from flowpose.errors import check, format_count
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.frames.cuts import find_cuts
@@ -141,12 +148,13 @@ def video_flow(
             if len(select_indices(plan.video.frames, snapshot.header.time)) >= MIN_FRAMES:
                 poses = PoseEstimation(snapshot, plan).run()
     header = select_flow_frames(snapshot, frames, max_side)
-    header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
+    with collect_doubts() as of_frames:
+        header = header.with_cuts(_get_cuts(snapshot, header.frame_range, poses, video_settings))
     flows = make_lazy_flow(snapshot, header, poses, settings, device, keys.jobs, network)
     if poses and not flows.has_pose.any():
         message = "people: nobody has a pose in these frames, so the flow is computed without poses"
         logging.getLogger(__name__).warning(message)
-    return flows
+    return OpticalFlow(add_doubts(flows.source, *of_frames))
 
 
 def _get_cuts(
@@ -303,4 +311,4 @@ def make_lazy_flow(
 
     keys = settings.model_dump(mode="json")
     source = FlowSource(video, header, compute, stage.has_pose, is_whole=True, settings=keys)
-    return OpticalFlow(source)
+    return OpticalFlow(add_doubts(source, people, *get_network_doubts(network)))

@@ -127,7 +127,7 @@ class FlowWriter:
                 return stored.save(path, "denseflow", bound=self._keys.bound)
         flows = self._make_flow("flow.h5", people)
         computed = self._compute_in_chunks("denseflow", flows)
-        export_flow(path, computed, flows.header, "denseflow", self._keys.bound)
+        export_flow(path, computed, flows.header, "denseflow", self._keys.bound, flows.doubts)
 
     @contextmanager
     def _open_flow(self, name: str, people: VideoPoses) -> Iterator[OpticalFlow]:
@@ -140,7 +140,7 @@ class FlowWriter:
             # A preview skips pairs of frames, so the header of all frames would not fit it.
             header = source.header if name == "flow.h5" else None
             flows = self._compute_in_chunks(name, lazy)
-            provenance = self._extraction.make_provenance(name)
+            provenance = replace(self._extraction.make_provenance(name), doubts=lazy.doubts)
             write_flows(path, flows, provenance, header=header, **options)
 
         with open_flows(self._extraction.update(name, write)) as stored:

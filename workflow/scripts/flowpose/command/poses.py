@@ -10,6 +10,7 @@ from flowpose.api.clip import load_mediapipe, make_progress_bar
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.poses import PoseEstimation, check_span
 from flowpose.command.extraction import NO_PROVENANCE, Extraction
+from flowpose.doubts import Doubt
 from flowpose.errors import InputError, ModelError, format_count, reraise_as
 from flowpose.estimates.sources.configured import Estimates
 from flowpose.estimates.tracking.detectors import open_detector
@@ -34,17 +35,16 @@ class SavedPoseEstimation(PoseEstimation):
         super().__init__(extraction.video, extraction.plan.poses)
         self._extraction = extraction
 
-    def find_cuts(self) -> list[int]:
+    def find_cuts(self) -> tuple[list[int], list[Doubt]]:
         """Find the cuts, and save the shots between them as shots.csv."""
-        find = super().find_cuts
 
         def write(path: Path) -> None:
             header = self.video.header.select(check_span(self.video, self.plan.video))
-            write_shots(path, header.with_cuts(find()))
+            write_shots(path, header.with_cuts(self.search_cuts()))
 
         _, *cuts = read_first_frames(self._extraction.update("shots.csv", write))
         status.info("The video has %s.", format_count(len(cuts) + 1, "shot"))
-        return cuts
+        return cuts, [Doubt(*item) for item in self._extraction.results.entries["shots.csv"].doubts]
 
     def track(self, settings: VideoSettings) -> People:
         """Track all people, and save them as tracks.h5."""

@@ -24,7 +24,7 @@ _COLUMNS: dict[str, Any] = {
     **dict.fromkeys(["name", "video"], object),
     **dict.fromkeys(["frames", "shots", "people"], "Int64"),
     **dict.fromkeys(["clipped_percent", "disk_mb"], float),
-    **dict.fromkeys(["version", "differs", "warnings", "error"], object),
+    **dict.fromkeys(["version", "differs", "doubts", "warnings", "error"], object),
 }
 _CHANGED = "the video, a model or a result has changed during the run (repeat the run)"
 
@@ -73,7 +73,8 @@ def _tabulate(
     """
     cells = []
     for name, task in data.tasks.items():
-        row = {"name": name, "video": str(task.video), "differs": "", "warnings": "", "error": ""}
+        row = {"name": name, "video": str(task.video)}
+        row |= dict.fromkeys(["differs", "doubts", "warnings", "error"], "")
         if name in rows:
             row |= rows[name]
             differences = ["is from another flowpose version"] if row["version"] != VERSION else []

@@ -14,6 +14,7 @@ from flowpose.command.flows import FlowWriter
 from flowpose.command.plan import Plan
 from flowpose.command.poses import SavedPoseEstimation, write_poses
 from flowpose.command.stamps import Task
+from flowpose.doubts import name_kinds
 from flowpose.errors import SettingsError, reraise_as
 from flowpose.exports.flow_formats import read_clipped_percent
 from flowpose.frames.video.file_names import name_video
@@ -107,6 +108,7 @@ def _make_row(
         "frames": n_frames,
         "shots": len(people.shots),
         "people": len(people),
+        "doubts": name_kinds(people.doubts),
         "warnings": "; ".join(dict.fromkeys(warnings + earlier)),
     }
     if results.is_current("denseflow"):

@@ -11,8 +11,8 @@ from functools import cache
 import numpy as np
 
 from flowpose.arrays import Progress, Size
-from flowpose.doubts import collect_doubts, override_verdicts, report_doubt
-from flowpose.errors import check
+from flowpose.doubts import add_doubts, collect_doubts, override_verdicts, report_doubt
+from flowpose.errors import advise_key, check
 from flowpose.estimates.checks import check_estimates
 from flowpose.estimates.initial_pose import assemble_pose, make_empty_estimates
 from flowpose.estimates.joint_order import check_joint_order
@@ -46,6 +46,7 @@ def assemble_estimates(
     header: FramesHeader,
     video: VideoInput | None = None,
     calibrated_size: Size | None = None,
+    has_height: bool = False,
     progress: Progress = iter,
 ) -> InitialEstimate:
     """Select one person from the detections in a video, and prepare their pose for refinement.
@@ -66,6 +67,9 @@ def assemble_estimates(
             `keypoints` already includes that flow.
         calibrated_size: The width and height in px for which `intrinsics` were calibrated, if
             known. If the video has another size, the intrinsics are scaled to that size.
+        has_height: Whether the user has given the person's height, even if `settings` lack it. A
+            small body is then no doubt. A study passes only this flag, so that a corrected height
+            does not repeat the methods that ignore it.
         progress: Shows the progress of measuring the optical flow.
 
     Returns:
@@ -77,9 +81,9 @@ def assemble_estimates(
             each other or the video, or they are physically implausible.
     """
     header = _add_intrinsics(header, settings, calibrated_size)
-    with collect_doubts() as doubts, override_verdicts(settings.trust_inputs):
-        estimate = _assemble(keypoints, poses, settings, header, video, progress)
-    return replace(estimate, doubts=tuple(doubts))
+    with collect_doubts(keypoints, poses) as doubts, override_verdicts(settings.trust_inputs):
+        estimate = _assemble(keypoints, poses, settings, header, video, has_height, progress)
+    return replace(estimate, pose=add_doubts(estimate.pose, *doubts))
 
 
 def _assemble(
@@ -88,6 +92,7 @@ def _assemble(
     settings: VideoSettings,
     header: FramesHeader,
     video: VideoInput | None,
+    has_height: bool,
     progress: Progress,
 ) -> InitialEstimate:
     """Do the work of `assemble_estimates`, and report each doubt about the estimate."""
@@ -119,8 +124,13 @@ def _assemble(
 
         return track_sparse_flow(video, selected, header, fps=settings.fps, progress=progress)
 
-    n_people = _count_people_in_shot(keypoints, person)
-    check_estimates(assembly, person, header, settings, n_people, measure_flow)
+    others = _list_others_in_shot(keypoints, person)
+    if settings.person == "largest" and (rivals := others - keypoints.unsure.keys()):
+        message = "%s has %d people. The most prominent one is used (if that is right, %s)"
+        advice = advise_key("person", number)
+        report_doubt("person", message, person.source, len(rivals) + 1, advice)
+    n_people = len(others) + 1
+    check_estimates(assembly, person, header, settings, n_people, measure_flow, has_height)
     pose = add_feet(assembly.pose, selected, PinholeCamera.from_header(header), header.time)
     if pose.traits.bad_frames and not settings.interpolate_bad_poses:
         pose = replace(pose, traits=replace(pose.traits, keeps_bad_frames=True))
@@ -134,18 +144,17 @@ def _assemble(
     return estimate
 
 
-def _count_people_in_shot(everybody: People, person: People) -> int:
-    """Count the people in the shot (the part of the video between two cuts) that shows `person`.
+def _list_others_in_shot(everybody: People, person: People) -> set[int]:
+    """List the other people in the shot (the part between two cuts) that shows `person`.
 
-    `person` is always counted. Other people are not counted if they are spectators, that is, small
-    in the image and hardly moving.
+    Spectators, who are small in the image and hardly move, are left out.
     """
     number, shot = int(person.numbers[0]), person.header.video.find_shot(person.span.start)
     is_elsewhere = (everybody.frames < shot.start) | (everybody.frames >= shot.stop)
     # A model that runs in the tracker's boxes has rows only for the chosen people. So start from
     # all numbers, and remove the people who are known to be in another shot.
     in_shot = set(range(1, everybody.count + 1)) - set(everybody.numbers[is_elsewhere])
-    return len(in_shot - {number, *everybody.spectators}) + 1
+    return in_shot - {number, *everybody.spectators}
 
 
 def _warn_of_unsure_poses(pose: Pose, track: TrackInfo, header: FramesHeader) -> None:

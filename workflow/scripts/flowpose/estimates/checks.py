@@ -16,6 +16,7 @@ from flowpose.estimates import agreement
 from flowpose.estimates.initial_pose import Assembly, GivenPose, PoseFit
 from flowpose.estimates.per_frame import FEW_FRAMES_REMEDY
 from flowpose.estimates.placement import check_axes, report_placement
+from flowpose.estimates.shift import warn_of_shift
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import HIPS
@@ -28,6 +29,8 @@ from flowpose.types.pose import Pose
 
 # Estimates that cover a smaller fraction of the frames are probably of another sequence.
 _MIN_COVERED_FRACTION = 0.5
+# Below this fraction, so much is interpolated that the result says little about the estimator.
+_DOUBTFUL_COVERED_FRACTION = 2 / 3
 # If the person is smaller than this, the keypoints are probably not in px. Even if they are, the
 # optical flow on such a small person is useless.
 _MIN_PERSON_SIZE_PX = 16
@@ -44,6 +47,7 @@ def check_estimates(
     settings: VideoSettings,
     n_people: int,
     measure_flow: Callable[[], SparseFlow | None],
+    has_height: bool = False,
 ) -> None:
     """Check that a person's 2D keypoints and 3D pose are plausible, and belong to this video.
 
@@ -58,14 +62,14 @@ def check_estimates(
         assembly: The person's pose and keypoints, from `assemble_pose`.
         person: This person's detections, from which the keypoints were taken.
         header: The frames that are processed, with their crop and their camera.
-        settings: The user's settings. If they select a `person`, there is no warning that the video
-            shows several people. If they give the person's `height`, there is no warning that the
-            body is as small as a child's.
+        settings: The user's settings. If they give the person's `height`, there is no doubt about a
+            body that is as small as a child's.
         n_people: The number of people with keypoints in this part of the video, not counting
             spectators.
         measure_flow: A function that decodes the video and returns the optical flow at the
             keypoints, or None if there is no video. The flow is used to check that the keypoints
             move with the image.
+        has_height: Whether the user has given a height, even if `settings` lack it.
 
     Raises:
         InputError: The pose covers fewer than half of the frames, has a wrong unit or wrong axes,
@@ -83,15 +87,12 @@ def check_estimates(
             "own model, set `boxes: true` beside the key `model`)"
         )
         report_doubt("person", message, poses.source, n_people, person.numbers[0])
-    elif n_people > 1 and checks_keypoints and settings.person == "largest":
-        message = "%s has %d people. The most prominent one is used (set person to choose another)"
-        _log.warning(message, person.source, n_people)
     if checks_keypoints:
         _check_coverage(np.isin(header.index, person.frames), person.source, strict=False)
 
     # A wrong unit or wrong axes also spoil the placement, so they are reported first.
     if checks_pose and given:
-        _check_given_joints(given, fit, header, settings.height)
+        _check_given_joints(given, fit, header, has_height or settings.height is not None)
     report_placement(fit.placement, header, strict=checks_pose)
     if checks_pose:
         _check_projection(fit, header, poses.source)
@@ -101,6 +102,9 @@ def check_estimates(
     if checks_pose and given:
         projected = mask_points(fit.pose.joints_2d, assembly.pose.estimated[:, None])
         agreement.check_pose_moves_with_keypoints(projected, fit.keypoints, poses.source)
+    if given and (checks_keypoints or checks_pose):
+        own_2d = mask_points(given.joints_2d, assembly.pose.estimated[:, None])
+        warn_of_shift(fit.keypoints.detected_joints(), own_2d, header, poses.source)
 
     effect: Message = "The guided method ignores the keypoints of these frames"
     plausibility.report_jumps(assembly.jumps, header, effect, strict=checks_keypoints)
@@ -127,7 +131,7 @@ def _report_jumps_of_pose(
 
 
 def _check_given_joints(
-    given: GivenPose, fit: PoseFit, header: FramesHeader, height: float | None
+    given: GivenPose, fit: PoseFit, header: FramesHeader, has_height: bool
 ) -> None:
     """Raise an InputError if the 3D joints from another tool cannot be used as they are.
 
@@ -144,7 +148,7 @@ def _check_given_joints(
         _log.warning(message, where, missing.sum(), len(missing), frames)
     plausibility.check_size(given.joints_3d, where)
     plausibility.warn_of_flat_pose(given.joints_3d, where)
-    if height is None and not given.rows.needs_lifting:
+    if not (has_height or given.rows.needs_lifting):
         plausibility.warn_of_small_body(given.joints_3d, where)
     # 2D joints that were computed from the pose always fit it, so they cannot reveal wrong axes.
     if given.rows.weak_camera is None:
@@ -172,11 +176,13 @@ def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
 
 
 def _check_coverage(is_covered: FrameMask, where: str, *, strict: bool) -> None:
-    """Warn or fail if a pose or keypoints exist in fewer than half of the processed frames."""
+    """Report a doubt if estimates lack many frames. If `strict`, refuse those that lack most."""
     counts = f"{is_covered.sum()} of the {len(is_covered)} frames selected for processing"
-    problem = f"there are estimates in only {counts}, which is fewer than half"
+    problem: Message = f"there are estimates in only {counts}"
     if is_covered.mean() < _MIN_COVERED_FRACTION:
+        problem += ", which is fewer than half"
         check(not strict, where, problem, FEW_FRAMES_REMEDY)
+    if is_covered.mean() < _DOUBTFUL_COVERED_FRACTION:
         report_doubt("estimate", "%s: %s (%s)", where, problem, FEW_FRAMES_REMEDY)
 
 

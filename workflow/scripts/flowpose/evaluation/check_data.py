@@ -8,12 +8,11 @@ makes that comparison. The 2D keypoints are also tested for a shift in time.
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-import numpy as np
-
-from flowpose.arrays import File, Joints2D, Progress, Size
+from flowpose.arrays import File, Progress, Size
 from flowpose.doubts import override_verdicts
-from flowpose.errors import FlowposeError, format_count
+from flowpose.errors import FlowposeError
 from flowpose.estimates.assemble_estimates import assemble_estimates
+from flowpose.estimates.shift import describe_shift
 from flowpose.estimates.sources.files import read_files
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.score import score
@@ -22,16 +21,8 @@ from flowpose.frames.extract_frames import extract_frames
 from flowpose.frames.frame_selection import select_used
 from flowpose.frames.video.decoding import probe_video
 from flowpose.frames.video.rotation import rotate_video
-from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.vectors import is_finite, norm
 from flowpose.labels.assemble_truth import assemble_truth, read_labels
 from flowpose.settings import VideoSettings
-
-# A shift counts as better if it lowers the error to this fraction. In 25 excerpts of a recording of
-# Human3.6M, the right timing had at most 0.88 of the error of a shift by one frame at 10 Hz.
-_BETTER_FRACTION = 0.9
-# In fewer frames, noise alone may favour a shift.
-_MIN_FRAMES = 8
 
 
 @dataclass(frozen=True)
@@ -84,37 +75,6 @@ def check_data(
         except FlowposeError as error:
             errors[name] = str(error)
     return scores, errors, {name: text for name, text in shifts.items() if text}
-
-
-def describe_shift(keypoints: Joints2D, labels: Joints2D, header: FramesHeader) -> str:
-    """Test whether 2D keypoints fit the labels better one processed frame earlier or later.
-
-    Each joint's median offset from its label is removed first, because a detector may define a
-    joint differently than the labels do.
-
-    Args:
-        keypoints: The detected joints in pixels of the video, with NaN where undetected.
-        labels: The true joints in the same frames and pixels, with NaN where missing.
-        header: The numbers of these frames in the video.
-
-    Returns:
-        A text that names the better shift, or "" if there is none.
-    """
-    inner = keypoints[1:-1]
-    residuals = np.stack([inner - labels[:-2], inner - labels[1:-1], inner - labels[2:]])
-    is_compared = np.all(is_finite(residuals), axis=0)
-    if is_compared.any(1).sum() < _MIN_FRAMES:
-        return ""
-    residuals[:, ~is_compared] = np.nan
-    residuals = residuals[:, :, is_compared.any(0)]
-    distances = norm(residuals - np.nanmedian(residuals, axis=1, keepdims=True))
-    earlier_px, own_px, later_px = np.nanmean(distances, axis=(1, 2))
-    best_px, direction = min((earlier_px, "earlier"), (later_px, "later"))
-    if best_px >= _BETTER_FRACTION * own_px:
-        return ""
-    frames = format_count(header.frame_range.step, "frame")
-    errors = f"{best_px:.1f} px instead of {own_px:.1f} px"
-    return f"the keypoints fit the labels better {frames} {direction} in the video: {errors}"
 
 
 def _score_initial_estimate(files: SequenceFiles, threads: int) -> tuple[Scores, str]:

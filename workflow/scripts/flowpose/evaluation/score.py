@@ -10,8 +10,9 @@ import numpy as np
 
 from flowpose._utils.streams import Stream
 from flowpose.arrays import Flows, Frames
-from flowpose.doubts import report_doubt
+from flowpose.doubts import passes_doubts, report_doubt
 from flowpose.errors import check
+from flowpose.estimates.shift import warn_of_shift
 from flowpose.evaluation.metrics.flow import score_flow
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.pose import score_pose
@@ -25,6 +26,7 @@ from flowpose.types.pose import Pose
 from flowpose.types.spans import find_usable_spans
 
 
+@passes_doubts("pose", "initial", "flows")
 def score(
     pose: Pose,
     initial: InitialEstimate,
@@ -63,6 +65,9 @@ def score(
     header = initial.header
     scores = score_pose(pose, initial.pose, truth, initial.keypoints, header.crop, header.shot)
     _check_end(initial.pose, truth)
+    warn_of_shift(
+        initial.keypoints.detected_joints(), truth.metro_joints_2d(), header, "the labels"
+    )
     true_3d = truth.joints_3d
     # With enough 2D labels, the axes were checked when the labels were read.
     if is_root_relative(true_3d) and not can_check_axes(true_3d, truth.metro_joints_2d()):

@@ -14,6 +14,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Flow
+from flowpose.doubts import Doubt, name_kinds
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.io.storage.atomic import atomic_write
@@ -84,6 +85,7 @@ def export_flow(
     header: FramesHeader,
     file_format: str,
     bound: float = DENSEFLOW_BOUND_PX,
+    doubts: Iterable[Doubt] = (),
 ) -> None:
     """Write a video's optical flow to a folder, in the format of Middlebury, KITTI or denseflow.
 
@@ -101,10 +103,11 @@ def export_flow(
             "denseflow" for two JPEGs per pair (x and y), which are numbered from 0.
         bound: For denseflow only: the flow is clipped to ±`bound` pixels. `pixels.csv` then also
             has the image size, the bound, and the fraction of the pixels that were clipped.
+        doubts: The doubts about the flows, for the last column of `pixels.csv`.
     """
     is_bounded = file_format == "denseflow"
-    lines = ["file,time_s,next_time_s,x0,y0,dx,dy,is_cut" + (_BOUNDED if is_bounded else "")]
-    is_cut = header.is_cut
+    lines = [f"file,time_s,next_time_s,x0,y0,dx,dy,is_cut{_BOUNDED if is_bounded else ''},doubts"]
+    is_cut, kinds = header.is_cut, name_kinds(doubts)
     with atomic_write(path) as temporary:
         temporary.mkdir()
         for t, flow in enumerate(flows):
@@ -122,7 +125,7 @@ def export_flow(
                 larger = np.maximum(np.abs(flow[..., 0]), np.abs(flow[..., 1]))
                 numbers = *larger.shape[::-1], bound, np.mean(larger > bound)
                 cells += [f"{number:.6g}" for number in numbers]
-            lines.append(",".join(cells))
+            lines.append(",".join([*cells, kinds]))
         (temporary / "pixels.csv").write_text("\n".join(lines) + "\n", "utf-8", newline="")
 
 

@@ -144,7 +144,7 @@ def write_angles(path: File, person: Person) -> None:
 
     The first column is the time in s. After the angles, such as "left knee flexion", follows one
     column for each, such as "left knee flexion uncertain", which is 1 where the angle has a large
-    expected error, and 0 elsewhere.
+    expected error, and 0 elsewhere. The last column has the kinds of the person's doubts.
 
     Args:
         path: The CSV file to create or replace.
@@ -152,7 +152,7 @@ def write_angles(path: File, person: Person) -> None:
     """
     marks = person.uncertain.astype(int).add_suffix(" uncertain")
     table = person.angles.round(2).join(marks).rename(index=lambda time: round(time, 6))
-    write_text(path, table.to_csv(lineterminator="\n"))
+    write_text(path, table.assign(doubts=name_kinds(person.doubts)).to_csv(lineterminator="\n"))
 
 
 def write_peaks(path: File, person: Person) -> None:
@@ -169,8 +169,8 @@ def write_peaks(path: File, person: Person) -> None:
     for name, seen in find_seen_angles(person.seen).items():
         curve = np.where(seen, angles[name], np.nan)
         rows.append({"angle": name} | summarise_peaks(curve, marks[name].to_numpy()))
-    text = pd.DataFrame(rows).to_csv(index=False, float_format="%.2f", lineterminator="\n")
-    write_text(path, text)
+    table = pd.DataFrame(rows).assign(doubts=name_kinds(person.doubts))
+    write_text(path, table.to_csv(index=False, float_format="%.2f", lineterminator="\n"))
 
 
 def write_openpose(path: File, person: Person) -> None:
@@ -254,6 +254,8 @@ def write_coco(path: File, *people: Person) -> None:
                 if person.track.scores is not None:
                     annotation["score"] = round(float(person.score[t]), _JSON_DECIMALS)
                     annotation["sure"] = person.sure
+                if person.doubts:
+                    annotation["doubts"] = name_kinds(person.doubts)
                 annotations.append(annotation | {"track_id": person.track.person or number})
     content = {
         "info": COCO_INFO | {"video_fingerprint": video.fingerprint},

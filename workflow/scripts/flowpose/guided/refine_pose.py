@@ -12,6 +12,7 @@ import numpy as np
 from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints2D, Progress
+from flowpose.doubts import passes_doubts
 from flowpose.errors import check, format_count
 from flowpose.estimates.lifting.feet import add_feet
 from flowpose.geometry.camera import PinholeCamera
@@ -45,6 +46,7 @@ _MEDIAPIPE_ERROR_MM = 110.0
 _TILT_EXPONENT = 3
 
 
+@passes_doubts("initial", "flows")
 def refine_pose(
     initial: InitialEstimate,
     settings: PoseSettings,

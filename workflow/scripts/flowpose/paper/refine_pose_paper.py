@@ -7,6 +7,7 @@ with the flow. This module is the entry point of the pose refinement. It refines
 
 from flowpose._utils.devices import default_torch_settings
 from flowpose.arrays import Flows, Progress
+from flowpose.doubts import passes_doubts
 from flowpose.paper.optimisation import refine_joints_2d, refine_joints_3d
 from flowpose.settings import PaperSettings
 from flowpose.types.bad_frames import choose_starting_pose
@@ -15,6 +16,7 @@ from flowpose.types.pose import Pose
 
 
 @default_torch_settings()
+@passes_doubts("initial", "flows")
 def refine_pose_paper(
     initial: InitialEstimate, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> Pose:

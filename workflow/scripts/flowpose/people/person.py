@@ -14,6 +14,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, FrameMask, Indices, JointMask, Points2D, Points3D, Transform
+from flowpose.doubts import gather_doubts
 from flowpose.errors import check
 from flowpose.estimates.scores import find_cut_off_trunks
 from flowpose.geometry.camera import PinholeCamera
@@ -94,7 +95,7 @@ class Person:
         clip.check_origin(pose)
         self.pose, self.header, self.track = pose, clip.header, clip.track
         self.time, self.estimated = clip.header.time, clip.pose.estimated
-        self.doubts = clip.doubts
+        self.doubts = gather_doubts(clip, pose)
         self.is_refined = pose is not clip.pose
         self.is_lifted = clip.pose.traits.needs_lifting
 

@@ -57,7 +57,6 @@ class InitialEstimate:
         joint_flow: The optical flow at the keypoints. None if it was not measured.
         background: The motion of the background. If None, the camera is assumed to be static.
         track: Which of the video's people this is, and how reliably they were tracked.
-        doubts: The known reasons why the estimate may be wrong, each with a `kind` and a `message`.
     """
 
     header: FramesHeader
@@ -66,7 +65,11 @@ class InitialEstimate:
     joint_flow: JointFlow | None = None
     background: BackgroundFlow | None = None
     track: TrackInfo = field(default_factory=TrackInfo)
-    doubts: tuple[Doubt, ...] = ()
+
+    @property
+    def doubts(self) -> tuple[Doubt, ...]:
+        """The known reasons why the estimate may be wrong, each with a `kind` and a `message`."""
+        return self.pose.doubts
 
     @property
     def camera(self) -> PinholeCamera:

@@ -11,6 +11,7 @@ import numpy as np
 from jaxtyping import Float, Shaped
 
 from flowpose.arrays import Indices, Joints2D, PersonChoice, Size
+from flowpose.doubts import Doubt
 from flowpose.errors import check, format_count
 from flowpose.formats import PoseAxes
 from flowpose.geometry.frames import FramesHeader
@@ -97,6 +98,7 @@ class People:
         motionless: The numbers of the people who do not move at all.
         prominence: Each person's score of size, centrality and motion, summed over their frames.
             People are numbered in decreasing order of this score.
+        doubts: The known reasons why the whole table may be wrong, such as damaged frames.
     """
 
     source: str
@@ -127,6 +129,7 @@ class People:
     spectators: tuple[int, ...] = ()
     motionless: tuple[int, ...] = ()
     prominence: tuple[float, ...] = ()
+    doubts: tuple[Doubt, ...] = ()
 
     @property
     def count(self) -> int:

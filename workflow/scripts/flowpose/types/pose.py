@@ -12,6 +12,7 @@ from jaxtyping import Bool, Float
 
 from flowpose._utils.rounding import round_joints
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Transform, Values, Vectors, Weights
+from flowpose.doubts import Doubt
 from flowpose.errors import format_count
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
@@ -207,6 +208,8 @@ class Pose:
         has_doubtful_slope: Whether the ground seems to slope, so that the vertical may be wrong.
         origin: A hash of the video, the frames and the crop that the pose belongs to. It is empty
             for a pose that you have built or read yourself.
+        doubts: The known reasons why the pose may be wrong (docs/reference/doubts.md), each with a
+            `kind` and a `message`. They include those of the estimate and of the flow.
 
     Examples:
         >>> import numpy as np
@@ -239,6 +242,7 @@ class Pose:
     has_given_height: bool = False
     has_doubtful_slope: bool = False
     origin: str = ""
+    doubts: tuple[Doubt, ...] = ()
 
     def __repr__(self) -> str:
         lines = [

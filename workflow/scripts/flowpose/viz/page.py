@@ -257,6 +257,7 @@ def _collect_person(
     if person.is_refined:
         angles["before"] = name_angles(person.compute_angles(person.initial_joints_camera))
     angles["after"] = name_angles(person.compute_angles(person.joints_camera))
+    scores = evaluation.scores if evaluation else ()
     joints_cm = 100 * mask_points(person.joints_world, person.estimated[:, None])
     # The errors of a pose can put a foot a few cm below the ground. The figure is then lifted.
     joints_cm[..., 1] -= np.nan_to_num(joints_cm[..., 1]).min(1, keepdims=True).clip(max=0)
@@ -266,7 +267,7 @@ def _collect_person(
         "unsure": not person.sure,
         "colour": get_person_colour(number),
         "first": int(np.searchsorted(header.index, person.frames[0])),
-        "caveats": _drop_folders(" ".join(list_caveats(person) + list_doubts(person))),
+        "caveats": _drop_folders(" ".join(list_caveats(person) + list_doubts(person, *scores))),
         # Keep one decimal: rounding to whole centimetres would make a still person tremble.
         "joints": (_to_list(row, 1) for row in joints_cm),
         "camera": (100 * person.camera_to_world[:3, 3]).round().tolist(),

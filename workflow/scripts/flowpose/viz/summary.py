@@ -9,6 +9,7 @@ from collections.abc import Mapping
 import numpy as np
 
 from flowpose.arrays import FrameMask, Values
+from flowpose.doubts import gather_doubts
 from flowpose.errors import advise_key, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs
@@ -19,11 +20,18 @@ from flowpose.people.person import Person
 _MIN_GAP_S = 0.25
 # More gaps than this are only counted, so that the sentence stays short.
 _MAX_LISTED_GAPS = 2
+# The kind "versions" compares the scores of a table, so no page has it.
 _DOUBTS = {
     "reflection": "This may be a mirror image, with left and right swapped.",
     "sideways": "The video may be on its side or upside down, so that the vertical is wrong.",
     "estimate": "The initial estimate may be wrong.",
-    "overridden": "The estimates look wrong, and are used only because of trust_inputs.",
+    "person": "The estimates may be of somebody or something else.",
+    "frames": "Some frames of the video are damaged.",
+    "flow": "A given flow does not follow the images.",
+    "loss": "The finetuning has raised the loss.",
+    "labels": "The labels may be wrong.",
+    "unscored": "The labels do not fit the video, and are not scored.",
+    "overridden": "Some inputs look wrong, and are used only because of trust_inputs.",
 }
 
 
@@ -101,9 +109,12 @@ def _find_edges(header: FramesHeader) -> Values:
     return np.append(header.time, min(header.time[-1] + 1 / header.fps, duration))
 
 
-def list_doubts(person: Person) -> list[str]:
-    """Write a sentence for each doubt about a person, and for an unknown path or size."""
-    kinds = {doubt.kind for doubt in person.doubts}
+def list_doubts(person: Person, *shown: object) -> list[str]:
+    """Write a sentence for each doubt about a person, and for an unknown path or size.
+
+    `shown` are further results that the page shows with the person, such as scores.
+    """
+    kinds = {doubt.kind for doubt in gather_doubts(person, *shown)}
     sentences = [sentence for kind, sentence in _DOUBTS.items() if kind in kinds]
     if person.pose.has_doubtful_slope:
         sentences.append("The ground seems to slope, so the vertical and the path may be wrong.")

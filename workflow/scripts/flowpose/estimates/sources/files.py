@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from flowpose.arrays import File
+from flowpose.doubts import add_doubts, collect_doubts
 from flowpose.errors import check
 from flowpose.estimates.sources.conversion import (
     drop_empty_rows,
@@ -52,9 +53,11 @@ def read_files(
         reader = FORMATS[kind][keys.pop("format")].load()
         if (call := (reader, str(source))) not in results:
             timeline = Timeline(header, keys.pop("frames", None), str(video or ""))
-            people = reader(timeline=timeline, **keys)
-            is_keypoints = people and source == sources.get("keypoints")
-            results[call] = renumber_with_video(people, header, video) if is_keypoints else people
+            with collect_doubts() as doubts:
+                people = reader(timeline=timeline, **keys)
+                if people and source == sources.get("keypoints"):
+                    people = renumber_with_video(people, header, video)
+            results[call] = people and add_doubts(people, *doubts)
         if people := results[call]:
             points = people.joints_3d if kind == "pose" else people.joints_2d
             problem = f"the file has no joints_{points.shape[2]}d, so it cannot give the {kind}"

@@ -15,7 +15,7 @@ from jaxtyping import Float
 from flowpose._utils.user_code import explain_errors
 from flowpose._utils.user_models import name_model, open_model
 from flowpose.arrays import PersonChoice, Progress
-from flowpose.doubts import report_doubt
+from flowpose.doubts import add_doubts, collect_doubts, report_doubt
 from flowpose.errors import check, format_count
 from flowpose.estimates.sources.conversion import make_rows
 from flowpose.estimates.sources.model_results import KEYPOINTS_REMEDY, parse_result
@@ -107,15 +107,16 @@ def run_pose_model(
     # The model may change the working directory.
     video = Path(video).absolute() if isinstance(video, str | Path) else video
     rows: list[_Row] = []
-    with open_model(model, weights, device) as built:
+    with collect_doubts(tracks) as doubts, open_model(model, weights, device) as built:
         for track in map(tracks.select_person, chosen) if tracks else [None]:
             numbers = _select_frames(whole, frames, track)
             arguments: list[Any] = [VideoFrames(video, numbers, fps, progress)]
             arguments += [compute_boxes(track, numbers)] if track else []
             for frame, result in _call_model(built, arguments, name, numbers):
                 rows += _split_result(result, joints, f"{name}, frame {frame}", frame, track)
-    rows.sort(key=lambda row: row.frame)
-    outputs = {kind: _join_rows(rows, kind, joints[kind], name, whole) for kind in joints}
+        rows.sort(key=lambda row: row.frame)
+        outputs = {kind: _join_rows(rows, kind, joints[kind], name, whole) for kind in joints}
+    outputs = {kind: add_doubts(output, *doubts) for kind, output in outputs.items()}
     if tracks:
         return {kind: _add_tracks(output, tracks) for kind, output in outputs.items()}
     if len(outputs) > 1:

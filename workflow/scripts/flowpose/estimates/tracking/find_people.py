@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.arrays import Progress
+from flowpose.doubts import passes_doubts
 from flowpose.errors import Message, check, format_count
 from flowpose.estimates.tracking.detectors import Detector, open_detector
 from flowpose.estimates.tracking.mediapipe_pose import MediaPipe
@@ -54,6 +55,7 @@ class TrackingPlan(NamedTuple):
     region: CropTransform
 
 
+@passes_doubts()
 def find_people(
     video: VideoInput,
     networks: MediaPipe,

@@ -14,6 +14,7 @@ import numpy as np
 from flowpose._utils.rounding import round_joints
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import RgbImage, VideoTimes
+from flowpose.doubts import gather_doubts, passes_doubts
 from flowpose.estimates.identities.prominence import CameraMotion
 from flowpose.estimates.identities.ranking import (
     describe_people,
@@ -56,6 +57,7 @@ _EMPTY_COLUMNS = {
 }
 
 
+@passes_doubts()
 def track_shot(
     video: VideoInput,
     networks: MediaPipe,
@@ -167,6 +169,7 @@ def join_tracks(
     return People(
         **columns,
         **number_across_shots(shots),
+        doubts=gather_doubts(*shots),
         source=source,
         skeleton=MEDIAPIPE_33,
         axes="crop",

@@ -2,6 +2,7 @@
 
 import numpy as np
 
+from flowpose.doubts import passes_doubts
 from flowpose.errors import check
 from flowpose.guided.refinement.smoothing import smooth_pose
 from flowpose.guided.shots import refine_each_shot
@@ -11,6 +12,7 @@ from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 
 
+@passes_doubts("initial")
 def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
     """Smooth the joints and the root trajectory of an estimated 3D pose with a temporal filter.
 

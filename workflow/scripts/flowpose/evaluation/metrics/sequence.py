@@ -75,7 +75,7 @@ def write_scores(path: File, scores: Scores, provenance: Provenance) -> None:
             interpolated ones. Each becomes an HDF5 dataset.
         provenance: The settings and software versions to record in the file's attributes.
     """
-    with hdf5.create(path, provenance) as h5:
+    with hdf5.create(path, provenance, scores) as h5:
         hdf5.write_text_attribute(h5, "method", scores.method)
         hdf5.write_text_attribute(h5, "sequence", scores.sequence)
         hdf5.write_text_attribute(h5, "precision", scores.precision)
@@ -113,7 +113,7 @@ def read_scores(path: File) -> Scores:
             sequence=hdf5.read_text_attribute(h5, "sequence"),
             precision=hdf5.read_text_attribute(h5, "precision"),
             true_joints=true_joints,
-            doubts=hdf5.read_doubts(path),
+            doubts=hdf5.get_doubts(h5),
             software=json.loads(hdf5.read_text_attribute(h5, "software")),
         )
 

@@ -96,7 +96,7 @@ class Timeline:
         longer file raises an error. A shorter file raises an error, too, with two exceptions:
 
         * It is accepted if the user has stated which frames it covers (config key `frames`).
-        * It is accepted with a warning if it does not state its `length`, and its detections reach
+        * It is accepted with a doubt if it does not state its `length`, and its detections reach
           into the second half of the video. The people may simply have left the scene.
 
         Args:
@@ -129,7 +129,7 @@ class Timeline:
                 # has left. But if it has at most half of the frames, a step is more likely.
                 remedy = f"{_REMEDY}. If the file only ends early, set frames: {{step: 1}}"
                 check(length is None and found > expected / 2 + 1, source, problem, remedy)
-                _log.warning("%s: %s (%s)", source, problem, remedy)
+                report_doubt("estimate", "%s: %s (%s)", source, problem, remedy)
         return self.video_frames.start + self.video_frames.step * numbers
 
     def select_names(self, source: File, names: Sequence[str], video: str | None) -> list[bool]:

@@ -38,11 +38,13 @@ class FlowReader:
         device: The name of the device that computed the flow.
         fb_errors: A lazy sequence with the forward-backward error map of each frame pair, in
             pixels. None if the file has no such maps.
+        doubts: The known reasons why the flow may be wrong.
     """
 
     def __init__(self, h5: h5py.File) -> None:
         self.precision = hdf5.read_text_attribute(h5, "precision")
         self.device = hdf5.read_text_attribute(h5, "device")
+        self.doubts = hdf5.get_doubts(h5)
         self._flows = hdf5.read_stream(h5, "flow")
         self._units_px = hdf5.read(h5, "flow_unit")
         self.fb_errors: Stream[FbErrorMap] | None = None

@@ -11,7 +11,7 @@ import threading
 import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import MISSING, asdict, fields
+from dataclasses import MISSING, asdict, fields, replace
 from pathlib import Path
 from typing import Any, NamedTuple, get_args
 
@@ -22,7 +22,7 @@ from jaxtyping import jaxtyped
 from flowpose import __version__
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import File
-from flowpose.doubts import Doubt
+from flowpose.doubts import Doubt, gather_doubts
 from flowpose.errors import check
 from flowpose.io.storage.atomic import DeferredErrorFile, atomic_write, wrap_read_errors
 from flowpose.io.storage.provenance import Provenance
@@ -60,7 +60,7 @@ def _close(h5: h5py.File) -> None:
 
 
 @contextmanager
-def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
+def create(path: File, provenance: Provenance, *results: object) -> Iterator[h5py.File]:
     """Create an HDF5 result file for writing in a `with` block, and record how it was made.
 
     The write is atomic: the file appears at `path` only if the block succeeds.
@@ -69,6 +69,7 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
         path: The file to create or replace.
         provenance: The record of how the file was made (rule, parameters, input hashes), which is
             stored in the file's attributes.
+        *results: The results that the file will hold. Their doubts join those of `provenance`.
 
     Yields:
         The open file.
@@ -88,7 +89,8 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
         h5.attrs.update(VERSION_ITEM)
         yield h5
         # Only now are all doubts known, because a result may be computed while it is written.
-        for name, value in asdict(provenance).items():
+        doubts = gather_doubts(*results, provenance)
+        for name, value in asdict(replace(provenance, doubts=doubts)).items():
             is_text = isinstance(value, str)
             write_text_attribute(h5, name, value if is_text else json.dumps(value, sort_keys=True))
 
@@ -100,7 +102,12 @@ def read_doubts(path: File) -> tuple[Doubt, ...]:
         InputError: The file is damaged.
     """
     with wrap_read_errors(path), open_unlocked(path) as h5:
-        return tuple(Doubt(*doubt) for doubt in json.loads(read_attributes(h5)["doubts"]))
+        return get_doubts(h5)
+
+
+def get_doubts(h5: h5py.File) -> tuple[Doubt, ...]:
+    """Return the known reasons why the result in an open HDF5 file may be wrong."""
+    return tuple(Doubt(*doubt) for doubt in json.loads(read_attributes(h5)["doubts"]))
 
 
 def read_attributes(h5: h5py.File) -> dict[str, Any]:

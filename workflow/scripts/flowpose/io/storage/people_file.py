@@ -39,7 +39,7 @@ def write_people(path: File, groups: Mapping[str, People], provenance: Provenanc
         provenance: The record of how the file was made (Snakemake rule, parameters, input hashes),
             which is stored in the file's attributes.
     """
-    with hdf5.create(path, provenance) as h5:
+    with hdf5.create(path, provenance, *groups.values()) as h5:
         add_header(h5, next(iter(groups.values())).header)
         for name, people in groups.items():
             _add_people(h5.create_group(name), people)
@@ -106,7 +106,9 @@ def _read_people(h5: h5py.Group, header: FramesHeader) -> People:
         background=read_background_flow(h5),
         searched=range(*h5.attrs["searched"].tolist()),
         shots=tuple(Shot(range(*frames), (width, height)) for *frames, width, height in shots),
+        # The group's attribute is older than the doubts of a result, which are the file's.
         unsure=dict(read_json("doubts")),
+        doubts=hdf5.get_doubts(h5.file),
         **{name: read_json(name) for name in _VALUES},
         **{name: tuple(read_json(name)) for name in _TUPLES},
     )

@@ -5,8 +5,6 @@ ID. The files pose_1.h5, pose_2.h5, ... hold the pose after the first, second, .
 docs/reference/results.md lists all datasets in these files.
 """
 
-from dataclasses import replace
-
 import h5py
 import numpy as np
 
@@ -43,7 +41,7 @@ def write_pose(path: File, pose: Pose, provenance: Provenance) -> None:
         provenance: The record of how the file was made (Snakemake rule, settings, hashes of the
             inputs), which is stored in the file's attributes.
     """
-    with hdf5.create(path, provenance) as h5:
+    with hdf5.create(path, provenance, pose) as h5:
         _add_pose(h5, pose)
 
 
@@ -111,6 +109,7 @@ def read_pose(path: File) -> Pose:
             paper=_read_paper_variables(h5),
             loss=None,
             terms=None,
+            doubts=hdf5.get_doubts(h5),
             **{name: bool(attributes[name]) for name in _FLAGS},
         )
 
@@ -169,13 +168,12 @@ def write_initial_estimate(
         provenance: The record of how the files were made (Snakemake rule, settings, hashes of the
             inputs), which is stored in their attributes.
     """
-    provenance = replace(provenance, doubts=estimate.doubts)
-    with hdf5.create(pose_path, provenance) as h5:
+    with hdf5.create(pose_path, provenance, estimate) as h5:
         _add_pose(h5, estimate.pose)
         add_header(h5, estimate.header)
         if estimate.track.person is not None:
             _add_track(h5, estimate.track)
-    with hdf5.create(keypoints_path, provenance) as h5:
+    with hdf5.create(keypoints_path, provenance, estimate) as h5:
         _add_keypoints(h5, estimate.keypoints)
         if estimate.joint_flow and estimate.background:
             _add_joint_flow(h5, estimate.joint_flow)
@@ -209,7 +207,6 @@ def read_initial_estimate(pose_path: File, keypoints_path: File) -> InitialEstim
         joint_flow,
         background,
         read_track(pose_path),
-        hdf5.read_doubts(pose_path),
     )
 
 

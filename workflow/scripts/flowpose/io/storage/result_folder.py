@@ -17,6 +17,7 @@ from pathlib import Path, PureWindowsPath
 from typing import Any, NamedTuple
 
 from flowpose._utils.messages import collect_warnings
+from flowpose.doubts import collect_doubts
 from flowpose.errors import InputError, check
 from flowpose.io.storage.atomic import check_closed, write_text
 from flowpose.io.storage.hashes import sha256
@@ -46,11 +47,14 @@ class Entry(NamedTuple):
         files: For each file, by its path relative to the output folder: the size in bytes, the
             modification time in nanoseconds, and the SHA-256 hash.
         warnings: The warnings that were logged while the result was written.
+        doubts: The kind and the message of each doubt that was reported meanwhile, for a result
+            whose files have no place for doubts.
     """
 
     stamp: Stamp
     files: dict[str, list[Any]]
     warnings: Sequence[str] = ()
+    doubts: Sequence[Sequence[Any]] = ()
 
 
 class ResultFolder:
@@ -115,13 +119,13 @@ class ResultFolder:
         # A killed run may have left it.
         shutil.rmtree(draft, ignore_errors=True)
         try:
-            with collect_warnings() as warnings:
+            with collect_warnings() as warnings, collect_doubts() as doubts:
                 write(draft / name)
             for path in sorted(filter(Path.is_file, draft.rglob("*"))):
                 self.check_free(file := path.relative_to(draft).as_posix())
                 files[file] = [path.stat().st_size, path.stat().st_mtime_ns, sha256(path)]
             self.delete(*outdated)
-            entry = Entry(stamp, files, warnings)
+            entry = Entry(stamp, files, warnings, list(map(list, doubts)))
             if self.has(name) and _without_dates(self.entries[name]) == _without_dates(entry):
                 return status.info("Up to date: %s", self.describe(name))
             self.delete(*self.entries.keys() & {name})

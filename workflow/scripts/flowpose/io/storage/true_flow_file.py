@@ -1,16 +1,21 @@
 """Read and write true_flow.h5, the ground-truth optical flow against which a flow is scored."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 
 from flowpose._utils.streams import LazyStream, Stream
-from flowpose.arrays import File
+from flowpose.arrays import File, Flows
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.provenance import Provenance
 from flowpose.types.ground_truth import GroundTruthFlow
 
 
-def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: Provenance) -> None:
+def write_true_flow(
+    path: File,
+    fields: Iterable[GroundTruthFlow],
+    provenance: Provenance,
+    check: Callable[[Flows], None] | None = None,
+) -> None:
     """Write the ground-truth optical flow of a sequence to an HDF5 file, one frame pair at a time.
 
     Args:
@@ -20,6 +25,8 @@ def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: P
             present for all pairs or for none.
         provenance: The record of how the file was made (Snakemake rule, settings, hashes of the
             inputs), which is stored in the file's attributes.
+        check: A function that gets the stored flows before the file is closed, so that the file has
+            the doubts that the function reports.
     """
     with hdf5.create(path, provenance) as h5:
         for field in fields:
@@ -27,6 +34,8 @@ def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: P
             for name in ("person", "occluded"):
                 if (mask := getattr(field, name)) is not None:
                     hdf5.append(h5, name, mask, "pair row column")
+        if check:
+            check(hdf5.read_stream(h5, "flow"))
 
 
 @contextmanager
