@@ -119,7 +119,7 @@ CONCERNS = {
     "note": "",
     "show": "method",
     "subject": "",
-    "height": ".*/height",
+    "height": ".*/(height|estimators/.*)",
     "truth": ".*/truth",
     "focal_length": ".*/estimators/.*",
     "intrinsics": ".*/(estimators/.*|truth.*)",

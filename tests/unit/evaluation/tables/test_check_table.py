@@ -67,7 +67,7 @@ def test_a_better_shift_of_the_keypoints_is_named(rng, paths, capsys, shift, spe
     keypoints += rng.normal(0, 3, labels.shape)
     keypoints[:, 2], keypoints[7] = np.nan, np.nan
     header = replace(all_frames(np.arange(60) / 10, (99, 99)), index=np.arange(1, 300, 5))
-    text = describe_shift(keypoints[1:-1], labels[1:-1], header)
+    text = describe_shift(keypoints[1:-1], labels[1:-1], header, "the labels")
     assert expected in text and bool(text) == bool(expected)
     write_check(paths, {"walk": make_scores(5, 9.0, 8.0)}, {}, None, {"walk": text} if text else {})
     show_check(*paths)

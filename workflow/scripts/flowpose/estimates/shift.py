@@ -4,7 +4,7 @@ import numpy as np
 
 from flowpose.arrays import Joints2D
 from flowpose.doubts import report_doubt
-from flowpose.errors import format_count
+from flowpose.errors import Message, format_count
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite, norm
 
@@ -26,8 +26,8 @@ def warn_of_shift(
 
 
 def describe_shift(
-    keypoints: Joints2D, reference: Joints2D, header: FramesHeader, name: str = "the labels"
-) -> str:
+    keypoints: Joints2D, reference: Joints2D, header: FramesHeader, name: str
+) -> Message:
     """Test whether 2D keypoints fit other joints better one processed frame earlier or later.
 
     Each joint's median offset from the reference is removed first, because a detector may define a
@@ -56,5 +56,5 @@ def describe_shift(
     if best_px >= _BETTER_FRACTION * own_px:
         return ""
     frames = format_count(header.frame_range.step, "frame")
-    errors = f"{best_px:.1f} px instead of {own_px:.1f} px"
+    errors: Message = f"{best_px:.1f} px instead of {own_px:.1f} px"
     return f"the keypoints fit {name} better {frames} {direction} in the video: {errors}"

@@ -98,4 +98,4 @@ def _score_initial_estimate(files: SequenceFiles, threads: int) -> tuple[Scores,
         scores = score(initial.pose, initial, truth)
     detected, labels = initial.keypoints.detected_joints(), truth.metro_joints_2d()
     to_video = header.crop.to_video
-    return scores, describe_shift(to_video(detected), to_video(labels), header)
+    return scores, describe_shift(to_video(detected), to_video(labels), header, "the labels")
