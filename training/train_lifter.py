@@ -3,7 +3,7 @@
     python -m training.train_lifter
 
 The program prints its loss and its error on a held-out subject. By default, it trains on the CMU
-clips in resources/mocap, and replaces the weights of flowpose.estimates.lifting.lifter.
+clips in resources/mocap, and writes results/training/lifter.npz.
 docs/explanations/lifter.md describes the network and its accuracy.
 
 Each training example is synthetic. A *window* of a clip, which is 9 moments within 1.6 s, gets a
@@ -37,7 +37,6 @@ from flowpose.estimates.lifting.lifter import (
     AVERAGE_SIZE_M,
     MIRROR,
     TIME_OFFSETS_S,
-    WEIGHTS_FILE,
     compute_body_size,
     compute_features,
     project_to_virtual_camera,
@@ -50,6 +49,7 @@ from flowpose.labels.datasets.h36m_labels import (
     read_subject,
     validate_joints,
 )
+from training.outputs import add_output_option
 from training.soap import Soap
 
 # The clips of this CMU subject are used only for validation and in the tests.
@@ -852,11 +852,9 @@ def main() -> None:
     )
     parser.add_argument("--steps", type=int, default=8500)
     parser.add_argument("--seed", type=int, default=0)
-    parser.add_argument("--output", type=Path, default=WEIGHTS_FILE)
+    add_output_option(parser, "lifter.npz")
     parser.add_argument("--human36m", type=Path, help="learn from this data_3d_h36m.npz instead")
     options = parser.parse_args()
-    if options.human36m and options.output == WEIGHTS_FILE:
-        parser.error("Human3.6M is for research only: name another file with --output")
     torch.set_num_threads(1)
     # GELU's gradients can be so near to 0 that the CPU computes with them very slowly.
     torch.set_flush_denormal(True)

@@ -2,8 +2,8 @@
 
     python -m training.fusion.train_fusion FOLDER [--steps N] [--output FILE]
 
-FOLDER has the pairs of render_pairs.py. By default, the program replaces fusion.onnx in
-flowpose/guided/adaptation. An interrupted training continues from its checkpoint in FOLDER.
+FOLDER has the pairs of render_pairs.py. By default, the program writes
+results/training/fusion.onnx. An interrupted training continues from its checkpoint in FOLDER.
 
 The network runs several times on each pair, and each such *round* starts from the result of the
 previous one. Its inputs therefore depend on its own weights. So the examples are made during the
@@ -26,7 +26,7 @@ from flowpose.arrays import Flow
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.estimator import Estimator
 from flowpose.guided.adaptation.candidates import resize_flow
-from flowpose.guided.adaptation.fusion import WEIGHTS, Candidates, Chooser, Features
+from flowpose.guided.adaptation.fusion import Candidates, Chooser, Features
 from training.fusion.fusion_examples import (
     FAULTS,
     IdealNetwork,
@@ -37,6 +37,7 @@ from training.fusion.fusion_examples import (
 )
 from training.fusion.fusion_model import FusionModel, export
 from training.fusion.muon import Muon
+from training.outputs import add_output_option
 
 STEPS, WARM_UP_STEPS, CHECKPOINT_STEPS = 30_000, 150, 1000
 # Muon trains the inner convolutions, and Adam the rest.
@@ -237,7 +238,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="the output of render_pairs.py")
     parser.add_argument("--steps", type=int, default=STEPS)
-    parser.add_argument("--output", type=Path, default=WEIGHTS, help="an ONNX file")
+    add_output_option(parser, "fusion.onnx")
     arguments = parser.parse_args()
     if not (files := sorted(arguments.folder.glob("training/*/*.npz"))):
         parser.error(f"{arguments.folder} has no pairs (run make train-fusion)")
