@@ -21,18 +21,21 @@ N_PLANNED = 300
 PAPER_FRAMES, PAPER_STEPS = {"first": 0, "rate": 10, "max_side": 320}, 10
 KEYPOINTS = {"format": "coco", "file": "api/pose.coco.json"}
 
+# The size at which the published times were measured.
+_CROP = {"frames": {"max_side": 320}}
 _PAPER = {"algorithm": "paper", "flow": "raft-int8"}
 _CONFIGS: dict[str, dict[str, Any]] = {
-    "video": {"videos": "clip.mp4"},
+    "video": {"videos": "clip.mp4", **_CROP},
     "estimates": {
         "dataset": "estimates",
         "videos": "clip.mp4",
         "estimators": {"mine": {"pose": {"format": "none"}, "keypoints": KEYPOINTS}},
         "follow": "mine",
+        **_CROP,
         "methods": [{"estimator": "mine"} | OWN_VIDEO_METHOD],
     },
     "estimator": {"estimator": {"pose": {"format": "none"}, "keypoints": KEYPOINTS}},
-    "scores": {"videos": "clip.mp4", "truth": KEYPOINTS},
+    "scores": {"videos": "clip.mp4", "truth": KEYPOINTS, **_CROP},
     "paper": {
         "dataset": "paper",
         "videos": "clip.mp4",
@@ -41,7 +44,7 @@ _CONFIGS: dict[str, dict[str, Any]] = {
         "methods": [_PAPER],
     },
     "extract": {"extract": {"videos": "clips", "out": "shards", "shards": 2, "page": False}},
-    "plan": {"dataset": "plan", "videos": "many", "methods": [_PAPER]},
+    "plan": {"dataset": "plan", "videos": "many", "methods": [_PAPER], **_CROP},
 }
 # As many jobs as the paper's method has for each sequence, with nothing to decide.
 _BARE_SNAKEFILE = """

@@ -28,7 +28,7 @@ from flowpose.labels.datasets.joint_labels import read_multiview
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 
 CLIP = f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
-FRAMES = {"rate": 10, "end": 0.5}
+FRAMES = {"rate": 10, "end": 0.5, "max_side": 320}
 MODULES_WITH_EXAMPLES = [
     f"{package}.{path.stem}"
     for package in ("api", "command")

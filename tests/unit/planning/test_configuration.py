@@ -101,7 +101,7 @@ def test_the_remedy_for_a_missing_pytorch_works(name):
 
 
 @pytest.mark.parametrize("more", [{}, {"dataset": "mine"}])
-def test_a_video_has_the_same_settings_in_any_config_and_in_python(more):
+def test_a_video_has_the_same_settings_in_any_config_and_in_python_but_for_its_size(more):
     height = {"height": 1.7}
     dataset = read_dataset({"videos": "my.mp4"} | height | more)
     defaults = {
@@ -110,7 +110,12 @@ def test_a_video_has_the_same_settings_in_any_config_and_in_python(more):
         for name, parameter in inspect.signature(function).parameters.items()
     }
     video = parse_video(**{name: defaults[name] for name in VideoSettings.model_fields} | height)
-    assert dataset["my"].select(*VideoSettings.model_fields) == video.model_dump(mode="json")
+    found, expected = (
+        dataset["my"].select(*VideoSettings.model_fields),
+        video.model_dump(mode="json"),
+    )
+    assert (found["frames"].pop("max_side"), expected["frames"].pop("max_side")) == (640, 320)
+    assert found == expected
     flow = parse_flow("flow", defaults["flow"]).model_dump(mode="json")
     refinement = parse_part("refinement", defaults["refinement"], PoseSettings).model_dump()
     parts = dataset.study.list_settings(dataset.study.shown)

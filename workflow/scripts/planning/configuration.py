@@ -59,6 +59,8 @@ FLOW_STEPS_PX = {f"1/{n}": 1 / n for n in (128, 64, 32, 16, 8)} | {0: 0.0}
 _DEFAULT_FLOW_STEP = "1/128"
 # The defaults of a config with `videos`, or without `dataset`.
 OWN_VIDEO_CONFIG = OWN_VIDEO | {
+    # A study compares flows, and at 320 px RAFT can be worse than DIS.
+    "frames": {"first": 0, "rate": 30, "max_side": 640},
     "dataset": "video",
     "follow": "mediapipe",
     "methods": [OWN_VIDEO_METHOD],
