@@ -1,6 +1,7 @@
 # flowpose's own person tracker, which provides the initial pose and keypoints unless another tool
 # does.
 from flowpose.settings import DETECTOR, LANDMARKS
+from flowpose.settings.video import unpack_detector
 from planning.resources import TRACKER_MB
 
 
@@ -12,6 +13,7 @@ rule find_people:
         video=video,
         detector=DETECTOR,
         landmarks=lambda w: given(dataset[w.sequence].settings.landmarks or LANDMARKS),
+        weights=lambda w: given(unpack_detector(dataset[w.sequence].settings.detector)[1]),
         trigger=run_if_missing(f"{SEQUENCE}/people.h5"),
     output:
         people=f"{SEQUENCE}/people.h5",

@@ -14,11 +14,11 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError, check, format_count
-from flowpose.io.storage.user_files import check_function, suggest_path
+from flowpose.io.storage.user_files import list_user_files, suggest_path
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, EstimateSettings
-from flowpose.settings.fields import is_function
 from flowpose.settings.merging import flatten
 from flowpose.settings.parts import ESTIMATORS
+from flowpose.settings.video import unpack_detector
 from planning.configuration import SOURCES, TRUTH_KEYS, Config
 from planning.human36m import (
     find_missing_videos,
@@ -381,8 +381,8 @@ class Dataset:
                 check_models(name, estimator)
                 # Called for its check: this raises an error if a model is given two skeletons.
                 sequence.list_model_inputs(name)
-            if is_function(sequence.settings.detector):
-                check_function("detector", sequence.settings.detector)
+            detector, _, files = unpack_detector(sequence.settings.detector)
+            list_user_files("detector", detector, files)
             has_choice = any(estimator.may_have_several_people for estimator in used.values())
             problem = f"it has no effect in {sequence.name}, whose estimates have only one person"
             remedy = "remove this key from the config"
@@ -468,7 +468,8 @@ class Dataset:
         folders = [sequence.locate_flows(n, flow) for n, flow in self.flows.items() if flow.folder]
         files = [path for item in sources for path in item.files.values()]
         files += [path for name in self.estimators for path in sequence.list_model_inputs(name)]
-        return [sequence.video, *files, *folders, *filter(None, [sequence.settings.landmarks])]
+        networks = sequence.settings.landmarks, unpack_detector(sequence.settings.detector)[1]
+        return [sequence.video, *files, *folders, *filter(None, networks)]
 
     def _is_missing(self, path: str) -> bool:
         """Tell whether an input file does not exist, and is not made or downloaded by flowpose."""

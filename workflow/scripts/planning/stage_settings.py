@@ -21,6 +21,7 @@ from flowpose.formats import ANY_ESTIMATES
 from flowpose.io.storage.hashes import digest_value
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings, VideoSettings
 from flowpose.settings.fields import is_function
+from flowpose.settings.video import unpack_detector
 from planning.code_digest import digest_modules, digest_rule
 from planning.dataset import Dataset
 from planning.given_files import digest_file, digest_user_code
@@ -295,8 +296,9 @@ def _describe_search(dataset: Dataset, sequence: VideoSequence) -> Content:
     # With ground-truth flow, a sequence can be scored even if no person is found.
     values["allow_nobody"] = bool(sequence.true_flow) and not crops_to_person
     paths = {"detector": DETECTOR, "landmarks": sequence.settings.landmarks or LANDMARKS}
-    detector = values["detector"]
-    return Content(values, paths, user_code={detector: []} if is_function(detector) else {})
+    detector, weights, files = unpack_detector(sequence.settings.detector)
+    paths |= {"weights": weights} if weights else {}
+    return Content(values, paths, user_code={detector: files} if is_function(detector) else {})
 
 
 def _describe_sources(sources: SourceFiles, **values: Any) -> Content:

@@ -107,7 +107,7 @@ class Clip(InitialEstimate):
         rotate: int = 0,
         focal_length: str | None = None,
         intrinsics: ArrayLike | None = None,
-        detector: str | Detector = "mediapipe",
+        detector: str | Keys | Detector = "mediapipe",
         landmarks: File | None = None,
         estimator: EstimatorLike = "mediapipe",
         interpolate_bad_poses: bool = True,

@@ -38,6 +38,7 @@ from flowpose.guided.refine_pose import refine_pose
 from flowpose.people.scene import place_people
 from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
+from flowpose.settings.video import unpack_detector
 from flowpose.types.people import People
 
 _log = logging.getLogger(__name__)
@@ -74,7 +75,7 @@ class PosePlan(NamedTuple):
         and so does not count.
         """
         models = [item.model for item in self.estimator.models.values() if item.gpu]
-        names = [self.keys.detector, *models]
+        names = [unpack_detector(self.video.detector)[0], *models]
         return any(isinstance(name, str) and name != "mediapipe" for name in names)
 
 

@@ -33,7 +33,7 @@ def video_poses(
     rotate: int = 0,
     focal_length: str | None = None,
     intrinsics: ArrayLike | None = None,
-    detector: str | Detector = "mediapipe",
+    detector: str | Keys | Detector = "mediapipe",
     landmarks: File | None = None,
     estimator: EstimatorLike = "mediapipe",
     refinement: str | PoseSettings | Keys = "guided-sparse",

@@ -17,6 +17,7 @@ from flowpose.errors import check
 from flowpose.formats import FILE_KEYS, FOLDER_KEYS
 from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import ExtractionSettings
+from flowpose.settings.video import unpack_detector
 
 # The settings that may have no effect, each with the exports that would use it.
 _EXPORTS_OF_KEY = {
@@ -58,13 +59,13 @@ class Plan:
         network_files = list_network_files(self.flow)
         self.files = {"flow": [*self.flow.files, *network_files]}
         self.single_files = [("flow", file) for file in network_files]
-        detector, lifter = self.poses.video.detector, self.poses.refinement.network
-        has_folder = isinstance(detector, str) and "/" in detector and Path(detector).is_dir()
-        self._add("detector", detector, [str(detector)] if has_folder else [])
+        detector, weights, files = unpack_detector(self.poses.video.detector)
+        self._add("detector", detector, filter(None, [weights, *files]))
         if landmarks := self.poses.video.landmarks:
             self._add("landmarks", "", [landmarks])
             # Load the network now, so that a wrong file fails before any result is deleted.
             load_mediapipe(landmarks)
+        lifter = self.poses.refinement.network
         self._add("refinement", "", [lifter] if isinstance(lifter, str) else [])
         for item in self.poses.estimator.models.values():
             self._add("models", item.model, filter(None, [item.weights, *item.files]))

@@ -4,6 +4,7 @@ These settings apply before any pose or flow is estimated, so all methods share 
 """
 
 from collections.abc import Callable
+from pathlib import Path
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field, Strict, model_validator
@@ -42,14 +43,43 @@ Rotation = Annotated[
 Cuts = Annotated[
     list[Index] | Literal["auto"], expects("auto, or a list of frame numbers, which may be empty")
 ]
-DetectorField = Annotated[
-    Annotated[str, Field(pattern=r"^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$")]
-    | SkipJsonSchema[Callable[..., Any]],
-    expects("mediapipe, FILE.py:FUNCTION, or a name such as facebook/detr-resnet-50"),
-]
 
 # Pairs of keys in the section `frames` that exclude each other.
 ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
+
+
+class DetectorSettings(Model):
+    """A user's own person detector, with the files whose change repeats the tracking."""
+
+    model: Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$")]
+    """The function that builds the detector, such as `my.py:build`."""
+
+    weights: FilePath | None = None
+    """A file or a folder, whose path is passed as in `build(device, weights)`."""
+
+    files: list[FilePath] = []
+    """Further files or folders that the detector reads."""
+
+
+DetectorField = Annotated[
+    Annotated[str, Field(pattern=r"^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$")]
+    | DetectorSettings
+    | SkipJsonSchema[Callable[..., Any]],
+    expects(
+        "mediapipe, FILE.py:FUNCTION, a name such as facebook/detr-resnet-50, "
+        "or {model: FILE.py:FUNCTION, weights: FILE, files: [FILE]}"
+    ),
+]
+
+
+def unpack_detector(detector: object) -> tuple[Any, str | None, list[str]]:
+    """Split the setting `detector` into its name or function, its weights, and its further files."""
+    if isinstance(detector, DetectorSettings):
+        return detector.model, detector.weights, detector.files
+    # Hugging Face's library takes a local folder in place of the model of that name.
+    if isinstance(detector, str) and "/" in detector and Path(detector).is_dir():
+        return detector, detector, []
+    return detector, None, []
 
 
 class FrameSettings(Model):
@@ -154,7 +184,7 @@ class VideoSettings(Model):
     detector: DetectorField = "mediapipe"
     """The [person detector](../docs/how-to/detectors.md) with which flowpose finds the people to
     track: `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging
-    Face.
+    Face. A function with weights is written as `{model: my.py:build, weights: my.pt}`.
     """
 
     landmarks: FilePath | None = None

@@ -20,6 +20,7 @@ from flowpose.errors import check
 from flowpose.estimates.tracking.hugging_face import HuggingFaceDetector
 from flowpose.geometry.boxes import BoundingBox, box_size, clip_boxes
 from flowpose.settings.fields import is_function
+from flowpose.settings.video import DetectorSettings
 
 # Maps an RGB image to one row per person: left, top, right and bottom in px, and a score.
 Detector = Callable[[RgbImage], Any]
@@ -32,12 +33,15 @@ _MAX_FRACTION = 2
 _REMEDY = "return a row for each person: left, top, right and bottom in px, and a score from 0 to 1"
 
 
-def open_detector(detector: str | Detector, device: str) -> AbstractContextManager[Detector | None]:
+def open_detector(
+    detector: str | DetectorSettings | Detector, device: str
+) -> AbstractContextManager[Detector | None]:
     """Load the person detector that the config key `detector` names, as a context manager.
 
     Args:
         detector: "mediapipe", the name of a model on Hugging Face, a function that builds a
-            detector (such as `my_detector.py:build`), or a callable that is the detector itself.
+            detector (such as `my_detector.py:build`), such a function with its weights, or a
+            callable that is the detector itself.
         device: "cpu", "cuda", or "auto" for a GPU if PyTorch can use one.
 
     Returns:
@@ -49,6 +53,8 @@ def open_detector(detector: str | Detector, device: str) -> AbstractContextManag
     """
     if detector == "mediapipe":
         return nullcontext()
+    if isinstance(detector, DetectorSettings):
+        return open_model(detector.model, detector.weights, device)
     if callable(detector) or is_function(detector):
         return open_model(detector, None, device)
     return open_once(detector, _open_hugging_face(detector, device))
