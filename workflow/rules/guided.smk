@@ -81,6 +81,7 @@ rule adapt_flow:
         runtime=RESOURCES.flow_minutes,
     params:
         starts_from_dis=lambda w: CONFIG.flows[w.flow].model == "dis",
+        trust_inputs=trusts_inputs,
     message:
         announce("{sequence}: estimating the flow around the person with {crop_flow}")
     script:

@@ -86,6 +86,8 @@ rule estimate_flow:
         gpu=RESOURCES.flow_gpus,
         mem_mb=RESOURCES.flow_mb,
         runtime=RESOURCES.flow_minutes,
+    params:
+        trust_inputs=trusts_inputs,
     message:
         announce("{sequence}: estimating the initial flow with {flow}")
     script:

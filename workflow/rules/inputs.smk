@@ -56,6 +56,12 @@ def pretrained(flow):
     return {"weights": given(locate_weights(network))} if network.is_network else {}
 
 
+def trusts_inputs(w):
+    """Return the key `trust_inputs` of the job's sequence, for a job with a flow network."""
+    # As an input, the key would repeat every flow. Without the key, the planning refuses the weights.
+    return dataset[w.sequence].settings.trust_inputs
+
+
 def training_reads_flow(w):
     """Tell whether the job's finetuning reads the flow of the previous cycle."""
     return finetuning_reads_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])

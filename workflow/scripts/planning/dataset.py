@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError, check, format_count
+from flowpose.flow.networks.fast_weights import check_fit_for_new_flow
 from flowpose.io.storage.user_files import list_user_files, suggest_path
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, EstimateSettings
 from flowpose.settings.merging import flatten
@@ -435,9 +436,9 @@ class Dataset:
     def _check_flows(self) -> None:
         """Raise an InputError if the config has an unusable path for an optical flow estimator.
 
-        Two mistakes are detected. The first is a network's weights file inside a folder of this
-        run's results, where it could be overwritten. The second is one folder of precomputed flow
-        for several video sequences.
+        Three mistakes are detected: a network's weights file inside a folder of this run's
+        results, where it could be overwritten; weights from the fast mode; and one folder of
+        precomputed flow for several video sequences.
         """
         for name, flow in self.flows.items():
             if weights := flow.weights_file:
@@ -446,6 +447,8 @@ class Dataset:
                 remedy = "copy the file to another folder, or set `dataset` to another name"
                 is_result = inside.partition("/")[0] in self._all
                 check(not is_result, f"flows.{name}.weights", problem, remedy)
+                if not all(item.settings.trust_inputs for item in self.sequences.values()):
+                    check_fit_for_new_flow(weights, f"flows.{name}.weights")
             if flow.folder:
                 folders = {item.locate_flows(name, flow) for item in self.sequences.values()}
                 problem = "several sequences would read the same folder of flows"

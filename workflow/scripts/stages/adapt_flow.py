@@ -14,6 +14,8 @@ from running.job import (
 )
 
 from flowpose._utils.allocator import keep_freed_memory
+from flowpose.doubts import override_verdicts
+from flowpose.flow.networks.fast_weights import check_fit_for_new_flow
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.frames.video.rotation import rotate_video
 from flowpose.guided.adapt_flow import GuidedFlow
@@ -27,6 +29,8 @@ keep_freed_memory()
 
 with job(snakemake) as provenance, open_flows(inputs.flow) as flows:
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
+    with override_verdicts(snakemake.params.trust_inputs):
+        check_fit_for_new_flow(weights, f"flows.{snakemake.wildcards.crop_flow}.weights")
     header, values = read_header(inputs.frames), read_settings(inputs.estimator)
     stage = GuidedFlow(
         rotate_video(inputs.video, values["rotate"]),

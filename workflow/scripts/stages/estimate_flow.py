@@ -15,7 +15,9 @@ from running.job import (
 )
 
 from flowpose._utils.allocator import keep_freed_memory
+from flowpose.doubts import override_verdicts
 from flowpose.flow.estimate_flow import estimate_flow
+from flowpose.flow.networks.fast_weights import check_fit_for_new_flow
 from flowpose.flow.networks.opening import open_estimator
 from flowpose.io.storage.flow_file import write_flows
 from flowpose.io.storage.frames_file import open_frames
@@ -25,6 +27,8 @@ inputs, device, threads = snakemake.input, get_device(snakemake), snakemake.thre
 
 with job(snakemake) as provenance, open_frames(inputs.frames) as frames, ExitStack() as stack:
     flow, weights = FlowSettings(**read_settings(inputs.network)), inputs.get("weights") or None
+    with override_verdicts(snakemake.params.trust_inputs):
+        check_fit_for_new_flow(weights, f"flows.{snakemake.wildcards.flow}.weights")
     if flow.is_network and flow.precision != "int8":
         keep_freed_memory()
     if flow.inference == "exact":

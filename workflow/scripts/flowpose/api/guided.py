@@ -16,7 +16,7 @@ from flowpose.api.flows import (
     parse_flows,
     round_flows,
 )
-from flowpose.api.networks import get_network_doubts, load_estimator, load_network
+from flowpose.api.networks import check_weights, get_network_doubts, load_estimator, load_network
 from flowpose.api.settings import FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import Frames
 from flowpose.doubts import collect_doubts, passes_doubts
@@ -71,7 +71,9 @@ def estimate_flow(
     """
     problem = f"expected a Clip, found {type(clip).__name__}"
     check(isinstance(clip, Clip), "clip", problem, "for a video or its frames, call video_flow")
-    return run_flow(clip, parse_flow("flow", flow, network), network, device)
+    flow = parse_flow("flow", flow, network)
+    check_weights(flow, network, clip.settings.trust_inputs)
+    return run_flow(clip, flow, network, device)
 
 
 def run_flow(
@@ -226,6 +228,7 @@ def adapt_flow(
         initial=earlier,
         is_dis=isinstance(flows, OpticalFlow) and flows.source.is_dis,
     )
+    check_weights(flow, network, clip.settings.trust_inputs)
     with load_estimator(flow, network, device) as estimator:
         results = round_flows((forward for (forward,) in stage.run(estimator)), flow)
         initial = find_initial_flows(clip, flows, [result.flow for result in earlier], of_flows)

@@ -19,10 +19,11 @@ from flowpose._utils.extras import require
 from flowpose._utils.loading import open_once
 from flowpose._utils.resources import count_cores
 from flowpose.arrays import File, Frames
-from flowpose.doubts import Doubt
+from flowpose.doubts import Doubt, override_verdicts
 from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.fast_weights import check_fit_for_new_flow
 from flowpose.flow.networks.opening import Device, Module, open_estimator
 from flowpose.io.storage.manifest import extract_member, write_manifest
 from flowpose.io.storage.user_files import list_user_files
@@ -101,6 +102,16 @@ def load_estimator(
 def get_network_doubts(network: Module | None) -> tuple[Doubt, ...]:
     """Return the doubts that `finetune` has left on a network. Any other network has none."""
     return getattr(network, DOUBTS_ATTRIBUTE, ())
+
+
+def check_weights(flow: FlowSettings, network: Module | None, trust_inputs: bool) -> None:
+    """Refuse RAFT's weights from the fast mode for a flow from scratch, unless they are trusted.
+
+    Raises:
+        InputError: `network`, or else the file `flow.weights`, is from the fast mode.
+    """
+    with override_verdicts(trust_inputs):
+        check_fit_for_new_flow(flow.weights_file if network is None else network, "flow.weights")
 
 
 def locate_file(path: str) -> File:

@@ -19,7 +19,13 @@ from flowpose.api.flows import (
     round_flows,
 )
 from flowpose.api.guided import run_flow
-from flowpose.api.networks import DOUBTS_ATTRIBUTE, count_threads, get_network_doubts, load_network
+from flowpose.api.networks import (
+    DOUBTS_ATTRIBUTE,
+    check_weights,
+    count_threads,
+    get_network_doubts,
+    load_network,
+)
 from flowpose.api.settings import FinetuningLike, FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import File
 from flowpose.doubts import collect_doubts, passes_doubts
@@ -120,6 +126,7 @@ def bootstrap(
 
     # A wrong term must fail now, and not after the first finetuning.
     load_terms(refinement.terms)
+    check_weights(_parse_network(flow, network), network, clip.settings.trust_inputs)
     flows = [run_flow(clip, _parse_network(flow, network), network, device, clip.frames)]
     poses = [clip.pose]
     for cycle in range(1, cycles + 1):
@@ -176,9 +183,9 @@ def finetune(
 
     Returns:
         The finetuned network, for `estimate_finetuned_flow`. The fast mode only teaches the network
-        to correct this clip's flow near the person. So do not use such a network to estimate a flow
-        from scratch: its background may be much worse than the pretrained network's. The network
-        passes the doubts of its training, such as "loss", to the flows that it estimates.
+        to correct this clip's flow near the person. So flowpose refuses such a RAFT for a flow from
+        scratch, unless `trust_inputs` is set. The network passes the doubts of its training, such
+        as "loss", to the flows that it estimates.
 
     Raises:
         InputError: PyTorch is not installed, `clip` is not a single `Clip`, a setting is not valid,
@@ -200,6 +207,8 @@ def finetune(
     from flowpose.paper.finetune import finetune as finetune_stage
     from flowpose.paper.training.checkpoints import TrainingOptions
 
+    if flows is None and network is None:
+        check_weights(flow, None, clip.settings.trust_inputs)
     if flows is None and settings.batch_norm == "frozen":
         flows = run_flow(clip, flow, network, device, clip.frames)
     options = TrainingOptions(progress=make_progress_bar("finetune"))

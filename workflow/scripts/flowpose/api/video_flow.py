@@ -20,6 +20,7 @@ from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow, round_flows
 from flowpose.api.networks import (
     check_device,
+    check_weights,
     count_threads,
     get_network_doubts,
     list_network_files,
@@ -61,6 +62,7 @@ def video_flow(
     network: Module | None = None,
     device: Device = "auto",
     jobs: int | None = None,
+    trust_inputs: bool = False,
 ) -> OpticalFlow:
     """Estimate the dense optical flow from each frame of a video to the next.
 
@@ -104,6 +106,8 @@ def video_flow(
         jobs: The number of pairs of frames that "dis" computes in parallel. The default depends on
             the cores and the free memory. Do not set this for a flow network, which uses all cores
             for each pair.
+        trust_inputs: Whether to use RAFT's weights from the paper's fast mode, which are unfit for
+            a flow from scratch.
 
     Returns:
         The T-1 flows between the T selected frames, each of shape (H, W, 2) in pixels of the
@@ -121,6 +125,7 @@ def video_flow(
     """
     settings = parse_video_flow(flow, network, jobs)
     check_device(device, is_used=settings.is_network)
+    check_weights(settings, network, trust_inputs)
     keys = ExtractionSettings.parse({"max_side": max_side, "jobs": jobs})
     video_settings = VideoSettings.parse({"fps": fps, "rotate": rotate, "cuts": cuts})
     max_side, fps, poses = keys.max_side, video_settings.fps, None

@@ -13,7 +13,7 @@ from pathlib import Path
 from flowpose._utils.rounding import FLOW_STEP_PX
 from flowpose._utils.streams import LazyStream
 from flowpose.api.flows import OpticalFlow
-from flowpose.api.networks import load_estimator
+from flowpose.api.networks import check_weights, load_estimator
 from flowpose.api.pose_result import VideoPoses
 from flowpose.api.settings import Keys
 from flowpose.api.video_flow import make_lazy_flow, select_flow_frames
@@ -62,6 +62,7 @@ class FlowWriter:
     def __init__(self, extraction: Extraction) -> None:
         self._extraction, self._keys = extraction, extraction.task.keys
         self._settings, self._asked = extraction.plan.flow, list_results(self._keys)
+        check_weights(self._settings, None, self._keys.trust_inputs)
         with (
             reraise_as(ModelError),
             load_estimator(self._settings, None, self._keys.device, is_lazy=True) as network,

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.api.clip import load_mediapipe, locate_mediapipe
-from flowpose.api.networks import check_device, list_network_files, locate_file
+from flowpose.api.networks import check_device, check_weights, list_network_files, locate_file
 from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.command.stamps import list_inputs, list_results
@@ -57,6 +57,8 @@ class Plan:
             check(has_effect or key not in given, key, problem, "remove this setting")
 
         network_files = list_network_files(self.flow)
+        if not keys.trust_inputs:
+            check_weights(self.flow, None, trust_inputs=False)
         self.files = {"flow": [*self.flow.files, *network_files]}
         self.single_files = [("flow", file) for file in network_files]
         detector, weights, files = unpack_detector(self.poses.video.detector)

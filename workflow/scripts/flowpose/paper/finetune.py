@@ -19,6 +19,7 @@ import numpy as np
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import File, Flow, Flows, Frames, Losses
 from flowpose.errors import check
+from flowpose.flow.networks.fast_weights import mark
 from flowpose.flow.networks.network import Network
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import wrap_disk_full
@@ -65,7 +66,8 @@ def finetune(
         frames: The T RGB frames of the video, each of shape (H, W, 3).
         pose: The person's pose in these frames. Its 2D joints define the bones.
         network: The network, which is trained in place. To resume an interrupted training, pass the
-            original network again, and put the checkpoint in `options`.
+            original network again, and put the checkpoint in `options`. The fast mode marks RAFT's
+            weights as unfit for a flow from scratch (`flow.networks.fast_weights`).
         settings: The training settings, such as the number of epochs, the learning rate and the
             width of the drawn bones. The `mode` "exact" trains all layers, and "fast" only the last
             ones.
@@ -111,7 +113,10 @@ def finetune(
         targets = LazyStream(load_target, pairs)
         plan = plan_steps(len(usable), settings, network.fast_learning_rate)
         plan = plan._replace(order=usable[plan.order].tolist())
-        return train(forward, plan, targets, settings.loss, options)
+        losses = train(forward, plan, targets, settings.loss, options)
+    if is_fast and network.has_fast_pass and plan.order:
+        mark(network.model)
+    return losses
 
 
 def _spool(flows: Iterable[Flow], file: io.RawIOBase, folder: File | None) -> Flows:

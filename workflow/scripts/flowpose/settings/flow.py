@@ -44,9 +44,9 @@ class FlowSettings(Model):
     """
 
     weights: FilePath | None = f"{DOWNLOADS}/raft-sintel/raft-sintel.pth"
-    """A checkpoint of the network, such as a finetuned one. Only `raft_large` has a default. RAFT
-    also accepts torchvision's names, such as `C_T_V1`, and a ptlflow model accepts ptlflow's, such
-    as `things`.
+    """A checkpoint of the network, such as one from the exact finetuning. Only `raft_large` has a
+    default. RAFT also accepts torchvision's names, such as `C_T_V1`, and a ptlflow model accepts
+    ptlflow's, such as `things`.
     """
 
     files: list[FilePath] = []

@@ -73,7 +73,7 @@ DetectorField = Annotated[
 
 
 def unpack_detector(detector: object) -> tuple[Any, str | None, list[str]]:
-    """Split the setting `detector` into its name or function, its weights, and its further files."""
+    """Split the setting `detector` into its name or function, its weights, and further files."""
     if isinstance(detector, DetectorSettings):
         return detector.model, detector.weights, detector.files
     # Hugging Face's library takes a local folder in place of the model of that name.

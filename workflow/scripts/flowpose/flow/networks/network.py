@@ -53,11 +53,13 @@ class Network(ABC):
             the threads and the precision settings of this network.
         fast_learning_rate: The default peak learning rate for the fast, approximate variant of
             finetuning (`make_fast_pass`).
+        has_fast_pass: Whether that variant only trains the network to correct an existing flow.
         prefers_channels_last: Whether the network is known to work in that memory layout, which
             tensor cores need.
     """
 
     fast_learning_rate: ClassVar[float] = 6e-5
+    has_fast_pass: ClassVar[bool] = False
     prefers_channels_last: ClassVar[bool] = False
 
     model: nn.Module
@@ -184,11 +186,13 @@ class Network(ABC):
 
     def _make_checkpoint(self) -> dict[str, Any]:
         """Build the content of a checkpoint file: the network's `state_dict` on the CPU."""
-        # A module's extra state need not be a tensor.
-        return {
-            name: value.detach().cpu().contiguous() if torch.is_tensor(value) else value
-            for name, value in self.model.state_dict().items()
-        }
+        # A new dictionary would lack the `_metadata`, and with it the mark of the fast mode.
+        state = self.model.state_dict()
+        for name, value in state.items():
+            # A module's extra state need not be a tensor.
+            if torch.is_tensor(value):
+                state[name] = value.detach().cpu().contiguous()
+        return state
 
 
 @contextmanager

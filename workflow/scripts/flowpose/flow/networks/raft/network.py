@@ -25,6 +25,7 @@ class RaftNetwork(Network):
     prefers_channels_last = True
     # The fast mode trains only RAFT's last layers for few iterations, which needs a higher rate.
     fast_learning_rate = 2.5e-4
+    has_fast_pass = True
 
     @classmethod
     def load(cls, name: str, weights: File | None) -> RAFT:

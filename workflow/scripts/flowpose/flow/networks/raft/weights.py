@@ -13,6 +13,7 @@ from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check
+from flowpose.flow.networks.fast_weights import is_marked, mark
 from flowpose.flow.networks.weight_files import (
     download_weights,
     read_checkpoint,
@@ -70,6 +71,8 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
             problem = f"expected weights of {model}, found those of {other}"
             raise InputError(f"{path}: {problem} ({remedy})")
     set_weights(raft, state, path, model)
+    if is_marked(path):
+        mark(raft)
     return raft.eval()
 
 
