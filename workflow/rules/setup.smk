@@ -38,6 +38,14 @@ USES_CONDA = bool(workflow.deployment_settings.deployment_method)
 if workflow.storage_settings.default_storage_provider:
     sys.exit("--default-storage-provider: not supported (use a file system that all nodes share)")
 
+# A study's Snakefile has merged config/config.yaml into the command line's keys. That file may be an
+# older copy of a --configfile, whose deleted keys would then still act.
+if IS_STUDY:
+    with exit_on_input_error():
+        given_configs = check_config_files(workflow.config_settings.configfiles)
+    if any(map(Config.is_whole, given_configs)):
+        config = deepcopy(workflow.config_settings.overwrite_config)
+
 # The user's own keys, before the demo's config is merged in. A user who replaces the demo's methods
 # should not be warned that the demo's presets are now unused.
 KEYS_WITH_METHODS = deepcopy(config) if "methods" in config else None

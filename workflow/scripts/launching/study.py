@@ -11,6 +11,8 @@ import yaml
 
 from flowpose.errors import InputError, check
 from flowpose.home import HOME
+from flowpose.io.storage.atomic import write_text
+from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.user_files import suggest_path
 from flowpose.settings import merge
 from flowpose.settings.config_file import parse_config, parse_value
@@ -30,6 +32,7 @@ EXPERIMENTS = {
     "sintel_paper": ["sintel", "sintel_paper"],
 }
 _DEMO_FOLDER = Path("flowpose-demo")
+_COMPOSED = Path(".snakemake/flowpose/configs")
 _DESCRIPTION = f"""Run the paper's method, its control and two others on videos, and compare them.
 
 The first call sets up the current folder as a Snakemake project, with the settings in
@@ -40,7 +43,8 @@ VIDEOS is a folder of videos, one video, or the name of an experiment:
 {", ".join(EXPERIMENTS)}."""
 _EPILOG = f"""Further options are Snakemake's, such as --dry-run or --profile profiles/slurm.
 The first call writes the keys of --configfile and --config into {CONFIG}.
-In later calls, they hold only for that run. This file describes all keys:
+In later calls, they hold only for that run, and a --configfile that names videos
+replaces the study's config. This file describes all keys:
 {HOME / "config/README.md"}"""
 
 
@@ -55,11 +59,7 @@ def main(arguments: list[str]) -> NoReturn:
     if given.status:
         _print_status(folder)
     if is_study(folder):
-        _check_same_study(given, _read(folder / CONFIG))
-        if given.configfile:
-            options += ["--configfile", *(str(path.absolute()) for path in given.configfile)]
-        if given.config:
-            options += ["--config", *given.config]
+        options += _pass_on_changes(given, folder)
     else:
         config = _compose_config(given)
         _validate(config)
@@ -119,6 +119,24 @@ def _list_shipped(given: Namespace) -> list[Path]:
     return [HOME / f"config/{name}.yaml" for name in names]
 
 
+def _pass_on_changes(given: Namespace, folder: Path) -> list[str]:
+    """Return Snakemake's options for the keys that a later call changes for this one run."""
+    files = given.configfile
+    if not _has_whole_config(given):
+        _check_same_study(given, _read(folder / CONFIG))
+    elif given.videos or given.truth or given.demo:
+        # The study's config is not read, so it cannot supply what these arguments stand for.
+        _validate(config := _compose_config(given))
+        files = [folder / _COMPOSED / f"{digest_value(config)}.yaml"]
+        write_text(files[0], config)
+    options = ["--configfile", *(str(path.absolute()) for path in files)] if files else []
+    return [*options, "--config", *given.config] if given.config else options
+
+
+def _has_whole_config(given: Namespace) -> bool:
+    return any(Config.is_whole(_read(path)) for path in given.configfile)
+
+
 def _check_same_study(given: Namespace, values: dict[str, Any]) -> None:
     """Refuse videos or labels that are not those of the folder's config, `values`."""
     remedy = f"edit the key {{}} in {CONFIG}, or run flowpose study in another folder"
@@ -139,7 +157,7 @@ def _compose_config(given: Namespace) -> str:
     shipped, changes = _list_shipped(given), _list_changes(given)
     if shipped:
         base, changes = shipped[0], [*map(_read, shipped[1:]), *changes]
-    elif not given.videos and given.configfile and Config.names_videos(changes[0]):
+    elif not given.videos and any(map(Config.names_videos, changes[: len(given.configfile)])):
         # Such a config is a whole study, which should be the same as with Snakemake alone.
         base, changes = given.configfile[0], changes[1:]
     else:

@@ -427,6 +427,20 @@ class Config(SequenceSettings):
         return any(values.get(name) is not None for name in (*SOURCES, "extract"))
 
     @classmethod
+    def is_whole(cls, values: Mapping[str, Any]) -> bool:
+        """Tell whether a --configfile names videos itself, and so replaces a study's config.
+
+        A file that only adds keys to the study's sequences, or that only selects a part of the
+        study's data set, overlays that config instead.
+        """
+        sequences = values.get("sequences")
+        if isinstance(sequences, Mapping):
+            sequences = any(get_value(entry, "video") for entry in sequences.values())
+        has_own = sequences or values.get("videos") or get_value(values, "extract.videos")
+        has_section = any(values.get(name) is not None for name in ("human36m", "threedpw"))
+        return bool(has_own or (has_section and "dataset" in values))
+
+    @classmethod
     def read(cls, values: Mapping[str, Any]) -> Self:
         """Validate a user's config, and fill in the defaults for everything that it omits.
 

@@ -11,7 +11,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.hashes import hash_file
@@ -39,11 +39,10 @@ def exit_on_input_error() -> Iterator[None]:
         sys.exit(f"{type(error).__name__}: {error}")
 
 
-def check_config_files(paths: Iterable[Path | str]) -> None:
-    """Raise an InputError if `parse_config` refuses one of Snakemake's config files."""
+def check_config_files(paths: Iterable[Path | str]) -> list[dict[str, Any]]:
+    """Return the keys of each of Snakemake's config files, unless `parse_config` refuses one."""
     # A workflow that has flowpose as a module may have changed its directory since.
-    for path in filter(os.path.isfile, paths):
-        parse_config(Path(path).read_bytes(), path)
+    return [parse_config(Path(path).read_bytes(), path) for path in filter(os.path.isfile, paths)]
 
 
 def digest_file(path: Path | str) -> str:
