@@ -273,10 +273,8 @@ class History:
             "results/sequences.csv",
             f"results/{dataset}/table.csv",
         ):
-            # Snakemake does not make a deleted file again unless it needs it.
-            if table == TABLE or (self.folder / table).exists():
-                found, expected = ((home / table).read_text() for home in (self.folder, clean))
-                assert found == expected, f"{table} is stale\n{found}\n{expected}"
+            found, expected = ((home / table).read_text() for home in (self.folder, clean))
+            assert found == expected, f"{table} is stale\n{found}\n{expected}"
 
     def planned(self, *arguments: str) -> dict[str, int]:
         """Count the jobs of each rule in a dry run, which must change no result."""

@@ -13,6 +13,7 @@ rule draw_page:
         estimator=exported_estimator,
         video=video,
         links=linked_exports,
+        trigger=run_if_missing(f"{EXPORTS}page.html", f"{EXPORTS}page.mp4"),
     output:
         report(
             f"{EXPORTS}page.html",
@@ -60,6 +61,7 @@ rule draw_methods:
         code=code("figures/draw_methods"),
         settings=settings("tables"),
         scores=all_scores,
+        trigger=run_if_missing(f"{DATASET}/figure.png", f"{DATASET}/figure.pdf"),
     output:
         report(
             f"{DATASET}/figure.png",

@@ -37,7 +37,7 @@ rule finetune:
         frames=FRAMES,
         pose=INITIAL_POSE,
         flow=branch(training_reads_flow, then=INITIAL_FLOW),
-        trigger=run_if_missing(f"{PAPER_1}/weights_1.pt"),
+        trigger=run_if_missing(f"{PAPER_1}/weights_1.pt", f"{PAPER_1}/weights_1.h5"),
     output:
         weights=f"{PAPER_1}/weights_1.pt",
         loss=f"{PAPER_1}/weights_1.h5",
@@ -130,7 +130,7 @@ use rule finetune as finetune_again with:
         weights=PAPER_WEIGHTS.previous,
         pose=PAPER_POSE.previous,
         flow=branch(training_reads_flow, then=PAPER_FLOW.previous),
-        trigger=run_if_missing(f"{PAPER}/weights_{{cycle}}.pt"),
+        trigger=run_if_missing(f"{PAPER}/weights_{{cycle}}.pt", f"{PAPER}/weights_{{cycle}}.h5"),
     output:
         weights=f"{PAPER}/weights_{{cycle}}.pt",
         loss=f"{PAPER}/weights_{{cycle}}.h5",

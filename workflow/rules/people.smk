@@ -14,7 +14,7 @@ rule find_people:
         detector=DETECTOR,
         landmarks=lambda w: given(dataset[w.sequence].settings.landmarks or LANDMARKS),
         weights=lambda w: given(unpack_detector(dataset[w.sequence].settings.detector)[1]),
-        trigger=run_if_missing(f"{SEQUENCE}/people.h5"),
+        trigger=run_if_missing(f"{SEQUENCE}/people.h5", f"{SEQUENCE}/people.png"),
     output:
         people=f"{SEQUENCE}/people.h5",
         picture=f"{SEQUENCE}/people.png",

@@ -2,6 +2,9 @@
 GATHERED = f"{SEQUENCE}/scores/.gathered"
 # The tables of the last run are copied to the top of the results.
 COPIED_TABLES = "table.csv", "table.md", "sequences.csv"
+COPIES = [f"{CONFIG.results}/{name}" for name in COPIED_TABLES]
+BY_ACTION = ["by_action.csv", "by_action.md"] if CONFIG.human36m else []
+TABLES = *COPIED_TABLES, "main_table.md", "table.tex", *BY_ACTION
 
 
 rule score:
@@ -76,6 +79,7 @@ rule make_tables:
         scores=all_scores,
         gathered=lambda w: expand(GATHERED, sequence=list(dataset.sequences)),
         missing=missing_files,
+        trigger=run_if_missing(*(f"{DATASET}/{name}" for name in TABLES)),
     output:
         csv=report(
             f"{DATASET}/table.csv",
@@ -92,7 +96,7 @@ rule make_tables:
             category="Dataset",
             labels={"shows": "the main table as LaTeX"},
         ),
-        by_action=multiext(f"{DATASET}/by_action", ".csv", ".md") if CONFIG.human36m else [],
+        by_action=[f"{DATASET}/{name}" for name in BY_ACTION],
     log:
         f"{DATASET_LOGS}/make_tables.log",
     # This job is too short for the queue of a cluster.
@@ -113,9 +117,10 @@ rule copy_table:
         tables=[f"{DATASET}/{name}" for name in COPIED_TABLES],
         missing=missing_files,
         # The existing copy may be newer than this table, but belong to another dataset.
-        trigger=lambda w: run_if_copy_differs(f"{CONFIG.results}/table.csv", f"{DATASET}/table.csv"),
+        trigger=lambda w: run_if_missing(*COPIES)(w)
+        or run_if_copy_differs(COPIES[0], f"{DATASET}/table.csv"),
     output:
-        [f"{CONFIG.results}/{name}" for name in COPIED_TABLES],
+        COPIES,
     log:
         f"{DATASET_LOGS}/copy_table.log",
     localrule: True
