@@ -1,17 +1,21 @@
 # The warnings before a run's first job, its record for `make status`, and the summary after its last
-# job. If another workflow includes this one as a module, that workflow is responsible for these.
+# job, which also moves outdated pictures aside. If another workflow includes this one as a module,
+# that workflow is responsible for these.
 import atexit
 import time
 from urllib.parse import quote
 
 from running.records import RUNS, Recorder, read_records
 from running.end_of_run import (
+    describe_outdated,
     describe_results,
     is_calm,
     list_log_folders,
     report_failures,
     tidy_openpose_folders,
 )
+from running.outdated import find_outdated, move_outdated
+from planning.stage_settings import format_settings
 from planning.changes import format_changes
 from planning.duration import describe_duration
 from planning.resources import has_gpu
@@ -69,6 +73,19 @@ def stop_polling():
         scheduler.job_rate_limiter = None
 
 
+def put_outdated_aside():
+    """Move what this run has left outdated, and end the run with the command that makes it again."""
+    # A download changes no result.
+    if not needed_settings:
+        return
+    with exit_on_input_error():
+        paths = find_outdated(dataset, lambda key: format_settings(dataset, key, USES_CONDA))
+        moved = move_outdated(dataset, paths)
+    if moved:
+        # What is registered first is printed last.
+        atexit.register(print, f"\n{describe_outdated(dataset, moved, sys.argv[1:])}")
+
+
 onstart:
     stop_polling()
     with exit_on_input_error():
@@ -104,6 +121,7 @@ onstart:
 
 onsuccess:
     tidy_openpose_folders(dataset)
+    put_outdated_aside()
     if needed_settings:
         needs_table = is_calm() and "tables" in needed_settings
         summary = describe_results(dataset, STARTED, needs_table=needs_table)
@@ -113,5 +131,6 @@ onsuccess:
 
 onerror:
     tidy_openpose_folders(dataset)
+    put_outdated_aside()
     if failures := report_failures(dataset, STARTED):
         atexit.register(print, failures, file=sys.stderr)

@@ -95,6 +95,9 @@ class Dataset:
             raise LookupError(f"The config has no sequence {name!r}.")
         return self._all[name]
 
+    def __contains__(self, name: str) -> bool:
+        return name in self._all
+
     def is_made(self, path: str) -> bool:
         """Tell whether the Snakemake workflow may create the file at `path` itself.
 

@@ -12,15 +12,21 @@ from planning.methods import INITIAL, Method, Study
 
 def list_targets(dataset: Dataset) -> list[str]:
     """List the files that a study makes if no target is named, from the config's `exports`."""
-    config, study, targets = dataset.config, dataset.study, dataset.list_exports()
+    config, exports = dataset.config, dataset.list_exports()
     if "table.csv" not in config.exports:
-        return targets
+        return exports
+    return [f"{config.results}/table.csv", *exports, *list_figures(dataset)]
+
+
+def list_figures(dataset: Dataset) -> list[str]:
+    """List the figures that can be drawn for a study's methods."""
+    study, figures = dataset.study, []
     if any(method.has("flow") for method in study.list_main() + study.list_own()):
-        targets.append(f"{dataset.folder}/figure.png")
+        figures.append(f"{dataset.folder}/figure.png")
     if list_finetuned(study):
         folders = [dataset.folder, *(item.folder for item in dataset.sequences.values())]
-        targets += [f"{folder}/cycles.png" for folder in folders]
-    return [f"{config.results}/table.csv", *targets]
+        figures += [f"{folder}/cycles.png" for folder in folders]
+    return figures
 
 
 def list_scored(dataset: Dataset, sequence: str) -> list[str]:

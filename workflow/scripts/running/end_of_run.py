@@ -2,14 +2,18 @@
 
 import os
 import shlex
+from argparse import ArgumentParser
+from collections.abc import Mapping
 from pathlib import Path
 
 from flowpose.errors import advise_key
 from flowpose.paper.cycles import changes_network
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
-from planning.rows import choose_sequence, list_finetuned
+from planning.rows import choose_sequence, list_figures, list_finetuned, list_targets
 from running.records import read_records
+
+_MAX_PATHS = 5
 
 
 def is_calm() -> bool:
@@ -79,6 +83,50 @@ def _name_finetuned(dataset: Dataset, sequence: str) -> list[str]:
     return [heading, *(f"  {f'{name}:':<16}{_show(path)}" for name, path in files.items())]
 
 
+def describe_outdated(dataset: Dataset, moved: Mapping[Path, Path], arguments: list[str]) -> str:
+    """Say which results have been moved aside, and give the command that makes them again.
+
+    Args:
+        dataset: The videos and the compared methods, as the workflow's config defines them.
+        moved: The new place of each outdated picture, page or export, by its former path.
+        arguments: The command line of this run, whose config the new command must have, too.
+    """
+    places = [f"  {_show(path)}" for path in moved.values()]
+    if len(places) > _MAX_PATHS:
+        places[_MAX_PATHS:] = [f"  and {len(places) - _MAX_PATHS} more"]
+    lines = ["These files no longer match the study, and have been moved:", *places]
+    default = set(list_targets(dataset))
+    wanted = [str(path) for path in moved if _can_make(dataset, path)]
+    if targets := sorted({"all" if path in default else path for path in wanted}):
+        command = ["snakemake", *targets, "--cores", "all", *_list_config_options(arguments)]
+        is_here = "--directory" in command or _show(Path()) == Path()
+        where = "" if is_here else f" in {_show(Path())}"
+        lines.append(f"To make them again, run{where}: {shlex.join(command)}")
+    return "\n".join(lines)
+
+
+def _can_make(dataset: Dataset, path: Path) -> bool:
+    """Tell whether a result is still a valid target. figure.pdf and page.mp4 come with others."""
+    if path.suffix in (".png", ".pdf") or path.name == "page.mp4":
+        return str(path) in list_figures(dataset)
+    sequence, *rest = path.relative_to(dataset.folder).parts
+    method = dataset.study.by_folder.get(f"methods/{rest[1]}/" if rest[0] == "methods" else "")
+    if not (method and sequence in dataset.sequences):
+        return False
+    return method.has("flow") or path.name not in ("flo", "kitti")
+
+
+def _list_config_options(arguments: list[str]) -> list[str]:
+    """Pick the options that select the study and its config from Snakemake's command line."""
+    parser = ArgumentParser(add_help=False, allow_abbrev=False)
+    for names in ("--snakefile", "-s"), ("--directory", "-d"), ("--profile",):
+        parser.add_argument(*names, nargs=1)
+    for names in ("--sdm",), ("--configfile", "--configfiles"), ("--config", "-C"):
+        parser.add_argument(*names, nargs="*")
+    given = vars(parser.parse_known_args(arguments)[0])
+    return [word for name, values in given.items() if values for word in (f"--{name}", *values)]
+
+
 def _show(path: Path) -> Path:
     """Make a path of the workflow valid in the folder in which the user has started the run."""
     # Snakemake's option --directory changes the working directory, but not the variable PWD.
@@ -95,7 +143,10 @@ def tidy_openpose_folders(dataset: Dataset) -> None:
     on the folder's modification time.
     """
     for stamp in Path(dataset.folder).glob("**/openpose/.snakemake_timestamp"):
-        stamp.unlink(missing_ok=True)
+        date = stamp.stat().st_mtime_ns
+        stamp.unlink()
+        # With the date of the deletion, the folder would be newer than the page that links it.
+        os.utime(stamp.parent, ns=(date, date))
 
 
 def list_log_folders(dataset: Dataset) -> list[str]:

@@ -1,0 +1,74 @@
+"""Which files in an exported folder count as the user's."""
+
+import os
+from pathlib import Path
+
+import pytest
+from plans import read_dataset, touch
+
+from flowpose.errors import InputError
+from running.export_folders import check_replaceable, is_complete, locate_list, write_list
+from running.outdated import move_outdated
+
+FOLDER, FLOW = Path("results/video/a/flow/flo"), "000000_000001.flo"
+
+
+def export(content):
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    for name in FLOW, "pixels.csv":
+        (FOLDER / name).write_text(content)
+    write_list(FOLDER)
+
+
+@pytest.fixture(autouse=True)
+def exported(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    export("first")
+
+
+@pytest.mark.parametrize("name", ["notes.txt", "mine/a.flo", ".hidden", "000008_000009.flo", FLOW])
+def test_an_added_or_edited_file_is_refused_by_its_name(name):
+    touch(f"{FOLDER}/{name}")
+    (FOLDER / name).write_text("edit!")
+    os.utime(FOLDER / name, (1e9, 1e9))
+    with pytest.raises(InputError, match=f"flo/{name.split('/')[0]}: "):
+        check_replaceable(FOLDER)
+
+
+def test_new_dates_and_a_file_managers_files_are_no_edit():
+    os.utime(FOLDER / FLOW, (1e9, 1e9))
+    touch(f"{FOLDER}/.DS_Store")
+    check_replaceable(FOLDER)
+    assert is_complete(FOLDER)
+    (FOLDER / FLOW).unlink()
+    assert not is_complete(FOLDER)
+
+
+def test_without_a_list_the_names_decide():
+    locate_list(FOLDER).unlink()
+    check_replaceable(FOLDER)
+    touch(f"{FOLDER}/a.flo", f"{FOLDER}/b.flo")
+    with pytest.raises(InputError, match=r"a\.flo and 1 "):
+        check_replaceable(FOLDER)
+
+
+def test_an_outdated_export_replaces_an_earlier_one_but_no_file_of_the_users():
+    touch("a.mp4")
+    dataset, aside = read_dataset({"videos": "a.mp4"}), FOLDER.parent / "outdated/flo"
+    assert move_outdated(dataset, [FOLDER]) == {FOLDER: aside} and not FOLDER.exists()
+    (aside / "pixels.csv").write_text("mine")
+    export("second")
+    touch(f"{FOLDER}/notes.txt")
+    move_outdated(dataset, [FOLDER])
+    found = {path.name: path.read_text() for path in aside.iterdir()}
+    assert found == {FLOW: "second", "pixels.csv": "mine"}
+    assert list(FOLDER.iterdir()) == [FOLDER / "notes.txt"] and not is_complete(FOLDER)
+    assert move_outdated(dataset, [FOLDER]) == {}
+
+
+def test_a_video_may_be_called_outdated():
+    touch("outdated.mp4", "results/video/cycles.png", "results/video/outdated/cycles.png")
+    moved = move_outdated(
+        read_dataset({"videos": "outdated.mp4"}), [Path("results/video/cycles.png")]
+    )
+    assert list(moved.values()) == [Path("results/video/outdated_/cycles.png")]
