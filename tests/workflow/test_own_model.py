@@ -33,10 +33,12 @@ def build(device, weights):
 """
 # Its keypoints are the corners of the box.
 WITH_BOXES = """
-def build_detector(device):
+def build_detector(device, weights):
+    score = float(open(weights).read())
+
     def detect(image):
         columns = image.any((0, 2)).nonzero()[0]
-        return [[x - 16, 176, x + 32, 312, 1] for x in columns[:1]]
+        return [[x - 16, 176, x + 32, 312, score] for x in columns[:1]]
 
     return detect
 
@@ -107,11 +109,12 @@ def boxed(tmp_path_factory):
     """A spot enters a video of 60 Hz in frame 24. A model has got its boxes."""
     keys = {"model": "mine.py:build", "skeleton": ["l_hip", "r_hip"], "boxes": True}
     config = {"videos": "spot.mkv", "estimators": {"mine": {"keypoints": keys}}}
-    config["detector"] = "mine.py:build_detector"
+    config["detector"] = {"model": "mine.py:build_detector", "weights": "score.txt"}
     config["methods"] = [METHOD | {"estimator": "mine"}]
     project = new_project(tmp_path_factory.mktemp("boxed") / "project", config)
     use_spots(project)
     (project.folder / "mine.py").write_text(WITH_BOXES)
+    (project.folder / "score.txt").write_text("1")
     images = np.zeros((80, 480, 640, 3), np.uint8)
     for t in range(24, 80):
         images[t, 232:248, 200 + 2 * t : 216 + 2 * t] = 255
@@ -127,6 +130,9 @@ def boxed(tmp_path_factory):
 def test_an_edit_of_the_detector_tracks_again_and_a_model_can_do_without_a_gpu(boxed, tmp_path):
     project = boxed.copy(tmp_path / "project")
     assert "find_people" not in project.planned()
+    project.edit("score.txt", "1", "0.9")
+    assert project.planned()["find_people"] == 1
+    project.edit("score.txt", "0.9", "1")
     project.edit("mine.py", "176", "175")
     project.set("estimators.mine.keypoints.gpu", False)
     text = project.snakemake("--dry-run", "--config", "device=cuda").text

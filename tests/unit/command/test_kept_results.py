@@ -52,6 +52,9 @@ def pose(device):
 def detector(device):
     return lambda image: [[30, 10, 110, 135, 0.9], [160, 10, 240, 135, 0.8]][: round(2 / value)]
 
+def weighted(device, weights):
+    return lambda image: [[30, 10, 110, 135, 0.9], [160, 10, 240, 135, 0.8]][: np.load(weights)]
+
 def flow():
     import torch
 
@@ -353,6 +356,14 @@ def test_a_video_that_cannot_be_read_for_a_moment_leaves_nobody_out(project):
     keys = {"page": False, "estimator": {"format": "npz", "file": "golf/a.npz"}}
     project.patch.setattr("flowpose.api.poses.assemble_estimates", fail)
     assert "gone.mkv: " in project.run(keys, clips="clips/golf")["error"]["a"]
+
+
+def test_new_weights_of_a_users_detector_repeat_the_tracking(project):
+    keys = {"detector": {"model": "mine.py:weighted", "weights": "w.npy"}, "page": False}
+    for n_people, tasks in (2, ["a"]), (2, []), (1, ["a"]):
+        np.save("w.npy", n_people)
+        assert project.run(keys, clips="clips/golf")["people"]["a"] == n_people
+        assert project.tasks == tasks
 
 
 @pytest.mark.slow

@@ -1,6 +1,8 @@
 """What `flowpose study` writes, refuses and passes on. tests/workflow/test_installed.py runs it."""
 
 import os
+import re
+import subprocess
 import sys
 from pathlib import Path
 from unittest.mock import Mock
@@ -14,6 +16,7 @@ from flowpose.errors import InputError
 from flowpose.home import HOME
 from launching.config_text import set_keys
 from launching.study import EXPERIMENTS, main
+from planning.configuration import Config
 
 CONFIG = Path("config/config.yaml")
 
@@ -89,6 +92,48 @@ def test_a_config_that_names_videos_is_the_whole_study(study):
     Path("mine.yaml").write_text(text := "# Mine.\ndataset: mine\nvideos: clips\n")
     study("--configfile", "mine.yaml")
     assert CONFIG.read_text() == text
+
+
+@pytest.mark.parametrize(
+    ("text", "is_whole"),
+    [
+        ("videos: clips", True),
+        ("sequences: my.csv", True),
+        ("sequences: {a: {video: a.mp4}}", True),
+        ("{dataset: mine, human36m: {}}", True),
+        ("sequences: {walk: {height: 1.7}}", False),
+        ("human36m: {subjects: [S9]}", False),
+        ("{dataset: trial, videos: null}", False),
+    ],
+)
+def test_only_a_file_with_videos_of_its_own_replaces_the_config(text, is_whole):
+    assert Config.is_whole(yaml.safe_load(text)) == is_whole
+
+
+def test_a_replacing_file_keeps_the_labels_of_the_command_line(study):
+    arguments = "--configfile", "mine.yaml", "--truth", "labels/{sequence}.npz"
+    Path("mine.yaml").write_text("videos: clips\nheight: 1.7\n")
+    study(*arguments)
+    Path("mine.yaml").write_text("videos: clips\n")
+    passed = Path(study(*arguments).partition("--configfile ")[2].split()[0])
+    assert yaml.safe_load(passed.read_text()) | {"height": 1.7} == read_config()
+    assert "height" not in passed.read_text()
+
+
+@pytest.mark.slow
+def test_a_deleted_key_no_longer_acts_and_another_file_overlays(study):
+    def list_planned(file):
+        command = [sys.executable, "-m", "snakemake", "-n", "table", "--configfile", file]
+        text = subprocess.check_output(command, stderr=subprocess.STDOUT, text=True)
+        return sorted(set(re.findall(r"results/(\w+/\w+)/frames.h5", text)))
+
+    text = "methods: [{algorithm: filter}]\nsequences:\n  a: {video: clips/jump.mp4}\n"
+    Path("mine.yaml").write_text(f"dataset: mine\n{text}  b: {{video: clips/walk.mp4}}\n")
+    study("--configfile", "mine.yaml")
+    Path("mine.yaml").write_text(text)
+    assert list_planned("mine.yaml") == ["video/a"]
+    Path("other.yaml").write_text("sequences: {a: {height: 1.7}}")
+    assert list_planned("other.yaml") == ["mine/a", "mine/b"]
 
 
 def test_the_demo_has_a_folder_of_its_own(study):

@@ -165,3 +165,26 @@ def test_another_version_of_ptlflow_changes_only_the_settings_of_its_flows(ptlfl
     monkeypatch.setattr(networks, "_find_version", lambda *_: "99.0")
     assert make_settings(dataset, "flows/own") != own
     assert make_settings(dataset, "flows/raft") == raft
+
+
+@pytest.mark.parametrize(
+    ("detector", "file"),
+    [
+        ({"model": MODULE, "weights": "my/w.pt"}, "my/w.pt"),
+        ({"model": MODULE, "files": ["my"]}, "my/w.pt"),
+        ("my/detr", "my/detr/model.safetensors"),
+    ],
+)
+def test_a_detectors_weights_are_settings_of_the_tracking_alone(
+    tmp_path, monkeypatch, detector, file
+):
+    monkeypatch.chdir(tmp_path)
+    touch("a.mp4", "my.py", file)
+
+    def describe():
+        dataset = read_dataset({"videos": "a.mp4", "detector": detector})
+        return [make_settings(dataset, f"sequences/a/{key}") for key in ("people", "truth")]
+
+    people, truth = describe()
+    Path(file).write_text("retrained")
+    assert [a == b for a, b in zip(describe(), (people, truth), strict=True)] == [False, True]

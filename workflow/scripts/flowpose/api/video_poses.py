@@ -80,7 +80,8 @@ def video_poses(
             these or `focal_length`.
         detector: The person detector: "mediapipe", the name of a model on Hugging Face, a function
             in a file such as "my.py:build", or a callable that maps an image to bounding boxes
-            (docs/how-to/detectors.md).
+            (docs/how-to/detectors.md). A function with weights is
+            `{"model": "my.py:build", "weights": "my.pt"}`.
         landmarks: The model file of MediaPipe's pose landmark network, such as
             pose_landmark_heavy.tflite. The default is the network of medium size,
             pose_landmark_full.tflite.

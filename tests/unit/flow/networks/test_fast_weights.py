@@ -1,0 +1,105 @@
+"""RAFT's weights from the fast mode continue a flow, but start none."""
+
+import pytest
+import torch
+from guided_scene import make_scene
+from one_convolution import OneConvolution
+from plans import read_dataset, touch
+from textured_man import FOCAL_PX, JOINTS, draw_frames, project
+from torchvision.models.optical_flow import raft_small
+
+import flowpose
+from flowpose import steps
+from flowpose.command.plan import Plan
+from flowpose.doubts import VerdictError
+from flowpose.flow.networks.fast_weights import is_marked, mark
+from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.paper.training.fingerprint import compute_fingerprint
+from flowpose.settings import ExtractionSettings, FinetuningSettings, FlowSettings
+
+T = 5
+FRAMES = draw_frames()[:T]
+CHEAP = {"flow": {"iterations": 1}, "finetuning": {"max_steps": 1}}
+
+
+def make_clip(**keys):
+    keys |= {"focal_length": f"{FOCAL_PX} px", "crop": (0, 0, 360, 240), "max_side": 192}
+    return flowpose.Clip.from_arrays(FRAMES, 25, JOINTS[:T], project(JOINTS[:T]), **keys)
+
+
+@pytest.fixture(scope="module")
+def clip():
+    return make_clip()
+
+
+@pytest.fixture(scope="module")
+def flows(clip):
+    return steps.estimate_flow(clip)
+
+
+@pytest.fixture(scope="module")
+def trained(clip, flows):
+    return steps.finetune(clip, clip.pose, raft_small(), flows, **CHEAP)
+
+
+@pytest.fixture(scope="module")
+def keys(trained, tmp_path_factory):
+    RaftNetwork(trained).save(path := tmp_path_factory.mktemp("fast") / "weights_1.pt")
+    return {"model": "raft_small", "weights": str(path), "iterations": 1}
+
+
+def test_the_mark_survives_loading_and_saving_and_torchvision_ignores_it(keys, tmp_path):
+    raft_small().load_state_dict(torch.load(keys["weights"]), strict=True)
+    raft = steps.load_raft(keys["weights"], "raft_small")
+    torch.save({"model": torch.nn.DataParallel(raft).state_dict()}, tmp_path / "again.pt")
+    assert is_marked(tmp_path / "again.pt")
+
+
+@pytest.mark.parametrize(
+    ("build", "finetuning"),
+    [
+        (raft_small, "no-steps"),
+        (raft_small, {"mode": "exact", "max_steps": 1}),
+        (OneConvolution, {"max_steps": 1}),
+    ],
+)
+def test_other_trainings_leave_no_mark(clip, flows, build, finetuning):
+    flow = {"iterations": 1} if build is raft_small else {}
+    assert not is_marked(
+        steps.finetune(clip, clip.pose, build(), flows, flow=flow, finetuning=finetuning)
+    )
+
+
+def test_every_flow_from_scratch_is_refused(clip, flows, trained, keys, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    touch("a.mp4")
+    config = {"videos": "a.mp4", "flows": {"own": keys}}
+    for call in (
+        lambda: steps.estimate_flow(clip, flow=keys | {"precision": "int8"}),
+        lambda: steps.estimate_flow(clip, trained),
+        lambda: steps.adapt_flow(clip, flows, clip.pose, crop_flow=keys),
+        lambda: steps.finetune(clip, clip.pose, flow=keys),
+        lambda: flowpose.bootstrap(clip, flow=keys),
+        lambda: flowpose.video_flow(FRAMES, fps=25, people=0, flow=keys),
+        lambda: Plan(ExtractionSettings(flow=keys)),
+        lambda: read_dataset(config | {"methods": [{"algorithm": "paper", "flow": "own"}]}),
+        lambda: read_dataset(config | {"methods": [{"algorithm": "guided", "crop_flow": "own"}]}),
+    ):
+        with pytest.raises(VerdictError, match=r"(weights_1.pt|network): .*trust.inputs"):
+            call()
+    methods = [{"algorithm": "paper", "flow": "own"}]
+    assert "own" in read_dataset(config | {"methods": methods, "trust_inputs": True}).flows
+
+
+def test_later_cycles_take_the_weights_and_trust_overrides_the_refusal(clip, flows, trained, keys):
+    later = steps.estimate_finetuned_flow(clip, trained, flows, **CHEAP)
+    assert is_marked(steps.finetune(clip, clip.pose, trained, later, **CHEAP))
+    assert len(steps.estimate_flow(make_clip(trust_inputs=True), flow=keys)) == T - 1
+
+
+def test_the_mark_does_not_rename_a_checkpoint():
+    scene, network = make_scene(3), RaftNetwork(raft_small())
+    inputs = scene.frames, scene.header, scene.pose, None, network
+    before = compute_fingerprint(*inputs, FlowSettings(), FinetuningSettings())
+    mark(network.model)
+    assert compute_fingerprint(*inputs, FlowSettings(), FinetuningSettings()) == before
