@@ -1,6 +1,31 @@
 # `make docs` generates this file for editors. No run reads it.
 $schema: https://json-schema.org/draft/2020-12/schema
 $defs:
+  DetectorSettings:
+    additionalProperties: false
+    description: A user's own person detector, with the files whose change repeats the tracking.
+    properties:
+      model:
+        description: The function that builds the detector, such as `my.py:build`.
+        pattern: ^[^{}]+\.py:\w+$
+        type: string
+      weights:
+        anyOf:
+        - pattern: ^[^{}]+$
+          type: string
+        - type: 'null'
+        default: null
+        description: A file or a folder, whose path is passed as in `build(device, weights)`.
+      files:
+        default: []
+        description: Further files or folders that the detector reads.
+        items:
+          pattern: ^[^{}]+$
+          type: string
+        type: array
+    required:
+    - model
+    type: object
   Download:
     additionalProperties: false
     description: "The source from which the workflow fetches a file or folder, such as a model's weights.\n\
@@ -1063,13 +1088,12 @@ $defs:
           type: string
         - type: 'null'
         default: resources/downloads/raft-sintel/raft-sintel.pth
-        description: 'A checkpoint of the network, such as a finetuned one. Only `raft_large` has a default.
-          RAFT
+        description: 'A checkpoint of the network, such as one from the exact finetuning. Only `raft_large`
+          has a
 
-          also accepts torchvision''s names, such as `C_T_V1`, and a ptlflow model accepts ptlflow''s,
-          such
+          default. RAFT also accepts torchvision''s names, such as `C_T_V1`, and a ptlflow model accepts
 
-          as `things`.'
+          ptlflow''s, such as `things`.'
       files:
         default: []
         description: 'Further files or folders that your own network reads, such as its config. If one
@@ -1579,15 +1603,17 @@ $defs:
 
           the same rules.'
       detector:
+        anyOf:
+        - pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
+          type: string
+        - $ref: '#/$defs/DetectorSettings'
         default: mediapipe
         description: 'The [person detector](../docs/how-to/detectors.md) with which flowpose finds the
           people to
 
           track: `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging
 
-          Face.'
-        pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
-        type: string
+          Face. A function with weights is written as `{model: my.py:build, weights: my.pt}`.'
       landmarks:
         anyOf:
         - pattern: ^[^{}]+$
@@ -2065,15 +2091,17 @@ properties:
 
       the same rules.'
   detector:
+    anyOf:
+    - pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
+      type: string
+    - $ref: '#/$defs/DetectorSettings'
     default: mediapipe
     description: 'The [person detector](../docs/how-to/detectors.md) with which flowpose finds the people
       to
 
       track: `mediapipe`, your own function such as `my.py:build`, or the name of a model on Hugging
 
-      Face.'
-    pattern: ^(mediapipe|[^{}]+\.py:\w+|[\w-][\w.-]*/[\w.-]+)$
-    type: string
+      Face. A function with weights is written as `{model: my.py:build, weights: my.pt}`.'
   landmarks:
     anyOf:
     - pattern: ^[^{}]+$
