@@ -98,10 +98,10 @@ def describe_outdated(dataset: Dataset, moved: Mapping[Path, Path], arguments: l
     default = set(list_targets(dataset))
     wanted = [str(path) for path in moved if _can_make(dataset, path)]
     if targets := sorted({"all" if path in default else path for path in wanted}):
-        command = ["snakemake", *targets, "--cores", "all", *_list_config_options(arguments)]
+        command = [*targets, "--cores", "all", *_list_config_options(arguments)]
         is_here = "--directory" in command or _show(Path()) == Path()
         where = "" if is_here else f" in {_show(Path())}"
-        lines.append(f"To make them again, run{where}: {shlex.join(command)}")
+        lines.append(f"To make them again, run{where}: snakemake {shlex.join(command)}")
     return "\n".join(lines)
 
 
