@@ -142,7 +142,7 @@ def list_configs(page):
 def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     touch("data/h36m/S9/Videos/Walking 1.60457274.mp4")
-    touch("clips/jump.mp4", "labels/jump.npz", "my_model.py", "my.mp4")
+    touch("clips/jump.mp4", "labels/jump.npz", "my_model.py", "my.py", "my.mp4")
     touch("docs/examples/train_pose/pose_network.py", "results/joint/pose_network.pt")
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/test/flat_guitar_01.pkl"), {})
     # The examples of this page build on each other. tests/workflow/test_extend.py runs them.

@@ -47,8 +47,8 @@ def find_outdated(dataset: Dataset, format_settings: Callable[[str], str]) -> li
             return False
         try:
             return not is_current(dataset, key, format_settings(key))
-        except (FlowposeError, LookupError, OSError):
-            # The config no longer has this method or preset.
+        except (FlowposeError, LookupError, OSError, SystemExit):
+            # The config no longer has this method or preset. Input functions say so by an exit.
             return True
 
     def is_outdated(job: Record, outputs: list[str]) -> bool:
