@@ -83,7 +83,7 @@ def put_outdated_aside():
         moved = move_outdated(dataset, paths)
     if moved:
         # What is registered first is printed last.
-        atexit.register(print, f"\n{describe_outdated(dataset, moved, sys.argv[1:])}")
+        atexit.register(print, f"\n{describe_outdated(dataset, moved, sys.argv[1:])}", flush=True)
 
 
 onstart:
@@ -131,6 +131,6 @@ onsuccess:
 
 onerror:
     tidy_openpose_folders(dataset)
-    put_outdated_aside()
     if failures := report_failures(dataset, STARTED):
         atexit.register(print, failures, file=sys.stderr)
+    put_outdated_aside()
