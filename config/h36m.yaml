@@ -46,9 +46,9 @@ human36m:
 # estimators:
 #   mine: {pose: {format: npz, file: "my_poses/{subject}/{action}.{camera}.npz"}}
 
-# The columns of the tables. `epe_px` is the flow's end-point error at the joints, and `epe_reference` is that error as
-# the authors' code computes it. docs/reference/results.md defines both.
-metrics: [mpjpe_mm, pa_mpjpe_mm, epe_px, epe_reference]
+# The columns of the tables. `epe_px` is the flow's end-point error at the joints. The two that end in `_reference` are
+# the errors as the authors' code computes them. docs/reference/results.md defines all of them.
+metrics: [mpjpe_mm, pa_mpjpe_mm, epe_px, mpjpe_reference, epe_reference]
 
 downloads:
   raft-things:

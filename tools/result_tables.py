@@ -19,7 +19,6 @@ import pandas as pd
 from flowpose.evaluation.metrics.pose import mpjpe
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.evaluation.tables.study import mean_with_interval
-from flowpose.geometry.camera import rotate_from_crop_camera
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.storage.frames_file import read_header
@@ -332,24 +331,11 @@ def describe_clips() -> Iterator[Part]:
     yield "clips", make_table(["", *clips], rows)
 
     means = read_means("evidence")
-    # A rotation hardly changes the other errors.
-    turned = pd.Series(np.nan, means["initial estimate"].index)
-    turned["mpjpe_mm"] = np.mean([score_in_camera_axes(clip) for clip in clips if clip != "mean"])
-    initial = {"initial estimate": means.pop("initial estimate")}
-    means = initial | {"only turned into the camera's axes": turned} | means
     means = {_GUIDED if name == "guided" else name: row for name, row in means.items()}
     yield "ablation", tabulate_metrics(means, [*_POSE_METRICS, "accel_mm"])
 
     angles = [read_angles(clip) for clip in clips if clip != "mean"]
     yield "angles", tabulate_angle_errors(angles)
-
-
-def score_in_camera_axes(clip: str) -> float:
-    """Compute the MPJPE of MediaPipe's pose after it is turned from the axes of its crop, mm."""
-    folder = ROOT / "results/evidence" / clip
-    pose = read_pose(folder / "estimators/mediapipe/pose_0.h5")
-    joints = rotate_from_crop_camera(pose.joints_3d, pose.root_translation)
-    return float(np.nanmean(mpjpe(joints, read_truth(folder / "truth.h5").joints_3d)))
 
 
 def read_angles(clip: str) -> list[dict[str, np.ndarray]]:

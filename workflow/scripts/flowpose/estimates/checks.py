@@ -165,7 +165,8 @@ def _check_projection(fit: PoseFit, header: FramesHeader, where: str) -> None:
         joints = mask_points(pose.joints_3d, pose.estimated[:, None])
         if pose.traits.in_crop_camera:
             # The crop's virtual camera looks at the hips, which need not be the pose's origin.
-            joints = rotate_from_crop_camera(joints, pose.joints_camera[:, HIPS].mean(1))
+            hips = pose.root_translation + pose.joints_3d[:, HIPS].mean(1)
+            joints = rotate_from_crop_camera(joints, hips)
         camera = PinholeCamera.from_header(header)
         agreement.check_pose_fits_keypoints(joints, placement.targets, camera, placement.source)
     _check_in_frames(pose, header, where)

@@ -70,9 +70,9 @@ def score(
         check_relative_axes(true_3d, keypoints, initial.camera, "truth")
     if flows is not None:
         assert frames is not None
-        pairs = find_usable_spans(initial.pose, header, 2)
+        pairs, seen = find_usable_spans(initial.pose, header, 2), pose.in_camera_axes()
         of_flow = score_flow(
-            flows, pose, truth, frames, person or initial, true_flows=true_flows, is_scored=pairs
+            flows, seen, truth, frames, person or initial, true_flows=true_flows, is_scored=pairs
         )
         scores = replace(scores, metrics=scores.metrics | of_flow, width_px=header.crop.size[0])
     for name, item in scores.metrics.items():

@@ -7,6 +7,7 @@
 * `frames`: how the processed frames are cropped, scaled and selected from the video.
 * `boxes`: the bounding boxes of people.
 * `camera`, `weak_perspective`: the pinhole camera, and the simpler camera of METRO.
+* `crop_axes`: turning a placed pose from the axes of a crop into the camera's.
 * `orientation`: finding the rotation from a pose's axes to the camera's.
 * `warping`, `sampling`, `crop_flow`: warping images by optical flow, reading a flow at points, and
   converting a flow between crops.

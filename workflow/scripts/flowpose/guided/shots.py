@@ -79,6 +79,9 @@ def _select(initial: InitialEstimate, shot: range) -> InitialEstimate:
 
 def _join(poses: Sequence[Pose], shots: Sequence[range], estimate: Pose) -> Pose:
     """Join the poses of all shots. Whatever has no row for each frame is the longest shot's."""
+    if not all(pose.traits.in_crop_camera for pose in poses):
+        # The refinement has turned its shots, and those that kept their estimate must follow.
+        poses = [pose.in_camera_axes() for pose in poses]
     main = max(poses, key=lambda pose: pose.estimated.sum())
 
     def join(items: Sequence[object], name: str, fill: Any) -> Any:

@@ -98,7 +98,7 @@ class Person:
         self.is_refined = pose is not clip.pose
         self.is_lifted = clip.pose.traits.needs_lifting
 
-        initial, refined = _to_single_precision(clip.pose), _to_single_precision(pose)
+        initial, refined = (_to_single_precision(p).in_camera_axes() for p in (clip.pose, pose))
         self.initial_joints_2d = _project_to_video(initial, clip.header)
         self.joints_2d = _project_to_video(refined, clip.header)
         if initial.camera_estimate.rotation is None:

@@ -14,8 +14,9 @@ from flowpose._utils.rounding import round_joints
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Transform, Values, Vectors, Weights
 from flowpose.errors import format_count
 from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.crop_axes import project_again, turn_placed_joints
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14, swap_permutations
+from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMB_GROUPS, METRO_14, swap_permutations
 from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean, transform_points
 from flowpose.geometry.weak_perspective import WeakCamera
 
@@ -65,8 +66,8 @@ class EstimateTraits:
 
     Attributes:
         in_crop_camera: Whether the joints are in the axes of a virtual camera that looks straight
-            at the person, because the estimator saw only a crop. They must then be rotated into the
-            real camera's axes.
+            at the person, because the estimator saw only a crop. `Pose.in_camera_axes` turns them
+            into the real camera's axes.
         needs_lifting: Whether the depth of the joints must be predicted from the 2D keypoints by a
             2D-to-3D lifting network. This is the case for MediaPipe's joints, and for joints that
             were detected only in 2D.
@@ -168,9 +169,14 @@ class Pose:
     head. Camera coordinates have x to the right, y down and z forward. Pixels are those of the
     cropped and scaled frames. For joint angles and exports, use `flowpose.Person(clip, pose)`.
 
+    MediaPipe and METRO estimate a pose in the axes of a crop. The filter and the paper's method
+    keep these axes in `joints_3d`, and place and project the pose as it is. To compare a pose with
+    labels or with another pose, use `joints_camera` or `in_camera_axes()`.
+
     Attributes:
-        joints_3d: The joints relative to the root in metres, shape (T, 14, 3). Joints that were
-            never estimated are NaN.
+        joints_3d: The joints relative to the root in metres, shape (T, 14, 3). They have the axes
+            of a crop if `traits.in_crop_camera` is true, and otherwise the camera's. Joints that
+            were never estimated are NaN.
         root_translation: The position of the root, a point near the hips, in camera coordinates in
             metres, shape (T, 3).
         joints_2d: The 3D joints projected into the frames, in pixels, shape (T, 14, 2).
@@ -252,10 +258,11 @@ class Pose:
     def joints_camera(self) -> Joints3D:
         """The absolute joint positions in camera coordinates, in metres, shape (T, 14, 3).
 
-        These are the root-relative joints plus the position of the root. x points right, y down and
-        z forward.
+        x points right, y down and z forward. These are the root-relative joints plus the position
+        of the root, after `in_camera_axes()`.
         """
-        return self.joints_3d + self.root_translation[:, None]
+        placed = self.joints_3d + self.root_translation[:, None]
+        return turn_placed_joints(placed) if self.traits.in_crop_camera else placed
 
     @property
     def joints_and_feet(self) -> Float[np.ndarray, "T _ 3"]:
@@ -319,6 +326,29 @@ class Pose:
             fused_2d=round_optional(self.fused_2d, "px"),
             confidence=round_optional(self.confidence, ""),
             residual=round_optional(self.residual, ""),
+        )
+
+    def in_camera_axes(self) -> "Pose":
+        """Turn a pose that has the axes of a crop into the axes of the camera.
+
+        All errors, exports and pictures are those of this pose.
+
+        Returns:
+            A copy with the turned `joints_3d`, and with the `root_translation` and the `joints_2d`
+            that suit them. A pose that has the camera's axes already is returned itself.
+        """
+        if not self.traits.in_crop_camera:
+            return self
+        placed, turned = self.joints_3d + self.root_translation[:, None], self.joints_camera
+        root = self.root_translation + (turned - placed)[:, HIPS].mean(1)
+        # The feet stay, because they are fitted to `joints_camera`.
+        return replace(
+            self,
+            joints_3d=(turned - root[:, None]).astype(self.joints_3d.dtype),
+            root_translation=root,
+            joints_2d=project_again(self.joints_2d, placed, turned),
+            traits=replace(self.traits, in_crop_camera=False),
+            paper=replace(self.paper, weak_camera=None),
         )
 
     def in_first_camera(self, camera: CameraEstimate) -> "Pose":
@@ -385,7 +415,8 @@ class Pose:
         """Copy the pose with new 3D joints, and project them to get its new 2D joints.
 
         Args:
-            joints: The new joints relative to the root in metres, shape (T, 14, 3).
+            joints: The new joints relative to the root in metres, shape (T, 14, 3), in the axes of
+                this pose's `joints_3d`.
             root_translation: The new root in camera coordinates in metres, shape (T, 3).
             camera: The camera that projects to pixels of the cropped and scaled frames.
 

@@ -23,7 +23,7 @@ def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
         settings: Selects the filter: Gaussian or Savitzky-Golay.
 
     Returns:
-        The smoothed pose, in metres and in the axes of each frame's camera, with updated 2D
+        The smoothed pose, in metres and in the axes of the initial estimate, with updated 2D
         projections of its joints.
 
     Raises:

@@ -21,6 +21,7 @@ METRIC_NAMES = [
     "bone_sd_mm",
     "pose_accel_m_s2",
     "pose_jerk_m_s3",
+    "mpjpe_reference",
     "epe_person_px",
     "epe_border_px",
     "epe_background_px",

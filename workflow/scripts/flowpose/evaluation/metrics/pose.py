@@ -185,6 +185,8 @@ class PoseCase:
         keypoints: The 2D detector's keypoints in pixels of the original video, shape (T, 14, 2).
         time: The timestamp of each frame in s, shape (T,).
         shot: The number of each frame's shot, shape (T,). None for a single shot.
+        unturned_3d: The estimated joints in the estimator's own axes, m, shape (T, 14, 3). None if
+            the method has turned the pose.
     """
 
     joints_3d: Points3D
@@ -194,6 +196,7 @@ class PoseCase:
     keypoints: Points2D
     time: Times
     shot: Indices | None = None
+    unturned_3d: Points3D | None = None
 
     @property
     def residuals_3d(self) -> Points3D:
@@ -352,6 +355,18 @@ def _jerk(case: PoseCase) -> np.ndarray:
     return derivative_magnitude(case.joints_3d, case.time, 3)
 
 
+@POSE_METRICS.define("mpjpe_reference", "MPJPE, authors' protocol", "mm")
+def _mpjpe_reference(case: PoseCase) -> np.ndarray:
+    """MPJPE of the joints in the estimator's own axes, as in the code of Arko et al. (BMVC 2022).
+
+    METRO's joints are not turned from the axes of their crop into the camera's. A method that turns
+    the pose, as the guided method does, has no value.
+    """
+    if case.unturned_3d is None:
+        return np.full(case.joints_3d.shape[:2], np.nan)
+    return mpjpe(case.unturned_3d, case.true_3d)
+
+
 def score_pose(
     pose: Pose,
     initial: Pose,
@@ -363,7 +378,8 @@ def score_pose(
     """Compute all pose metrics, such as MPJPE, for one method's pose in one video.
 
     Every frame that has ground truth is scored, even if the estimator failed there and the pose was
-    interpolated. So a method cannot lower its error by skipping hard frames.
+    interpolated. So a method cannot lower its error by skipping hard frames. A pose with the
+    axes of a crop is first turned into the camera's, which are those of the ground truth.
 
     Args:
         pose: The pose to evaluate, in T frames.
@@ -396,10 +412,14 @@ def score_pose(
     if not (is_relative or is_finite(true_2d).any()):
         _check_axes(truth.joints_3d, detected)
 
-    joints_3d = mask_points(pose.in_moving_camera().joints_camera, estimated_3d)
-    joints_2d = mask_points(pose.joints_2d, estimated_2d)
+    seen = pose.in_camera_axes().in_moving_camera()
+    joints_3d = mask_points(seen.joints_camera, estimated_3d)
+    joints_2d = mask_points(seen.joints_2d, estimated_2d)
     joints_2d, true_2d, detected = map(crop.to_video, (joints_2d, true_2d, detected))
-    case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time, shot)
+    unturned = mask_points(pose.joints_3d, estimated_3d) if _has_axes_of(initial, pose) else None
+    case = PoseCase(
+        joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time, shot, unturned
+    )
     scored = np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1)
     metrics = {metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS}
     if is_relative:
@@ -411,6 +431,13 @@ def score_pose(
         has_person=bool(initial.estimated.any()),
         true_joints=truth.names_2d,
     )
+
+
+def _has_axes_of(initial: Pose, pose: Pose) -> bool:
+    """Tell whether a method has left its pose in the axes of the initial estimate."""
+    # The guided method, which alone finds a world, also tilts a pose that has the camera's axes.
+    is_guided = pose.camera_to_world is not None
+    return not is_guided and pose.traits.in_crop_camera == initial.traits.in_crop_camera
 
 
 def _check_joints(pose: Pose, initial: Pose, truth: GroundTruth) -> None:

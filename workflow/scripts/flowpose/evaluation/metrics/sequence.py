@@ -39,6 +39,8 @@ WITHOUT_TRUTH = (
     "pose_flow_px",
     "photometric_error",
 )
+# If one of these is among the main metrics, the errors are also pooled as in the authors' code.
+REFERENCE_METRICS = frozenset({"mpjpe_reference", "epe_reference"})
 _BONE_NAMES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_BONES)
 
 

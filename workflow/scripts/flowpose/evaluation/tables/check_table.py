@@ -25,8 +25,9 @@ from flowpose.io.storage.tables import (
     write_csv,
 )
 
-# From the log that METRO's authors have published (EXP.md in microsoft/MeshTransformer).
-METRO_PUBLISHED = {"mpjpe_mm": 54.04, "pa_mpjpe_mm": 36.75}
+# From the log that METRO's authors have published (EXP.md in microsoft/MeshTransformer). They score
+# the joints in the axes of the crop.
+METRO_PUBLISHED = {"mpjpe_reference": 54.04, "pa_mpjpe_mm": 36.75}
 _TOLERANCE_MM = 0.5
 # The 2D error is added, because it reveals labels or videos that do not match the estimates.
 _METRICS = (*METRO_PUBLISHED, "error_2d_px")

@@ -11,7 +11,11 @@ import pandas as pd
 
 from flowpose.doubts import name_kinds
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
-from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, select_main_metrics
+from flowpose.evaluation.metrics.sequence import (
+    METRICS_BY_NAME,
+    REFERENCE_METRICS,
+    select_main_metrics,
+)
 from flowpose.evaluation.tables.study import StudyDescription, average_sequences, pool
 
 # The columns of sequences.csv that count frames, with their definitions for the docs.
@@ -103,7 +107,7 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
     errors = [metric.name for metric in select_main_metrics(list(summary), study.metrics)]
     differences = [f"{name}_difference" for name in errors]
     intervals = [name + end for name in differences for end in ("", "_low", "_high")]
-    pooled = [f"{name}_pooled" for name in errors] if "epe_reference" in errors else []
+    pooled = [f"{name}_pooled" for name in errors] if REFERENCE_METRICS & {*errors} else []
     names = pd.Index(errors + differences)
     is_partial = summary[names + "_partial"].to_numpy(bool)
     counts = summary[[f"{name}_n_sequences" for name in errors]]

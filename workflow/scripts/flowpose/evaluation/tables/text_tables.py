@@ -16,7 +16,12 @@ from flowpose import __version__
 from flowpose._utils.messages import name_some
 from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
-from flowpose.evaluation.metrics.sequence import WITHOUT_TRUTH, select_main_metrics
+from flowpose.evaluation.metrics.sequence import (
+    METRICS_BY_NAME,
+    REFERENCE_METRICS,
+    WITHOUT_TRUTH,
+    select_main_metrics,
+)
 from flowpose.evaluation.tables.columns import (
     ABOUT_PARTIAL_DIFFERENCES,
     ABOUT_PARTIAL_MEANS,
@@ -48,10 +53,17 @@ from flowpose.io.storage.tables import (
 
 # Markdown is also read in a terminal. The columns of a wider table continue in a block below.
 _MAX_LINE_LENGTH = 120
-_ABOUT_POOLED = (
-    "Each value is the mean over all frames of {}, so a longer sequence counts more. The authors' "
-    "protocol always divides the summed EPE by 32 joints; the standard EPE is about twice as large."
-)
+_ABOUT_POOLED = "Each value is the mean over all frames of {}, so a longer sequence counts more."
+_ABOUT_PROTOCOL = {
+    "mpjpe_reference": (
+        "The authors' protocol scores the joints in the estimator's own axes, so a method that "
+        "turns the pose has no such MPJPE."
+    ),
+    "epe_reference": (
+        "The authors' protocol always divides the summed EPE by 32 joints; the standard EPE is "
+        "about twice as large."
+    ),
+}
 _NO_BASELINE = "n/a"
 _MAX_WARNINGS = 10
 _SIDES = {"r_": "right", "l_": "left"}
@@ -226,9 +238,9 @@ def _tabulate_means(
 
     The errors are averaged within each video, and then over the videos.
 
-    If `metrics` includes `epe_reference` (the flow's end-point error as defined in the authors'
-    code), the list has a second table for comparison with their results. In that table, the errors
-    are averaged over the frames of all videos at once.
+    If `metrics` includes an error as defined in the authors' code, such as `epe_reference`, the
+    list has a second table for comparison with their results. In that table, the errors are
+    averaged over the frames of all videos at once, and the MPJPE is `mpjpe_reference`.
     """
     rows = [study.methods[name] for name in summary["method"]]
     texts = _name_rows(study, rows)
@@ -252,11 +264,16 @@ def _tabulate_means(
     ]
     title = f"Main errors of {study.dataset}"
     tables = [TextTable(title, texts, numbers, " ".join(sentences))]
-    if any(metric.name == "epe_reference" for metric in metrics):
-        precise = [replace(metric, digits=max(2, metric.digits)) for metric in metrics]
+    if any(metric.name in REFERENCE_METRICS for metric in metrics):
+        names = ["mpjpe_reference" if item.name == "mpjpe_mm" else item.name for item in metrics]
+        pooled = [METRICS_BY_NAME[name] for name in dict.fromkeys(names) if name in summary]
+        precise = [replace(metric, digits=max(2, metric.digits)) for metric in pooled]
         numbers = [format_means(summary, metric, f"{metric.name}_pooled") for metric in precise]
         about_pooled = _ABOUT_POOLED.format(name_sequences(numbers))
-        caption = " ".join([about_pooled, *about_data, *about_partial, *describe_changes(rows)])
+        about_data = [*_compare_sequences(shown, pooled), *describe_joints(shown, pooled)]
+        about_protocol = [text for name, text in _ABOUT_PROTOCOL.items() if name in names]
+        sentences = [about_pooled, *about_protocol, *about_data, *about_partial]
+        caption = " ".join([*sentences, *describe_changes(rows)])
         title = "Errors as the authors' code prints them"
         tables.append(TextTable(title, texts, numbers, caption))
     return tables

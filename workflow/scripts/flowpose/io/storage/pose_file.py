@@ -30,6 +30,8 @@ from flowpose.types.pose import (
 
 # The axes of keypoints that are stored together with their confidences.
 _CONFIDENCE_AXES = "frame joint x_y_confidence"
+# The arrays that depend on the axes. The group has them as they were before `in_camera_axes`.
+_TURNED, _CROP_AXES = ("joints_3d", "root_translation", "joints_2d"), "crop_axes"
 _FLAGS = "has_given_height", "has_doubtful_slope"
 
 
@@ -60,11 +62,14 @@ def _add_track(h5: h5py.Group, track: TrackInfo) -> None:
 
 def _add_pose(h5: h5py.Group, pose: Pose) -> None:
     """Store the fields of a 3D pose in an open HDF5 file, except optional ones that are None."""
-    for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence", "contact"):
+    _add_placed_joints(h5, pose.in_camera_axes())
+    if pose.traits.in_crop_camera:
+        # Later steps continue from these very numbers, which turning back would round.
+        _add_placed_joints(h5.create_group(_CROP_AXES), pose)
+    for name in ("fused_2d", "feet", "confidence", "contact"):
         if (array := getattr(pose, name)) is not None:
             joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
             hdf5.add_joints(h5, name, array, joints)
-    hdf5.add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
     hdf5.add(h5, "estimated", pose.estimated, axes="frame")
     _add_traits(h5, pose.traits, len(pose.joints_3d))
     _add_paper_variables(h5, pose.paper)
@@ -82,6 +87,13 @@ def _add_pose(h5: h5py.Group, pose: Pose) -> None:
         _add_repairs(h5, pose.repairs)
 
 
+def _add_placed_joints(h5: h5py.Group, pose: Pose) -> None:
+    """Store a pose's 3D joints, its root and its 2D joints in an open HDF5 file or group."""
+    hdf5.add_joints(h5, "joints_3d", pose.joints_3d, METRO_14.joints)
+    hdf5.add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
+    hdf5.add_joints(h5, "joints_2d", pose.joints_2d, METRO_14.joints)
+
+
 def read_pose(path: File) -> Pose:
     """Read the 3D pose of one person in a sequence from an HDF5 file.
 
@@ -92,7 +104,7 @@ def read_pose(path: File) -> Pose:
         path: A pose file, such as pose_0.h5 or pose_1.h5.
 
     Returns:
-        The pose, with 3D joints in metres and 2D joints in pixels of the frames.
+        The pose as it was written, with 3D joints in metres and 2D joints in pixels of the frames.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -101,9 +113,11 @@ def read_pose(path: File) -> Pose:
         rotation = hdf5.read_optional(h5, "camera_rotation")
         travels = hdf5.read_optional(h5, "camera_travels")
         attributes = hdf5.read_attributes(h5)
+        own = {name: hdf5.read(h5[_CROP_AXES], name) for name in _TURNED if _CROP_AXES in h5}
         return hdf5.read_fields(
             h5,
             Pose,
+            **own,
             missing=_list_frames(~hdf5.read(h5, "estimated")),
             camera_estimate=CameraEstimate(rotation, h5.attrs.get("focal_length_px"), travels),
             repairs=hdf5.read_fields(h5, Repairs) if "repaired" in h5 else None,
@@ -267,8 +281,8 @@ def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
 
     The pose refinement reads them to decide which corrections to apply:
 
-    * `in_crop_camera`: the 3D joints are in the axes of a virtual camera that looks straight at the
-      person, and must be rotated into those of the real camera.
+    * `in_crop_camera`: the pose was estimated in the axes of a virtual camera that looks straight
+      at the person, and is in the group `crop_axes` with these axes.
     * `needs_lifting`: the depth of the joints must still be predicted from the 2D keypoints.
     * `bad`: an optional mask of the frames whose pose is implausible.
     * `keeps_bad_frames`: the filter and the paper's method do not interpolate these frames.
