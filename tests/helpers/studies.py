@@ -1,5 +1,6 @@
 """Studies whose scores are made up, for the tests of tables and figures."""
 
+import re
 from itertools import product
 
 import numpy as np
@@ -54,7 +55,5 @@ def make_two_factors():
 def parse_tables(markdown):
     """List each table as its rows of cells, without the row of the units."""
     blocks = (block.splitlines() for block in markdown.split("\n\n") if block.startswith("|"))
-    return [
-        [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if line[2] not in " -"]
-        for lines in blocks
-    ]
+    rows = ([line for line in lines if not re.match(r"\|(.[ -]| unit )", line)] for lines in blocks)
+    return [[[cell.strip() for cell in line.split("|")[1:-1]] for line in lines] for lines in rows]

@@ -14,13 +14,15 @@ truth: null
 # px. Smaller frames are faster, but make RAFT's flow worse. For a quick trial, add `count: 5`.
 frames: {rate: 10, max_side: 640}
 
-# The rows of the table, below the initial estimate from MediaPipe and RAFT. The control runs the same cycles without a
-# training step, so its difference from the paper's method is what the flow network has learnt from the pose.
+# The rows of the table, below the initial estimate from MediaPipe and RAFT. The first control runs the same cycles
+# without a training step, so its difference from the paper's method is what the flow network has learnt from the pose.
+# The second only draws the pose's motion over RAFT's flow, which lowers the EPE at the joints without a better flow.
 methods:
   - {name: Gaussian filter, algorithm: filter}
   - {name: "the paper's method, fast mode", algorithm: paper, flow: raft-int8, cycles: [1, 2]}
   - {name: "control: fast mode without training", algorithm: paper, flow: raft-int8, finetuning: no-steps, compared_with: "the paper's method, fast mode, 2 cycles"}
   - {name: the guided method, algorithm: guided}
+  - {name: "control: the guided pose, drawn over the flow", algorithm: drawn, compared_with: the guided method}
 
 # What `flowpose study` makes: the table with its figures, and a web page for each video.
 exports: [table.csv, page.html]

@@ -8,6 +8,7 @@ which settings the methods ran.
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import product
 
 import numpy as np
 import pandas as pd
@@ -120,11 +121,14 @@ class TextTable:
     def _format_block(self, columns: Sequence[int]) -> str:
         """Format the row names and the numeric columns with these indices as one Markdown table.
 
-        The units get a row of their own, which keeps the columns narrow.
+        The units get a row of their own, which keeps the columns narrow. That row has a name, or it
+        would look like one of the progress bars above the printed table.
         """
         numbers = self.cells.iloc[:, columns]
         titles, *units = zip(*numbers.columns, strict=True)
         rows = [[""] * self.texts.shape[1] + list(line) for line in units]
+        if rows:
+            rows[0][0] = "unit"
         rows += np.hstack([self.texts, numbers]).tolist()
         cells = pd.DataFrame(rows, columns=[*self.texts, *titles])
         return format_markdown_table(cells, self.texts.shape[1])
@@ -160,7 +164,7 @@ def format_main_table(study: StudyDescription, means: pd.DataFrame, summary: pd.
         summary: Each method's statistics over the videos, from `build_summary`.
     """
     metrics = select_main_metrics(list(means), study.metrics)
-    tables = _tabulate_means(study, means, _select_main_rows(study, summary), metrics)
+    tables = _tabulate_means(study, means, _select_main_rows(study, summary, metrics), metrics)
     if own := _list_own_variants(study):
         tables.append(_tabulate_differences(study, own, means, summary, metrics))
     return _join_markdown(study, [table.to_markdown() for table in tables])
@@ -178,7 +182,7 @@ def format_main_latex(study: StudyDescription, means: pd.DataFrame, summary: pd.
         summary: Each method's statistics over the videos, from `build_summary`.
     """
     metrics = select_main_metrics(list(means), study.metrics)
-    rows = _select_main_rows(study, summary)
+    rows = _select_main_rows(study, summary, metrics)
     main, *pooled = _tabulate_means(study, means, rows, metrics)
     columns = zip(main.numbers, metrics, strict=True)
     numbers = [mark_differences(column, rows, metric) for column, metric in columns]
@@ -218,16 +222,21 @@ def _list_own_variants(study: StudyDescription) -> list[MethodRow]:
     return [row for row in study.variants if row not in study.controls]
 
 
-def _select_main_rows(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
+def _select_main_rows(
+    study: StudyDescription, summary: pd.DataFrame, metrics: Sequence[Metric]
+) -> pd.DataFrame:
     """Leave the controls out of `summary`, unless they are at least half of the methods.
 
     A control with `finetuning.max_steps: 0` always stays, because the effect of finetuning the flow
-    network is measured against it. So does the baseline of a researcher's own variant.
+    network is measured against it. So does the baseline of a researcher's own variant, and the
+    control `drawn` beside the EPE at the joints, which that control lowers without a better flow.
     """
     own = _list_own_variants(study)
     hidden = {row.name for row in study.controls if row.settings.get("finetuning.max_steps") != 0}
     hidden -= {row.compared_with for row in own}
     is_ablation = 2 * len(hidden) >= len(study.compared) - len(own)
+    if any(metric.name in ("epe_px", "epe_reference") for metric in metrics):
+        hidden -= {row.name for row in study.controls if row.algorithm == "drawn"}
     return summary if is_ablation else summary[~summary["method"].isin(hidden)]
 
 
@@ -518,15 +527,17 @@ def _describe_errors(
 
 
 def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iterator[str]:
-    """Yield sentences for a table's caption about the numerical precision of the flow networks.
+    """Yield sentences for a table's caption about the flow networks' precision and iterations.
 
-    An example is "The flow networks ran with the number format int8." A further sentence points out
-    each network that did not run in the precision that the user had requested.
+    An example is "The flow networks ran with the number format int8 and up to 6 iterations." A
+    further sentence points out each network that did not run in the precision that the user had
+    requested.
     """
     ran = summary.set_index("method")["precision"]
     ran = ran[ran != ""]
-    if ran.nunique() == 1:
-        yield f"The flow networks ran with the number format {ran.iloc[0]}."
+    shared = [f"the number format {ran.iloc[0]}"] if ran.nunique() == 1 else []
+    if facts := [*shared, *_describe_iterations(study.methods[str(name)] for name in ran.index)]:
+        yield f"The flow networks ran with {_join(facts, 'and')}."
     if any(" and " in names for names in ran):
         yield "Some methods used different precisions in different sequences; see sequences.csv."
     by_flow = defaultdict(set)
@@ -539,6 +550,21 @@ def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iter
         if others := " and ".join(sorted(precisions - {asked})):
             ran_in = "partly ran in" if asked in precisions else "ran in"
             yield f"The flow network {flow} {ran_in} {others}, but its settings ask for {asked}."
+
+
+def _describe_iterations(rows: Iterable[MethodRow]) -> list[str]:
+    """List the iterations of the rows' networks, with the presets' names if the numbers differ."""
+    presets = defaultdict(set)
+    for row, part in product(rows, ("flow", "crop_flow")):
+        if count := row.settings.get(f"{part}.iterations"):
+            # In its fast mode, RAFT stops once the flow has converged.
+            may_stop = row.settings.get(f"{part}.inference") == "fast"
+            may_stop &= str(row.settings.get(f"{part}.model")).startswith("raft_")
+            text = "up to " * may_stop + format_count(count, "iteration")
+            presets[text].add(str(row.parts[part]))
+    if len(presets) == 1:
+        return list(presets)
+    return [f"{text} ({', '.join(sorted(names))})" for text, names in presets.items()]
 
 
 def _format_range(values: pd.Series) -> str:
