@@ -64,10 +64,10 @@ def test_the_tables_begin_at_the_error_of_the_stand_ins_and_say_what_these_are(f
     actions = pd.read_csv(results / "by_action.csv", index_col=["metric", "method"])
     for recording in RECORDINGS:
         errors = actions[recording.action]
-        initial = errors["mpjpe_mm", "initial estimate"]
+        initial = errors["mpjpe_reference", "initial estimate"]
         assert initial == pytest.approx(compute_mpjpe(recording), abs=0.01)
         # The paper's last cycle only finetunes RAFT.
-        once, twice = (errors["mpjpe_mm", f"{EXACT}, {n}"] for n in ("1 cycle", "2 cycles"))
+        once, twice = (errors["mpjpe_reference", f"{EXACT}, {n}"] for n in ("1 cycle", "2 cycles"))
         assert once == twice != initial
         assert errors["epe_px"].drop("Gaussian filter", errors="ignore").nunique() == 4
     jitter = pd.read_csv(results / "sequences.csv").groupby("method")["accel_mm"].mean()

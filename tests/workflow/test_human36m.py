@@ -111,7 +111,9 @@ def test_table(project, finished_errors, table):
     table = table.drop("S11 Directions")
     for name in finished_errors.keys() - {"S11 Directions"}:
         error = finished_errors[name]
-        assert table.loc[(name, "initial"), "mpjpe_mm"] == pytest.approx(error, abs=0.01), name
+        initial = table.loc[(name, "initial"), "mpjpe_reference"]
+        assert initial == pytest.approx(error, abs=0.01), name
+    assert table.xs("guided", level="algorithm")["mpjpe_reference"].isna().all()
     frames = table.xs("initial", level="algorithm")
     assert (frames[["n_frames", "n_scored"]] == 6).all(axis=None)
     # S11 Photo has a frame without METRO's estimate. It is scored, too.
@@ -129,14 +131,14 @@ def test_the_check_has_the_first_errors_of_the_table(project, table, tmp_path):
     assert "|54.04|36.75|" in run.text.replace(" ", "") and "15 pairs" in run.text
     checked = project.read_table("results/h36m/check.metro.csv").set_index("sequence")
     initial = table.xs("initial", level="algorithm").drop("S11 Directions")
-    for name in ("mpjpe_mm", "pa_mpjpe_mm", "n_scored"):
+    for name in ("mpjpe_reference", "pa_mpjpe_mm", "n_scored"):
         np.testing.assert_allclose(
             checked.loc[initial.index, name], initial[name].astype(float), 1e-3
         )
 
 
 @pytest.mark.release
-def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors, table, tmp_path):
+def test_own_poses_are_checked_and_compared_with_metros(project, table, tmp_path):
     """The own poses are the truth, with the head 14 cm too far away: an MPJPE of 10 mm."""
     project = project.copy(tmp_path / "project")
     truth = read_truth(project.folder / WALKING / "truth.h5")
@@ -164,7 +166,7 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
     run = project.snakemake()
     assert run.ok and not run.jobs().keys() & {"extract_frames", "estimate_flow"}, run.text
     rows = project.read_table("results/h36m/table.csv").set_index("method")
-    metro, mine = finished_errors["S9 Walking 1"], rows.loc["mine"]
+    metro, mine = table.loc[("S9 Walking 1", "initial"), "mpjpe_mm"], rows.loc["mine"]
     assert mine["mpjpe_mm"] == pytest.approx(10, abs=0.01)
     assert mine["mpjpe_mm_difference"] == pytest.approx(10 - metro, abs=0.02)
     after = rows.loc["guided"]

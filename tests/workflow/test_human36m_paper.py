@@ -248,7 +248,7 @@ def test_the_fast_experiment_runs_beside_the_papers(folder, server, downloads):
     assert sorted(joined["method"]) == sorted(table.drop_duplicates(["dataset", "method"]).method)
     table["method"] = table["method"].str.removesuffix(", raft-int8")
     rows = table.query("algorithm != 'filter'").groupby(["dataset", "method"])
-    means, jitter = rows["mpjpe_mm"].mean(), rows["accel_mm"].mean()
+    means, jitter = rows["mpjpe_reference"].mean(), rows["accel_mm"].mean()
     initial, guided = "initial estimate", "the guided method"
     for dataset, mode in ("h36m", "exact"), ("h36m-fast", "fast"):
         paper = {f"the paper's method, {mode} mode, {n}" for n in ("1 cycle", "2 cycles")}

@@ -140,9 +140,9 @@ def test_errors_of_every_cycle(folder, golden):
         off = abs(table.loc[row, "epe_reference"] / expected - 1)
         assert_agrees(Row(f"EPE of cycle {cycle}", off, 3e-5))
     before, after = (golden[f"{CASE}mpjpe_{name}"].mean() for name in ("orig", "optim"))
-    assert table.loc[ROWS[0], "mpjpe_mm"] == pytest.approx(before, rel=1e-5)
+    assert table.loc[ROWS[0], "mpjpe_reference"] == pytest.approx(before, rel=1e-5)
     # The refinement may stop a few steps earlier or later.
-    assert table.loc[ROWS[2], "mpjpe_mm"] == pytest.approx(after, abs=0.3)
+    assert table.loc[ROWS[2], "mpjpe_reference"] == pytest.approx(after, abs=0.3)
 
 
 @pytest.mark.release

@@ -119,7 +119,7 @@ def test_a_finetuning_that_diverges_costs_no_earlier_training(paper, tmp_path):
 @pytest.mark.slow
 def test_the_table_has_the_means_over_all_frames_that_the_authors_print(tmp_path):
     methods = [PAPER | {"flow": "dis", "finetuning": "none"}]
-    config = CONFIG | {"methods": methods, "metrics": ["mpjpe_mm", "epe_reference"]}
+    config = CONFIG | {"methods": methods, "metrics": ["mpjpe_reference", "epe_reference"]}
     project = new_project(tmp_path / "project", config)
     write_inputs(project.folder / "inputs")
     project.set(f"sequences.{SEQUENCE}.frames.count", 3)
@@ -127,12 +127,14 @@ def test_the_table_has_the_means_over_all_frames_that_the_authors_print(tmp_path
     assert run.ok, run.text
     table = project.read_table().set_index(["sequence", "method"])
     short, long = table.loc[SEQUENCE], table.loc["right"]
-    mpjpe = (3 * short["mpjpe_mm"] + 5 * long["mpjpe_mm"]) / 8
+    mpjpe = (3 * short["mpjpe_reference"] + 5 * long["mpjpe_reference"]) / 8
     epe = (2 * short["epe_reference"] + 4 * long["epe_reference"]) / 6
     expected = np.column_stack([mpjpe, epe])
     summary = project.read_table("results/toy/table.csv")
-    np.testing.assert_allclose(summary[["mpjpe_mm_pooled", "epe_reference_pooled"]], expected, 1e-5)
-    assert abs(mpjpe["initial estimate"] - summary.loc[0, "mpjpe_mm"]) > 0.05
+    np.testing.assert_allclose(
+        summary[["mpjpe_reference_pooled", "epe_reference_pooled"]], expected, 1e-5
+    )
+    assert abs(mpjpe["initial estimate"] - summary.loc[0, "mpjpe_reference"]) > 0.05
     text = (project.folder / "results/table.md").read_text()
     # They are in the second section.
     printed = text.split("\n# ")[1]

@@ -104,7 +104,7 @@ def test_table(finished):
 def test_a_row_has_the_errors_of_its_final_pose_and_flow(finished, method, pose, flow):
     folder = finished.folder / "results/toy/right"
     row = finished.read_table().set_index(["method", "sequence"]).loc[method, "right"]
-    joints, truth = read_pose(folder / f"{pose}.h5").joints_3d, read_truth(folder / "truth.h5")
+    joints, truth = read_pose(folder / f"{pose}.h5").joints_camera, read_truth(folder / "truth.h5")
     assert row["mpjpe_mm"] == pytest.approx(mpjpe(joints, truth.joints_3d).mean(), rel=1e-5)
     with open_flows(folder / f"{flow}.h5") as flows:
         error = end_point_errors(flows, truth.joints_2d).mean()
@@ -118,7 +118,7 @@ def test_the_row_of_the_filter_is_the_smoothed_initial_estimate(finished):
     sigma_frames = 0.1 / np.diff(truth.time).mean()
     smoothed = gaussian_filter1d(estimate.joints_3d, sigma_frames, axis=0, mode="nearest")
     row = finished.read_table().query("method == 'filter'").iloc[-1]
-    assert row["mpjpe_mm"] == pytest.approx(mpjpe(smoothed, truth.joints_3d).mean(), rel=1e-4)
+    assert row["mpjpe_reference"] == pytest.approx(mpjpe(smoothed, truth.joints_3d).mean(), 1e-4)
     assert np.isnan(row["epe_px"])
 
 

@@ -71,7 +71,7 @@ def test_each_row_has_the_error_of_the_parts_that_it_names(study):
     assert parts == [[estimator, name, SIGMAS_M[name]] for estimator, name in GRID]
     truth = read_truth(project.folder / FOLDER / "truth.h5").joints_3d
     for name, file in POSES.items():
-        error = mpjpe(read_pose(project.folder / FOLDER / file).joints_3d, truth).mean()
+        error = mpjpe(read_pose(project.folder / FOLDER / file).joints_camera, truth).mean()
         assert table.loc[name, "mpjpe_mm"] == pytest.approx(error, abs=1e-3), name
     assert table["mpjpe_mm"].is_unique
     # All rows keep the initial flow. The smaller the sigma is, the closer the pose follows it.

@@ -58,6 +58,7 @@ def test_the_first_call_writes_a_project_that_can_be_moved(study):
     assert rows == [
         *(("initial", None, None), ("filter", None, None), ("paper", "fast", 1)),
         *(("paper", "fast", 2), ("paper", "no-steps", 2), ("guided", None, None)),
+        ("drawn", None, None),
     ]
     assert [item.has_labels("truth") for item in dataset.sequences.values()] == [False, True]
     assert dataset["walk"].settings.frames.rate == 10

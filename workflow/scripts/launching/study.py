@@ -30,7 +30,7 @@ EXPERIMENTS = {
     "sintel_paper": ["sintel", "sintel_paper"],
 }
 _DEMO_FOLDER = Path("flowpose-demo")
-_DESCRIPTION = f"""Run the paper's method, two others and their controls on videos, and compare them.
+_DESCRIPTION = f"""Run the paper's method, two others and two controls on videos, and compare them.
 
 The first call sets up the current folder as a Snakemake project, with the settings in
 {CONFIG}. Later calls need no arguments, and repeat only what has changed.

@@ -18,7 +18,7 @@ from planning.human36m import compare_with_test_set
 
 
 def make_scores(n_frames, mpjpe_mm, pa_mpjpe_mm):
-    errors = {"mpjpe_mm": mpjpe_mm, "pa_mpjpe_mm": pa_mpjpe_mm, "error_2d_px": 5.0}
+    errors = {"mpjpe_reference": mpjpe_mm, "pa_mpjpe_mm": pa_mpjpe_mm, "error_2d_px": 5.0}
     metrics = {name: MetricValues(np.full((n_frames, 14), value)) for name, value in errors.items()}
     return Scores(metrics, {"scored": np.ones(n_frames, bool)}, 10.0)
 
@@ -50,7 +50,7 @@ def test_only_the_complete_test_set_is_warned_of(paths, caplog, off_mm, differen
 
 def test_other_poses_are_not_shown_beside_metros_result(paths, caplog):
     write_check(paths, {"walk": make_scores(5, 99.0, 88.0)}, {}, None)
-    assert not caplog.text and pd.read_csv(paths[0])["mpjpe_mm"].tolist() == [99, 99]
+    assert not caplog.text and pd.read_csv(paths[0])["mpjpe_reference"].tolist() == [99, 99]
     text = paths[1].read_text()
     assert "your files" in text and "| walk" in text and "METRO" not in text
     show_check(*paths)

@@ -75,6 +75,14 @@ def test_the_main_table_has_controls_only_in_an_ablation(write_study, tabulate, 
     assert list(map(list, in_latex)) == table[1:]
 
 
+def test_the_main_table_has_units_and_the_control_for_the_epe_at_the_joints(write_study, tabulate):
+    rows = [make_row("filter"), make_row("drawn", compared_with="guided")]
+    others = [(row, {"epe_px": ERRORS}) for row in rows]
+    result = tabulate(*write_study([*compare(-6), *others]))
+    assert parse_tables(result.main)[0][-1] == ["drawn", "", "40.000"]
+    assert "|unit|(mm)|(px)|" in result.main.replace(" ", "")
+
+
 def test_the_main_table_has_an_own_variant_and_its_difference(write_study):
     variants = [
         (
@@ -306,7 +314,8 @@ def test_columns_over_different_sequences_state_their_numbers(write_study, tabul
 
 def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate):
     metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
-    result = tabulate(*write_study(compare([1, 1, np.nan], metrics), metrics=metrics))
+    results = compare([1, 1, np.nan], [*metrics, "mpjpe_reference"])
+    result = tabulate(*write_study(results, metrics=metrics))
     means, pooled, differences = parse_tables(result.md)[:3]
     main, _ = parse_tables(result.main)
     assert means[-1][:2] == main[-1][:2] == ["guided", "16.0† (n = 2)"]
@@ -392,12 +401,39 @@ def test_the_tables_say_which_precision_ran(
     assert " ." not in result.prose
 
 
+@pytest.mark.parametrize(
+    ("crop_flow", "expected"),
+    [
+        ({"iterations": 6, "inference": "fast"}, "int8 and up to 6 iterations."),
+        ({"iterations": None}, "int8 and up to 6 iterations."),
+        ({"iterations": 20}, "int8, up to 6 iterations (quick) and 20 iterations (other)."),
+    ],
+)
+def test_the_caption_names_the_iterations(write_study, tabulate, provenance, crop_flow, expected):
+    settings = {"flow.iterations": 6, "flow.inference": "fast", "flow.model": "raft_large"}
+    own = {
+        f"crop_flow.{key}": value for key, value in (crop_flow | {"model": "raft_large"}).items()
+    }
+    rows = [
+        make_row(INITIAL, settings=settings, flow="quick"),
+        make_row("guided", settings=settings | own, flow="quick", crop_flow="other"),
+    ]
+    study, files = write_study([(row, {"epe_px": [1, 2]}) for row in rows])
+    for file in files:
+        write_scores(file, replace(read_scores(file), precision="int8"), provenance)
+    result = tabulate(study, files)
+    assert expected in result.prose and expected in " ".join(result.main.split())
+
+
 def test_the_authors_means_are_over_all_frames(write_study, tabulate):
     metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
-    result = tabulate(*write_study(compare(-3, metrics), n_frames=ERRORS, metrics=metrics))
+    results = compare(-3, metrics)
+    for _, errors in results:
+        errors["mpjpe_reference"] = errors["mpjpe_mm"] + 10
+    result = tabulate(*write_study(results, n_frames=ERRORS, metrics=metrics))
     means, authors, *_ = parse_tables(result.md)
     assert means[2] == ["guided", "37.0", "37.000", "37.000"]
-    assert authors[2] == ["guided", "68.67", "68.667", "68.667"]
+    assert authors[2] == ["guided", "78.67", "68.667", "68.667"]
     assert result.summary["mpjpe_mm_pooled"][INITIAL] == pytest.approx(
         (10**2 + 20**2 + 90**2) / 120
     )

@@ -108,13 +108,13 @@ def test_a_reader_of_the_format_of_hdf5_1_8_reads_all(tmp_path, provenance, refi
         assert {*other} == {*h5} and len(other) >= 6
         for item, expected in ((other, h5), *((other[name], h5[name]) for name in h5)):
             np.testing.assert_equal(dict(item.attrs), dict(expected.attrs))
-        for name in h5:
+        for name in {*h5, *(f"crop_axes/{name}" for name in h5["crop_axes"])} - {"crop_axes"}:
             np.testing.assert_array_equal(other[name][()], h5[name][()])
 
 
 def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
     path = tmp_path / "pose.h5"
-    write_pose(path, refined, provenance)
+    write_pose(path, refined.in_camera_axes(), provenance)
     with h5py.File(path, "r+") as h5:
         origin = h5["root_translation"][:5]
         del h5["root_translation"]
