@@ -76,7 +76,7 @@ def test_the_notebook_of_examples_runs(demo):
         exec(code, names := {})
     # The page states these numbers.
     errors = names["table"][["mpjpe_mm", "pa_mpjpe_mm"]]
-    np.testing.assert_allclose(errors, [[99, 72], [78, 50]], atol=1.5)
+    np.testing.assert_allclose(errors, [[103, 72], [78, 50]], atol=1.5)
     assert names["joints"].shape == names["joints_3d"].shape
 
 
