@@ -16,6 +16,7 @@ def pose_metrics(**known) -> dict[str, MetricValues]:
     n = len(next(iter(known.values())))
     unknown = dict.fromkeys(["joints_3d", "true_3d"], np.full((n, 14, 3), np.nan))
     unknown |= dict.fromkeys(["joints_2d", "true_2d", "keypoints"], np.full((n, 14, 2), np.nan))
+    unknown["unturned_3d"] = known.get("joints_3d")
     case = PoseCase(**unknown | {"time": np.arange(n) / 10} | known)
     return {metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS}
 
