@@ -33,7 +33,7 @@ EXPERIMENTS = {
 }
 _DEMO_FOLDER = Path("flowpose-demo")
 _COMPOSED = Path(".snakemake/flowpose/configs")
-_DESCRIPTION = f"""Run the paper's method, its control and two others on videos, and compare them.
+_DESCRIPTION = f"""Run the paper's method, two others and two controls on videos, and compare them.
 
 The first call sets up the current folder as a Snakemake project, with the settings in
 {CONFIG}. Later calls need no arguments, and repeat only what has changed.

@@ -8,6 +8,7 @@ which settings the methods ran.
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import product
 
 import numpy as np
 import pandas as pd
@@ -16,7 +17,12 @@ from flowpose import __version__
 from flowpose._utils.messages import name_some
 from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
-from flowpose.evaluation.metrics.sequence import WITHOUT_TRUTH, select_main_metrics
+from flowpose.evaluation.metrics.sequence import (
+    METRICS_BY_NAME,
+    REFERENCE_METRICS,
+    WITHOUT_TRUTH,
+    select_main_metrics,
+)
 from flowpose.evaluation.tables.columns import (
     ABOUT_PARTIAL_DIFFERENCES,
     ABOUT_PARTIAL_MEANS,
@@ -48,10 +54,17 @@ from flowpose.io.storage.tables import (
 
 # Markdown is also read in a terminal. The columns of a wider table continue in a block below.
 _MAX_LINE_LENGTH = 120
-_ABOUT_POOLED = (
-    "Each value is the mean over all frames of {}, so a longer sequence counts more. The authors' "
-    "protocol always divides the summed EPE by 32 joints; the standard EPE is about twice as large."
-)
+_ABOUT_POOLED = "Each value is the mean over all frames of {}, so a longer sequence counts more."
+_ABOUT_PROTOCOL = {
+    "mpjpe_reference": (
+        "The authors' protocol scores the joints in the estimator's own axes, so a method that "
+        "turns the pose has no such MPJPE."
+    ),
+    "epe_reference": (
+        "The authors' protocol always divides the summed EPE by 32 joints; the standard EPE is "
+        "about twice as large."
+    ),
+}
 _NO_BASELINE = "n/a"
 _MAX_WARNINGS = 10
 _SIDES = {"r_": "right", "l_": "left"}
@@ -108,11 +121,14 @@ class TextTable:
     def _format_block(self, columns: Sequence[int]) -> str:
         """Format the row names and the numeric columns with these indices as one Markdown table.
 
-        The units get a row of their own, which keeps the columns narrow.
+        The units get a row of their own, which keeps the columns narrow. That row has a name, or it
+        would look like one of the progress bars above the printed table.
         """
         numbers = self.cells.iloc[:, columns]
         titles, *units = zip(*numbers.columns, strict=True)
         rows = [[""] * self.texts.shape[1] + list(line) for line in units]
+        if rows:
+            rows[0][0] = "unit"
         rows += np.hstack([self.texts, numbers]).tolist()
         cells = pd.DataFrame(rows, columns=[*self.texts, *titles])
         return format_markdown_table(cells, self.texts.shape[1])
@@ -148,7 +164,7 @@ def format_main_table(study: StudyDescription, means: pd.DataFrame, summary: pd.
         summary: Each method's statistics over the videos, from `build_summary`.
     """
     metrics = select_main_metrics(list(means), study.metrics)
-    tables = _tabulate_means(study, means, _select_main_rows(study, summary), metrics)
+    tables = _tabulate_means(study, means, _select_main_rows(study, summary, metrics), metrics)
     if own := _list_own_variants(study):
         tables.append(_tabulate_differences(study, own, means, summary, metrics))
     return _join_markdown(study, [table.to_markdown() for table in tables])
@@ -166,7 +182,7 @@ def format_main_latex(study: StudyDescription, means: pd.DataFrame, summary: pd.
         summary: Each method's statistics over the videos, from `build_summary`.
     """
     metrics = select_main_metrics(list(means), study.metrics)
-    rows = _select_main_rows(study, summary)
+    rows = _select_main_rows(study, summary, metrics)
     main, *pooled = _tabulate_means(study, means, rows, metrics)
     columns = zip(main.numbers, metrics, strict=True)
     numbers = [mark_differences(column, rows, metric) for column, metric in columns]
@@ -206,16 +222,21 @@ def _list_own_variants(study: StudyDescription) -> list[MethodRow]:
     return [row for row in study.variants if row not in study.controls]
 
 
-def _select_main_rows(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
+def _select_main_rows(
+    study: StudyDescription, summary: pd.DataFrame, metrics: Sequence[Metric]
+) -> pd.DataFrame:
     """Leave the controls out of `summary`, unless they are at least half of the methods.
 
     A control with `finetuning.max_steps: 0` always stays, because the effect of finetuning the flow
-    network is measured against it. So does the baseline of a researcher's own variant.
+    network is measured against it. So does the baseline of a researcher's own variant, and the
+    control `drawn` beside the EPE at the joints, which that control lowers without a better flow.
     """
     own = _list_own_variants(study)
     hidden = {row.name for row in study.controls if row.settings.get("finetuning.max_steps") != 0}
     hidden -= {row.compared_with for row in own}
     is_ablation = 2 * len(hidden) >= len(study.compared) - len(own)
+    if any(metric.name in ("epe_px", "epe_reference") for metric in metrics):
+        hidden -= {row.name for row in study.controls if row.algorithm == "drawn"}
     return summary if is_ablation else summary[~summary["method"].isin(hidden)]
 
 
@@ -226,9 +247,9 @@ def _tabulate_means(
 
     The errors are averaged within each video, and then over the videos.
 
-    If `metrics` includes `epe_reference` (the flow's end-point error as defined in the authors'
-    code), the list has a second table for comparison with their results. In that table, the errors
-    are averaged over the frames of all videos at once.
+    If `metrics` includes an error as defined in the authors' code, such as `epe_reference`, the
+    list has a second table for comparison with their results. In that table, the errors are
+    averaged over the frames of all videos at once, and the MPJPE is `mpjpe_reference`.
     """
     rows = [study.methods[name] for name in summary["method"]]
     texts = _name_rows(study, rows)
@@ -252,11 +273,16 @@ def _tabulate_means(
     ]
     title = f"Main errors of {study.dataset}"
     tables = [TextTable(title, texts, numbers, " ".join(sentences))]
-    if any(metric.name == "epe_reference" for metric in metrics):
-        precise = [replace(metric, digits=max(2, metric.digits)) for metric in metrics]
+    if any(metric.name in REFERENCE_METRICS for metric in metrics):
+        names = ["mpjpe_reference" if item.name == "mpjpe_mm" else item.name for item in metrics]
+        pooled = [METRICS_BY_NAME[name] for name in dict.fromkeys(names) if name in summary]
+        precise = [replace(metric, digits=max(2, metric.digits)) for metric in pooled]
         numbers = [format_means(summary, metric, f"{metric.name}_pooled") for metric in precise]
         about_pooled = _ABOUT_POOLED.format(name_sequences(numbers))
-        caption = " ".join([about_pooled, *about_data, *about_partial, *describe_changes(rows)])
+        about_data = [*_compare_sequences(shown, pooled), *describe_joints(shown, pooled)]
+        about_protocol = [text for name, text in _ABOUT_PROTOCOL.items() if name in names]
+        sentences = [about_pooled, *about_protocol, *about_data, *about_partial]
+        caption = " ".join([*sentences, *describe_changes(rows)])
         title = "Errors as the authors' code prints them"
         tables.append(TextTable(title, texts, numbers, caption))
     return tables
@@ -501,15 +527,17 @@ def _describe_errors(
 
 
 def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iterator[str]:
-    """Yield sentences for a table's caption about the numerical precision of the flow networks.
+    """Yield sentences for a table's caption about the flow networks' precision and iterations.
 
-    An example is "The flow networks ran with the number format int8." A further sentence points out
-    each network that did not run in the precision that the user had requested.
+    An example is "The flow networks ran with the number format int8 and up to 6 iterations." A
+    further sentence points out each network that did not run in the precision that the user had
+    requested.
     """
     ran = summary.set_index("method")["precision"]
     ran = ran[ran != ""]
-    if ran.nunique() == 1:
-        yield f"The flow networks ran with the number format {ran.iloc[0]}."
+    shared = [f"the number format {ran.iloc[0]}"] if ran.nunique() == 1 else []
+    if facts := [*shared, *_describe_iterations(study.methods[str(name)] for name in ran.index)]:
+        yield f"The flow networks ran with {_join(facts, 'and')}."
     if any(" and " in names for names in ran):
         yield "Some methods used different precisions in different sequences; see sequences.csv."
     by_flow = defaultdict(set)
@@ -522,6 +550,21 @@ def _describe_precisions(study: StudyDescription, summary: pd.DataFrame) -> Iter
         if others := " and ".join(sorted(precisions - {asked})):
             ran_in = "partly ran in" if asked in precisions else "ran in"
             yield f"The flow network {flow} {ran_in} {others}, but its settings ask for {asked}."
+
+
+def _describe_iterations(rows: Iterable[MethodRow]) -> list[str]:
+    """List the iterations of the rows' networks, with the presets' names if the numbers differ."""
+    presets = defaultdict(set)
+    for row, part in product(rows, ("flow", "crop_flow")):
+        if count := row.settings.get(f"{part}.iterations"):
+            # In its fast mode, RAFT stops once the flow has converged.
+            may_stop = row.settings.get(f"{part}.inference") == "fast"
+            may_stop &= str(row.settings.get(f"{part}.model")).startswith("raft_")
+            text = "up to " * may_stop + format_count(count, "iteration")
+            presets[text].add(str(row.parts[part]))
+    if len(presets) == 1:
+        return list(presets)
+    return [f"{text} ({', '.join(sorted(names))})" for text, names in presets.items()]
 
 
 def _format_range(values: pd.Series) -> str:
