@@ -22,8 +22,6 @@ _SHOWING_RULES = {
     *("draw_page", "draw_overlay", "draw_methods", "draw_cycles", "draw_mean_cycles"),
     *("export_pose", "export_openpose", "export_flow"),
 }
-# The rule, and the file, of the one input that is marked as ancient: its date does not count.
-_ANCIENT_INPUT = "assemble_estimates", "height.json"
 
 
 def find_outdated(dataset: Dataset, format_settings: Callable[[str], str]) -> list[Path]:
@@ -58,9 +56,7 @@ def find_outdated(dataset: Dataset, format_settings: Callable[[str], str]) -> li
             path
             for maker in trace_jobs(job.list_files("outputs"), makers)
             for path in maker.list_files("inputs")
-            if path.startswith(results)
-            and read_date(path)
-            and (maker.facts["rule"], Path(path).name) != _ANCIENT_INPUT
+            if path.startswith(results) and read_date(path)
         }
         return any(read_date(path) > made for path in inputs) or any(
             has_other_settings(path) for path in inputs if path.startswith(settings)

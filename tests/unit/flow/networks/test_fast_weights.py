@@ -94,7 +94,16 @@ def test_every_flow_from_scratch_is_refused(clip, flows, trained, keys, tmp_path
 def test_later_cycles_take_the_weights_and_trust_overrides_the_refusal(clip, flows, trained, keys):
     later = steps.estimate_finetuned_flow(clip, trained, flows, **CHEAP)
     assert is_marked(steps.finetune(clip, clip.pose, trained, later, **CHEAP))
-    assert len(steps.estimate_flow(make_clip(trust_inputs=True), flow=keys)) == T - 1
+    assert not later.doubts
+    trusting = make_clip(trust_inputs=True)
+    short = {"cycles": 1, "finetuning": "no-steps", "refinement": {"steps": 1}}
+    for result in (
+        steps.estimate_flow(trusting, flow=keys),
+        steps.adapt_flow(trusting, list(flows), trusting.pose, crop_flow=keys),
+        flowpose.bootstrap(trusting, flow=keys, **short).flows[1],
+        flowpose.video_flow(FRAMES, fps=25, people=0, flow=keys, trust_inputs=True),
+    ):
+        assert [doubt.kind for doubt in result.doubts] == ["overridden"]
 
 
 def test_the_mark_does_not_rename_a_checkpoint():

@@ -19,7 +19,7 @@ from flowpose.api.flows import (
 from flowpose.api.networks import check_weights, get_network_doubts, load_estimator, load_network
 from flowpose.api.settings import FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import Frames
-from flowpose.doubts import collect_doubts, passes_doubts
+from flowpose.doubts import add_doubts, collect_doubts, passes_doubts
 from flowpose.errors import check
 from flowpose.evaluation.baselines.filter_pose import filter_pose as filter_pose_stage
 from flowpose.flow.estimate_flow import estimate_flow as estimate_flow_stage
@@ -72,8 +72,8 @@ def estimate_flow(
     problem = f"expected a Clip, found {type(clip).__name__}"
     check(isinstance(clip, Clip), "clip", problem, "for a video or its frames, call video_flow")
     flow = parse_flow("flow", flow, network)
-    check_weights(flow, network, clip.settings.trust_inputs)
-    return run_flow(clip, flow, network, device)
+    doubts = check_weights(flow, network, clip.settings.trust_inputs)
+    return OpticalFlow(add_doubts(run_flow(clip, flow, network, device).source, *doubts))
 
 
 def run_flow(
@@ -228,11 +228,11 @@ def adapt_flow(
         initial=earlier,
         is_dis=isinstance(flows, OpticalFlow) and flows.source.is_dis,
     )
-    check_weights(flow, network, clip.settings.trust_inputs)
+    of_weights = check_weights(flow, network, clip.settings.trust_inputs)
     with load_estimator(flow, network, device) as estimator:
         results = round_flows((forward for (forward,) in stage.run(estimator)), flow)
         initial = find_initial_flows(clip, flows, [result.flow for result in earlier], of_flows)
-        inputs = pose, *of_flows, *get_network_doubts(network)
+        inputs = pose, *of_flows, *of_weights, *get_network_doubts(network)
         return collect_flows(clip, results, *inputs, has_pose=stage.has_pose, initial=initial)
 
 

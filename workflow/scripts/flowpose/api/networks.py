@@ -19,7 +19,7 @@ from flowpose._utils.extras import require
 from flowpose._utils.loading import open_once
 from flowpose._utils.resources import count_cores
 from flowpose.arrays import File, Frames
-from flowpose.doubts import Doubt, override_verdicts
+from flowpose.doubts import Doubt, collect_doubts, override_verdicts
 from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
@@ -104,14 +104,18 @@ def get_network_doubts(network: Module | None) -> tuple[Doubt, ...]:
     return getattr(network, DOUBTS_ATTRIBUTE, ())
 
 
-def check_weights(flow: FlowSettings, network: Module | None, trust_inputs: bool) -> None:
+def check_weights(flow: FlowSettings, network: Module | None, trust_inputs: bool) -> list[Doubt]:
     """Refuse RAFT's weights from the fast mode for a flow from scratch, unless they are trusted.
+
+    Returns:
+        The doubt "overridden" for such weights if they are trusted, for the flow to take on.
 
     Raises:
         InputError: `network`, or else the file `flow.weights`, is from the fast mode.
     """
-    with override_verdicts(trust_inputs):
+    with collect_doubts() as doubts, override_verdicts(trust_inputs):
         check_fit_for_new_flow(flow.weights_file if network is None else network, "flow.weights")
+    return doubts
 
 
 def locate_file(path: str) -> File:

@@ -28,7 +28,7 @@ from flowpose.api.networks import (
 )
 from flowpose.api.settings import FinetuningLike, FlowLike, Keys, parse_flow, parse_part
 from flowpose.arrays import File
-from flowpose.doubts import collect_doubts, passes_doubts
+from flowpose.doubts import add_doubts, collect_doubts, passes_doubts
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.limits import MAX_CYCLES
@@ -126,9 +126,9 @@ def bootstrap(
 
     # A wrong term must fail now, and not after the first finetuning.
     load_terms(refinement.terms)
-    check_weights(_parse_network(flow, network), network, clip.settings.trust_inputs)
-    flows = [run_flow(clip, _parse_network(flow, network), network, device, clip.frames)]
-    poses = [clip.pose]
+    doubts = check_weights(_parse_network(flow, network), network, clip.settings.trust_inputs)
+    initial = run_flow(clip, _parse_network(flow, network), network, device, clip.frames)
+    flows, poses = [OpticalFlow(add_doubts(initial.source, *doubts))], [clip.pose]
     for cycle in range(1, cycles + 1):
         pose, earlier = poses[-1], flows[-1]
         network = finetune(
@@ -207,13 +207,13 @@ def finetune(
     from flowpose.paper.finetune import finetune as finetune_stage
     from flowpose.paper.training.checkpoints import TrainingOptions
 
-    if flows is None and network is None:
-        check_weights(flow, None, clip.settings.trust_inputs)
+    is_new = flows is None and network is None
+    of_weights = check_weights(flow, None, clip.settings.trust_inputs) if is_new else []
     if flows is None and settings.batch_norm == "frozen":
         flows = run_flow(clip, flow, network, device, clip.frames)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
     flow = configure_for_training(flow, settings)
-    with collect_doubts(pose, flows, *get_network_doubts(network)) as doubts:
+    with collect_doubts(pose, flows, *of_weights, *get_network_doubts(network)) as doubts:
         fields = None if flows is None else parse_fields(clip, flows)
         with load_network(flow, network, device, clip.frames) as loaded:
             finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)

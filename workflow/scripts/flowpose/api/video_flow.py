@@ -125,7 +125,7 @@ def video_flow(
     """
     settings = parse_video_flow(flow, network, jobs)
     check_device(device, is_used=settings.is_network)
-    check_weights(settings, network, trust_inputs)
+    of_weights = check_weights(settings, network, trust_inputs)
     keys = ExtractionSettings.parse({"max_side": max_side, "jobs": jobs})
     video_settings = VideoSettings.parse({"fps": fps, "rotate": rotate, "cuts": cuts})
     max_side, fps, poses = keys.max_side, video_settings.fps, None
@@ -159,7 +159,7 @@ def video_flow(
     if poses and not flows.has_pose.any():
         message = "people: nobody has a pose in these frames, so the flow is computed without poses"
         logging.getLogger(__name__).warning(message)
-    return OpticalFlow(add_doubts(flows.source, *of_frames))
+    return OpticalFlow(add_doubts(flows.source, *of_frames, *of_weights))
 
 
 def _get_cuts(

@@ -20,6 +20,7 @@ from flowpose.api.video_flow import make_lazy_flow, select_flow_frames
 from flowpose.arrays import Flow
 from flowpose.command.extraction import NO_PROVENANCE, Extraction
 from flowpose.command.stamps import list_results
+from flowpose.doubts import add_doubts
 from flowpose.errors import ModelError, reraise_as
 from flowpose.exports.flow_formats import export_flow, read_clipped_percent
 from flowpose.frames.video.proxy import choose_proxy_size
@@ -62,7 +63,7 @@ class FlowWriter:
     def __init__(self, extraction: Extraction) -> None:
         self._extraction, self._keys = extraction, extraction.task.keys
         self._settings, self._asked = extraction.plan.flow, list_results(self._keys)
-        check_weights(self._settings, None, self._keys.trust_inputs)
+        self._doubts = check_weights(self._settings, None, self._keys.trust_inputs)
         with (
             reraise_as(ModelError),
             load_estimator(self._settings, None, self._keys.device, is_lazy=True) as network,
@@ -160,7 +161,7 @@ class FlowWriter:
         flows = make_lazy_flow(
             people.video, header, people, settings, device, jobs, image_size=size
         )
-        return flows[::step]
+        return OpticalFlow(add_doubts(flows.source, *self._doubts))[::step]
 
     def _compute_in_chunks(self, name: str, lazy: OpticalFlow) -> Iterator[Flow]:
         """Compute the chunks of a flow that have no checkpoint yet, and then yield all its fields.
