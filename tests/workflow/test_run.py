@@ -87,7 +87,8 @@ def test_table(finished):
         flows.precision and table["precision"][::2].astype(object).fillna("").tolist() == expected
     )
     assert (table[["n_frames", "n_scored"]] == 5).all(axis=None)
-    assert np.isfinite(table.query("method != 'filter'")[NAMES]).all(axis=None)
+    is_blank = ~np.isfinite(table.set_index("method").drop("filter")[NAMES]).stack()
+    assert list(is_blank.index[is_blank]) == [("guided", "mpjpe_reference")] * 2
     summary = pd.read_csv(finished.folder / "results/toy/table.csv")
     means = table.groupby("method", sort=False)["mpjpe_mm"].mean()
     np.testing.assert_allclose(summary["mpjpe_mm"], means, rtol=1e-5)
