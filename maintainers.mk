@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-without-compiler test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
-.PHONY: results-wild results-jhmdb results-demo results-gpu results-loss-scale results-clips results-h36m results-h36m-exact results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-bias
+.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-bias
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -207,6 +207,9 @@ flow-figure: .venv/workflow
 page-picture: .venv/dev
 	$(BIN)/python -m tools.page_picture
 
+results-cost: .venv/workflow
+	$(BIN)/python -m benchmarks.h36m_cost
+
 results-clips: .venv/pose
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/evidence.yaml
 	$(WRITE_TABLES) clips
@@ -225,23 +228,6 @@ results-h36m: .venv/workflow
 	$(CONVERT_C2F)
 	$(CALM) --configfile config/h36m_fast.yaml benchmarks/configs/h36m_sample_fast.yaml --cores $(CORES)
 	$(WRITE_TABLES) h36m
-
-# These three need a GPU with 24 GB.
-results-h36m-exact: .venv/workflow
-	$(CONVERT_C2F)
-	$(CALM) table --configfile config/h36m.yaml benchmarks/configs/h36m_sample_exact.yaml --config device=cuda --cores $(CORES)
-	$(WRITE_TABLES) h36m-exact
-
-results-gpu: .venv/workflow
-	$(CONVERT_C2F)
-	$(SNAKEMAKE) resources/downloads/raft-sintel/raft-sintel.pth
-	$(BIN)/python -m benchmarks.bench_gpu data/h36m-sample
-	$(WRITE_TABLES) gpu
-
-results-loss-scale: .venv/workflow
-	$(CONVERT_C2F)
-	$(BIN)/python -m benchmarks.check_loss_scale data/h36m-sample
-	$(WRITE_TABLES) loss-scale
 
 # The table of the fast mode, or with EXACT=1 that of the exact mode.
 # device=cpu confirms that the exact mode may take its time there. DEVICE=cuda uses a GPU.

@@ -33,7 +33,6 @@ nav:
       - As a module: docs/how-to/module.md
   - Explanations:
       - The paper's method: docs/explanations/paper.md
-      - The finetuning on a GPU: docs/explanations/gpu.md
       - The guided method: docs/explanations/method.md
       - The tracker: docs/explanations/tracker.md
       - The fusion network: docs/explanations/fusion.md

@@ -11,7 +11,8 @@ Speed and cost:
 * `bench_baseline` compares the working tree with another commit.
 * `bench_busy` times a finetuning while other programs use the same cores.
 * `wide` times every feature through the command, the API and the workflow.
-* `bench_step` times one exact training step on a CPU, and `bench_gpu` on a GPU.
+* `bench_step` times one exact training step.
+* `h36m_cost` counts the floating-point operations of the paper's experiment.
 
 Accuracy:
 
@@ -22,7 +23,6 @@ Accuracy:
 * `check_vertical`, `check_limbs` and `check_repair` test steps of that method on motion capture
   with simulated errors.
 * `check_toes` measures foot sliding in two real videos, and `check_bias` systematic errors.
-* `check_loss_scale` measures what the scale of the loss changes in float16.
 * `gpu_check` checks the results and the memory use on a GPU.
 
 `measure`, `mocap` and `detector_errors` hold code that these programs share.

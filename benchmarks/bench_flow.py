@@ -137,7 +137,7 @@ def make_model(precision: str, device: torch.device) -> RAFT:
         The model in evaluation mode.
     """
     torch.manual_seed(0)
-    return move_model(raft_large().eval(), device, channels_last=precision != "float32")
+    return move_model(raft_large().eval(), device, precision=precision)
 
 
 def zero_flows(frames: np.ndarray) -> np.ndarray:

@@ -9,32 +9,19 @@ import multiprocessing
 import time
 from functools import partial
 
-import numpy as np
 import torch
 from torch.nn.functional import linear
-from torch.utils.flop_counter import FlopCounterMode
-from torchvision.models.optical_flow import raft_large
 
 from benchmarks.bench_finetuning import read_peak_mb
 from benchmarks.bench_flow import make_model, moving_frames, train_step, zero_flows
+from benchmarks.h36m_cost import count_tflop
 from benchmarks.measure import make_row, time_alternately, write_rows
 from benchmarks.reference_flow import ITERATIONS, finetune_step_by_step
 from flowpose._utils.allocator import keep_freed_memory
-from flowpose.flow.networks.raft.network import RaftNetwork
 from tools.pages import make_table, write_results
 
 SIDE_PX, _MATRIX_SIDE = 1000, 3072
 BASELINE, STORED, RECOMPUTED = "torchvision's RAFT", "flowpose", "flowpose, recomputing"
-
-
-def count_tflop(*, recompute: bool) -> float:
-    """Count the floating-point operations of one step in TFLOP, on a device without values."""
-    raft = RaftNetwork(raft_large().to("meta"), ITERATIONS)
-    forward = raft.make_exact_pass(np.zeros((2, SIDE_PX, SIDE_PX, 3), np.uint8))
-    forward.recompute = recompute
-    with FlopCounterMode(display=False) as counter:
-        forward.predict(forward.load(0)).sum().backward()
-    return counter.get_total_flops() / 1e12
 
 
 def measure_step(variant: str) -> tuple[float, float, float]:
@@ -73,7 +60,10 @@ def main() -> None:
         ]
         share = ""
         if variant != BASELINE:
-            speed = count_tflop(recompute=variant == RECOMPUTED) / seconds
+            memory_mb = 0 if variant == RECOMPUTED else None
+            speed = (
+                count_tflop(ITERATIONS, (SIDE_PX,) * 2, trains=True, memory_mb=memory_mb) / seconds
+            )
             rows.append(make_row(f"{variant}, against a matrix product", speed, "TFLOP/s", peak))
             share = f"{100 * speed / peak:.0f} %"
         lines.append([variant, f"{baseline_s / seconds:.1f}", f"{gb:.1f}", share])

@@ -1,6 +1,7 @@
 """The paper's exact inference and training, for comparisons with other implementations."""
 
 from flowpose.flow.networks.raft.network import RaftNetwork
+from flowpose.flow.networks.raft.training import ExactPass
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.paper.training.finetuning import plan_steps, train
 from flowpose.settings import FinetuningSettings
@@ -13,7 +14,7 @@ def estimate_flow(model, frames, *, iterations):
 
 def finetune_toward(model, frames, targets, *, epochs, iterations, memory_mb=None):
     """Train toward a flow for each pair. Returns the losses by epoch and pair."""
-    forward = RaftNetwork(model.train(), iterations).make_exact_pass(frames, memory_mb)
+    forward = ExactPass(RaftNetwork(model.train(), iterations), frames, memory_mb)
     settings = FinetuningSettings(mode="exact", epochs=epochs)
     plan = plan_steps(len(frames) - 1, settings, RaftNetwork.fast_learning_rate)
     return train(forward, plan, targets, settings.loss, TrainingOptions())

@@ -76,7 +76,7 @@ def audit_finetuning(mode, shape, iterations, memory_mb=None) -> tuple[Audit, in
     options = TrainingOptions(progress=record_waits, memory_mb=memory_mb)
     # An audit sees only its own thread, so the examples are not loaded in the background.
     in_this_thread = patch(
-        "flowpose.flow.networks.forward_pass.prefetch_map", lambda f, x, threads: map(f, x)
+        "flowpose.paper.training.finetuning.prefetch_map", lambda f, x, threads: map(f, x)
     )
     with in_this_thread, Audit() as audit:
         finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)

@@ -1127,15 +1127,12 @@ $defs:
         type: string
       precision:
         default: auto
-        description: 'The network''s number format: `auto`, `float32`, `tf32`, or for RAFT also `float16`,
+        description: 'The network''s number format: `auto`, `float32`, `tf32`, or for RAFT also `bfloat16`
+          or
 
-          `bfloat16` or `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it,
-          and
+          `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
 
-          otherwise float32. `tf32` and `float16` are [faster on a GPU](../docs/explanations/gpu.md),
-          and
-
-          mean float32 on a CPU.
+          float32. `tf32` uses the tensor cores of a GPU, and means float32 on a CPU.
 
           [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU, and only to the
 
@@ -1146,7 +1143,6 @@ $defs:
         - auto
         - float32
         - tf32
-        - float16
         - bfloat16
         - int8
         type: string

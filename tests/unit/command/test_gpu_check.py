@@ -64,8 +64,8 @@ def scale_gradient(factor, model):
     ("precision", "fault"),
     [
         ("float32", partial(scale_gradient, 1.1)),
-        ("float16", shift_flow),
-        ("float16", partial(scale_gradient, torch.nan)),
+        ("tf32", shift_flow),
+        ("tf32", partial(scale_gradient, torch.nan)),
     ],
 )
 def test_a_wrong_flow_or_gradient_fails(faults, capsys, precision, fault):

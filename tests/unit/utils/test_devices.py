@@ -315,11 +315,11 @@ def test_auto_precision_is_bfloat16_on_gpus_that_have_it(monkeypatch, capability
     assert resolve_precision(torch.device("cuda"), "auto") == expected
     has_tf32 = resolve_precision(torch.device("cuda"), "tf32") == "tf32"
     assert has_tf32 == (expected == "bfloat16")
-    for requested in ("float32", "bfloat16", "float16"):
+    for requested in ("float32", "bfloat16"):
         assert resolve_precision(torch.device("cuda"), requested) == requested
 
 
-@pytest.mark.parametrize("requested", ["auto", "float32", "tf32", "bfloat16", "float16"])
+@pytest.mark.parametrize("requested", ["auto", "float32", "tf32", "bfloat16"])
 @pytest.mark.parametrize("has_bfloat16", [False, True])
 def test_a_cpu_computes_in_bfloat16_only_if_it_has_the_instructions(
     monkeypatch, requested, has_bfloat16

@@ -16,7 +16,6 @@ from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose._utils.memory import estimate_training_mb
 from flowpose.flow.estimate_flow import estimate_flow
-from flowpose.flow.networks import forward_pass
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.raft import correlation
 from flowpose.flow.networks.raft.network import RaftNetwork
@@ -25,6 +24,7 @@ from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import predict_flow
 from flowpose.flow.networks.tensors import upload
 from flowpose.paper.finetune import finetune
+from flowpose.paper.training import finetuning
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings
 from planning.cost import COSTS, Extent, estimate_job
@@ -80,7 +80,7 @@ def test_the_fast_finetuning_fits_into_3_gb_and_never_waits():
 def test_several_threads_load_for_a_device(model, monkeypatch, two_threads):
     scene, threads = make_scene(2), []
     monkeypatch.setattr(
-        forward_pass, "prefetch_map", lambda f, x, **how: threads.append(how) or map(f, x)
+        finetuning, "prefetch_map", lambda f, x, **how: threads.append(how) or map(f, x)
     )
     for raft in (RaftNetwork(raft_large(), 1), RaftNetwork(model, 1)):
         with Audit():

@@ -148,7 +148,7 @@ def test_the_weights_and_the_checkpoints_open(version):
 
     model = OneConvolution()
     forward = CustomNetwork(model).make_exact_pass(np.zeros((2, 8, 8, 3), np.uint8))
-    first, trainer = model.bias.detach().clone(), Trainer(forward, "l1", 1)
+    first, trainer = model.bias.detach().clone(), Trainer(forward, "l1")
     CheckpointFile("study/unfinished.checkpoint", {}).read().restore(model, trainer)
     # Each bias had the gradient 4, from its four pixels. Adam's first step is its learning rate.
     torch.testing.assert_close(model.bias.detach(), first - 0.001)

@@ -26,8 +26,8 @@ from flowpose.errors import FlowposeError, Message, describe_full_gpu
 
 Device = Literal["auto", "cpu", "cuda"]
 # The precisions in which PyTorch runs a network. tf32 is float32 with matrix products in TF32, and
-# the two with 16 bits are mixed precision with float32.
-Precision = Literal["float32", "tf32", "bfloat16", "float16"]
+# bfloat16 is mixed precision with float32.
+Precision = Literal["float32", "tf32", "bfloat16"]
 
 # 2.14 is the last PyTorch with a build for CUDA 12.6. Without "+cu126", pip would keep the
 # installed build of the same version.
@@ -344,14 +344,14 @@ def resolve_precision(device: torch.device, requested: Precision | Literal["auto
 
     Args:
         device: The device on which the network runs.
-        requested: "float32", "tf32", "bfloat16", "float16" or "auto".
+        requested: "float32", "tf32", "bfloat16" or "auto".
 
     Returns:
         The precision to use. "auto" gives bfloat16 if the device has instructions for it, and
         otherwise float32, which is then faster. "bfloat16" acts like "auto" on a CPU, but is always
-        granted on a GPU. "float16" gives float32 on a CPU, and "tf32" on any device without TF32.
+        granted on a GPU. "tf32" gives float32 on a device without TF32.
     """
-    if requested == "float32" or (requested in ("bfloat16", "float16") and device.type == "cuda"):
+    if requested == "float32" or (requested == "bfloat16" and device.type == "cuda"):
         return requested
     if device.type == "cuda":
         # NVIDIA GPUs support bfloat16 and TF32 since Ampere.
@@ -360,4 +360,4 @@ def resolve_precision(device: torch.device, requested: Precision | Literal["auto
         return "bfloat16" if requested == "auto" else requested
     features = torch.cpu.get_capabilities()
     has_bfloat16 = features.get("avx512_bf16") or features.get("amx_bf16")
-    return "bfloat16" if has_bfloat16 and requested in ("auto", "bfloat16") else "float32"
+    return "bfloat16" if has_bfloat16 and requested != "tf32" else "float32"

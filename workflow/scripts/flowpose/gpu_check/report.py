@@ -17,7 +17,6 @@ from flowpose.gpu_check.trial import (
     N_FLOWS,
     N_STEPS,
     SHAPE_PX,
-    STEPS_PER_TRAINING,
     Outcome,
     Trial,
     estimate_hours,
@@ -28,7 +27,7 @@ from flowpose.settings import FlowSettings
 # A CPU would take minutes, and 10 GB, for frames of the paper's size.
 _SMALL_SHAPE_PX = 250, 320
 # The largest mean distance of the flow in pixels, and the largest relative error of the gradient.
-_LIMITS = {"float32": (0.001, 0.02), "float16": (0.05, 0.3)}
+_LIMITS = {"float32": (0.001, 0.02), "tf32": (0.05, 0.3)}
 
 
 @click.command(context_settings={"help_option_names": ["-h", "--help"]})
@@ -49,11 +48,10 @@ def command() -> int:
         on_gpu, on_cpu = _compute_float32(small, "cuda"), _compute_float32(small, "cpu")
         is_right = _judge("float32 against the CPU", on_gpu, on_cpu, "float32")
         reference = _compute_float32(large, "cuda")
-        click.echo("Preparing a training at the paper's size, which can take two minutes.")
         torch.cuda.reset_peak_memory_stats()
-        with _open_trial(large, "cuda", "float16", STEPS_PER_TRAINING) as trial:
+        with _open_trial(large, "cuda", "tf32") as trial:
             outcome = trial.compute_outcome()
-            is_right &= _judge("float16 against float32", outcome, reference, "float16")
+            is_right &= _judge("tf32 against float32", outcome, reference, "tf32")
             _report_speed(trial)
     click.echo("The results are right." if is_right else "Do not rely on this GPU and PyTorch.")
     return 0 if is_right else 1
@@ -66,18 +64,16 @@ def _draw_frames(shape: tuple[int, int]) -> Frames:
 
 
 @contextmanager
-def _open_trial(
-    frames: Frames, device: Device, precision: Precision, n_steps: int
-) -> Iterator[Trial]:
+def _open_trial(frames: Frames, device: Device, precision: Precision) -> Iterator[Trial]:
     """Load the pretrained RAFT as the exact finetuning does."""
     settings = FlowSettings(inference="exact", precision=precision)
     with load_network(settings, None, device, frames) as network:
         network.train_batch_norm()
-        yield Trial(network.make_exact_pass(frames), n_steps)
+        yield Trial(network.make_exact_pass(frames))
 
 
 def _compute_float32(frames: Frames, device: Device) -> Outcome:
-    with _open_trial(frames, device, "float32", n_steps=1) as trial:
+    with _open_trial(frames, device, "float32") as trial:
         return trial.compute_outcome()
 
 
@@ -97,7 +93,7 @@ def _judge(title: str, outcome: Outcome, reference: Outcome, precision: Precisio
 def _report_speed(trial: Trial) -> None:
     step_s, flow_s = measure_seconds(trial.take_step), measure_seconds(trial.estimate_flow)
     click.echo(
-        f"At {SHAPE_PX[1]} x {SHAPE_PX[0]} px in float16, a step takes {1000 * step_s:.0f} ms and "
+        f"At {SHAPE_PX[1]} x {SHAPE_PX[0]} px in tf32, a step takes {1000 * step_s:.0f} ms and "
         f"{torch.cuda.max_memory_allocated() / 1e9:.1f} GB, and a flow {1000 * flow_s:.0f} ms.\n"
         f"The {N_STEPS:,} steps and {N_FLOWS:,} flows of the paper's experiment would take "
         f"{estimate_hours(step_s, flow_s):.1f} hours, without the jobs' starts and files."

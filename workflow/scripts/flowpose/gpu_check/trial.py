@@ -15,11 +15,10 @@ from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.tensors import as_array
 from flowpose.paper.training.step import Trainer
 
-# The test set of Human3.6M has 60 videos, with about so many pairs of frames of this shape.
-N_VIDEOS, N_PAIRS, SHAPE_PX = 60, 27_100, (1002, 1000)
+# The test set of Human3.6M has about so many pairs of frames of this shape.
+N_PAIRS, SHAPE_PX = 27_100, (1002, 1000)
 # Two cycles have 8 epochs each. Each pair gets an initial flow, and two more in each cycle.
 N_STEPS, N_FLOWS = 16 * N_PAIRS, 5 * N_PAIRS
-STEPS_PER_TRAINING = N_STEPS // (2 * N_VIDEOS)
 
 # The target differs from the network's flow by this motion, in a bar that stands for a limb.
 _LIMB_MOTION_PX = 1.5
@@ -44,13 +43,11 @@ class Trial:
 
     Args:
         forward: The forward pass of a network, with BatchNorm in the mode to train in.
-        n_steps: The length of the training that is imitated, which decides what is compiled.
     """
 
-    def __init__(self, forward: ForwardPass, n_steps: int) -> None:
-        self._model, self._inputs = forward.model, forward.load(0)
-        self._predict = forward.accelerate(forward.predict, n_steps, trains=False)
-        self._trainer = Trainer(forward, "smooth_l1", n_steps)
+    def __init__(self, forward: ForwardPass) -> None:
+        self._forward, self._inputs = forward, forward.load(0)
+        self._trainer = Trainer(forward, "smooth_l1")
         self._target = self.estimate_flow().double()
         height, width = self._target.shape[2:]
         rows, columns = slice(height // 3, 2 * height // 3), slice(width // 2, 17 * width // 30)
@@ -59,7 +56,7 @@ class Trial:
     @torch.no_grad()
     def estimate_flow(self) -> Float[Tensor, "1 2 H W"]:
         """Estimate the pair's flow in pixels."""
-        return self._predict(self._inputs)
+        return self._forward.predict(self._inputs)
 
     def take_step(self) -> None:
         """Compute the gradient, and let Adam update its moments."""
@@ -68,7 +65,8 @@ class Trial:
     def compute_outcome(self) -> Outcome:
         """Take a step, and return the flow and the gradient."""
         self.take_step()
-        gradients = [each.grad for each in self._model.parameters() if each.grad is not None]
+        weights = self._forward.model.parameters()
+        gradients = [each.grad for each in weights if each.grad is not None]
         gradient = torch.cat([each.flatten() for each in gradients]).double().cpu().numpy()
         return Outcome(as_array(self.estimate_flow()), gradient)
 

@@ -19,6 +19,5 @@ Shared code:
 
 * `weight_files` reads and checks checkpoints.
 * `padding` and `tensors` convert images and flows to the form that a network takes.
-* `cuda_graph` repeats a computation on a GPU without Python.
 * `disk_cache` caches RAFT's encoder outputs on disk.
 """

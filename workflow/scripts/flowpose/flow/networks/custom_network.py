@@ -6,7 +6,7 @@ module.
 """
 
 import inspect
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
 from itertools import chain
@@ -290,7 +290,7 @@ class CustomForwardPass(ForwardPass):
         self.model = network.model
         self._network, self._frames, self._shape = network, frames, frames[0].shape[:2]
 
-    def estimate(self, pairs: Sequence[int]) -> Iterator[Flow]:
+    def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
         """Estimate the flow of frame pairs without gradients, and check that it is finite.
 
         Args:

@@ -4,7 +4,7 @@ Each kind of network subclasses `ForwardPass`, so that one training loop serves 
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import numpy as np
@@ -12,7 +12,6 @@ import torch
 from jaxtyping import Float
 from torch import Tensor, nn
 
-from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow
 from flowpose.flow.networks.tensors import as_array
 
@@ -27,15 +26,13 @@ class ForwardPass(ABC):
         dtype: The floating-point type in which the training loss is computed.
         recompute: Whether `predict` saves memory by gradient checkpointing. It may be switched on
             between two steps. None if the network has no gradient checkpointing.
-        is_float16: Whether the layers run in float16, whose gradients need a scaled loss.
     """
 
     model: nn.Module
     dtype: type[np.floating]
     recompute: bool | None = None
-    is_float16 = False
 
-    def estimate(self, pairs: Sequence[int]) -> Iterator[Flow]:
+    def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
         """Estimate the optical flow of frame pairs without computing gradients.
 
         Args:
@@ -44,33 +41,10 @@ class ForwardPass(ABC):
         Yields:
             The flow of each pair in pixels, shape (H, W, 2).
         """
-        predict = self.accelerate(self.predict, len(pairs), trains=False)
-        for inputs in self.prefetch(self.load, pairs):
+        for t in pairs:
             with torch.no_grad():
-                flow = predict(inputs)
+                flow = self.predict(self.load(t))
             yield as_array(flow)
-
-    def prefetch(self, load: Callable[[int], Any], indices: Sequence[int]) -> Iterator[Any]:
-        """Call `load` for each index in the background, and yield the results in order."""
-        # A GPU may finish a pair faster than a single thread can load the next one.
-        on_cpu = all(weights.is_cpu for weights in self.model.parameters())
-        return prefetch_map(load, indices, threads=1 if on_cpu else torch.get_num_threads())
-
-    def accelerate(
-        self, function: Callable[..., Tensor], n_calls: int, *, trains: bool
-    ) -> Callable[..., Tensor]:
-        """Prepare a function that calls `predict` for many calls. This base class does nothing.
-
-        Args:
-            function: Takes the inputs for `predict` and any further tensors, and returns a tensor.
-                It may replace the weights' gradients, but must change nothing else.
-            n_calls: The number of calls to come.
-            trains: Whether the function computes gradients.
-
-        Returns:
-            A function with the same results.
-        """
-        return function
 
     def load_step(self, t: int, target: Flow) -> tuple[Any, Float[np.ndarray, "_ _ 2"]]:
         """Load one frame pair for training, and crop the target flow to match the prediction.

@@ -2,7 +2,7 @@
 
 `open_network` returns a `Network`, which can estimate flows and be finetuned. Any module that maps
 two images to a flow becomes a `CustomNetwork`. RAFT has its own subclass, `RaftNetwork`, because it
-also offers 16 bits and a faster training step.
+also offers bfloat16 and a faster training step.
 """
 
 from abc import ABC, abstractmethod
@@ -54,13 +54,10 @@ class Network(ABC):
         fast_learning_rate: The default peak learning rate for the fast, approximate variant of
             finetuning (`make_fast_pass`).
         has_fast_pass: Whether that variant only trains the network to correct an existing flow.
-        prefers_channels_last: Whether the network is known to work in that memory layout, which
-            tensor cores need.
     """
 
     fast_learning_rate: ClassVar[float] = 6e-5
     has_fast_pass: ClassVar[bool] = False
-    prefers_channels_last: ClassVar[bool] = False
 
     model: nn.Module
     iterations: int | None = None
@@ -158,15 +155,15 @@ class Network(ABC):
         return {"device": self.device, "precision": self.precision}
 
     def autocast(self) -> AbstractContextManager[Any]:
-        """Return a context manager that runs the network's layers in mixed precision.
+        """Return a context manager that runs the network's layers in bfloat16 mixed precision.
 
-        Unless the network's precision is bfloat16 or float16, the context manager does nothing.
+        If the network has another precision, the context manager does nothing.
         """
-        if self.precision not in ("bfloat16", "float16"):
+        if self.precision != "bfloat16":
             return nullcontext()
         # Autocast's cache is off: it would reuse weights that were cast under no_grad in training.
         device = next(self.model.parameters()).device
-        return torch.autocast(device.type, getattr(torch, self.precision), cache_enabled=False)
+        return torch.autocast(device.type, torch.bfloat16, cache_enabled=False)
 
     def train_batch_norm(self) -> None:
         """Put only the network's BatchNorm layers into training mode.
@@ -242,9 +239,7 @@ def open_network(
             with torch.random.fork_rng(devices=[]), torch.enable_grad():
                 torch.default_generator.manual_seed(0)
                 model = kind.load(settings.model, weights or settings.weights)
-        # The other precisions are those of tensor cores.
-        is_last = kind.prefers_channels_last and precision != "float32"
-        model = move_model(model, torch_device, channels_last=is_last).eval()
+        model = move_model(model, torch_device, precision=precision).eval()
         if is_lazy:
             active.close()
         yield kind(model, settings.iterations, precision, name, settings.model, cache, activate)
@@ -257,17 +252,27 @@ def open_network(
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:
     """Translate a flow network's precision setting into a precision to request from PyTorch.
 
-    Most values are returned unchanged. The exceptions are "auto" and "int8", which flowpose does
-    not run in PyTorch. Both become "auto", which means that the precision is chosen later to suit
-    the device. If `settings.inference` is "exact" (no shortcuts for speed), both become "float32"
-    instead.
+    "float32", "tf32" and "bfloat16" are returned unchanged. The other two values are "auto" and
+    "int8", which flowpose does not run in PyTorch. Both become "auto", which means that the
+    precision is chosen later to suit the device. If `settings.inference` is "exact" (no shortcuts
+    for speed), both become "float32" instead.
     """
     if settings.precision == "auto" or settings.precision == "int8":
         return "float32" if settings.inference == "exact" else "auto"
     return settings.precision
 
 
-def move_model(model: nn.Module, device: torch.device, *, channels_last: bool) -> nn.Module:
-    """Move a module in place to a device, with its channels first or last, and return it."""
-    layout = torch.channels_last if channels_last else torch.contiguous_format
+def move_model(model: nn.Module, device: torch.device, *, precision: Precision) -> nn.Module:
+    """Move a module to a device, in the memory layout that is fastest for a precision.
+
+    Args:
+        model: The module, which is changed in place.
+        device: The CPU or GPU on which the module will run.
+        precision: The precision in which it will run. bfloat16 gets the channels-last layout, and
+            the others get channels-first.
+
+    Returns:
+        The module that was passed in.
+    """
+    layout = torch.channels_last if precision == "bfloat16" else torch.contiguous_format
     return model.to(device).to(memory_format=layout)

@@ -59,9 +59,7 @@ def as_array(flow: Float[Tensor, "1 c H W"]) -> Float[np.ndarray, "H W c"]:
 
     If the tensor is on a GPU, this waits until the GPU has computed it.
     """
-    flow = flow[0].permute(1, 2, 0)
-    # A GPU rearranges the values much faster than NumPy would later.
-    return (flow if flow.is_cpu else flow.contiguous().cpu()).numpy()
+    return flow[0].permute(1, 2, 0).cpu().numpy()
 
 
 @contextmanager

@@ -6,8 +6,8 @@ a function of this module, and then sees the current layout.
 * Format 1 has no number. Each of the command's entries has a `record` of the settings themselves.
 * Format 2 has no number. An entry has a `stamp` of hashes. All other files are as in format 1.
 * Format 3 adds its number, the doubts and two flags of a pose. A job's record has no warnings.
-* Format 4 adds the scale of the loss to an unfinished checkpoint, and doubts to an entry.
-  It also turns a pose from a crop's axes, and adds the unturned one as the group `crop_axes`.
+* Format 4 adds doubts to an entry. It turns a pose from a crop's axes, and adds the unturned one as
+  the group `crop_axes`.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """
@@ -73,14 +73,6 @@ def upgrade_attributes(path: Path | str, attributes: Mapping[str, Any]) -> Conte
     """Return the attributes of an HDF5 file with those that an older format lacks."""
     added = {"doubts": b"[]", "has_given_height": False, "has_doubtful_slope": False}
     return added | check_version(path, attributes)
-
-
-def upgrade_checkpoint(path: Path, content: Mapping[str, Any]) -> Content:
-    """Return the content of a finetuning's checkpoint in the current format."""
-    content = check_version(path, content)
-    if content["optimizer"]:
-        content["optimizer"] = {"scaler": {}} | content["optimizer"]
-    return content
 
 
 def upgrade_job_record(path: Path, content: Mapping[str, Any]) -> Content:

@@ -20,7 +20,7 @@ from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
 from flowpose.flow.networks.weight_files import load_tensors
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.locks import exclusive
-from flowpose.io.storage.versions import VERSION_ITEM, upgrade_checkpoint
+from flowpose.io.storage.versions import VERSION_ITEM, check_version
 from flowpose.paper.training.step import Trainer
 
 _log = logging.getLogger(__name__)
@@ -141,7 +141,7 @@ class CheckpointFile:
         A missing or damaged file raises an InputError.
         """
         with wrap_parse_errors(self.path, "a checkpoint"):
-            content = upgrade_checkpoint(self.path, load_tensors(self.path))
+            content = check_version(self.path, load_tensors(self.path))
             hardware = content.pop("hardware")
             return Checkpoint(**content), hardware
 

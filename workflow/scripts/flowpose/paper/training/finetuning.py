@@ -16,6 +16,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flows, Losses
 from flowpose.errors import check, describe_full_gpu
 from flowpose.flow.networks.forward_pass import ForwardPass
@@ -23,7 +24,7 @@ from flowpose.flow.networks.tensors import preserve_buffers, upload
 from flowpose.paper.training.checkpoints import Checkpoint, TrainingOptions
 from flowpose.paper.training.loss_log import LossLog, check_gradients
 from flowpose.paper.training.schedule import count_steps
-from flowpose.paper.training.step import LOSSES, Trainer, compute_loss
+from flowpose.paper.training.step import LOSSES, Trainer
 from flowpose.settings import FinetuningSettings
 
 # In the fast mode, the learning rate rises during this fraction of the steps.
@@ -101,7 +102,6 @@ def train(
     message = "out of GPU memory; continuing after step %d with gradient checkpointing"
     _log.warning(message, len(latest.losses))
     # The activations of the failed step may hang in a reference cycle with its traceback.
-    forward.model.zero_grad()
     gc.collect()
     forward.recompute = True
     return take_steps(replace(options, resume_from=latest))
@@ -119,7 +119,7 @@ def _take_steps(
     earlier_losses = checkpoint.losses if checkpoint else []
     steps = range(len(earlier_losses), len(order))
     log = LossLog(order, n_pairs, earlier_losses, options)
-    trainer = Trainer(forward, loss_name, len(steps))
+    trainer = Trainer(forward, loss_name)
 
     def load_example(step: int) -> tuple[Any, Tensor]:
         t = order[step]
@@ -135,15 +135,17 @@ def _take_steps(
         # The first steps cannot serve as the start: they see other pairs, or a changed network.
         with torch.no_grad(), preserve_buffers(model):
             compared = map(load_example, steps[-_N_COMPARED_STEPS:])
-            before = [compute_loss(forward, loss_name, *example) for example in compared]
+            before = [trainer.compute_loss(*example) for example in compared]
         untrained_losses = torch.stack(before).cpu().tolist()
 
-    examples = forward.prefetch(load_example, steps)
+    # A GPU may finish a step faster than a single thread can load the next example.
+    threads = 1 if device.type == "cpu" else torch.get_num_threads()
+    examples = prefetch_map(load_example, steps, threads=threads)
     for step, (inputs, target) in zip(log.show(steps), examples, strict=True):
         log.add(trainer.step(inputs, target, learning_rates[step]))
         if log.ends_epoch(step):
             log.check_weights(model)
-            if step < n_pairs and any(log.losses) and not trainer.has_overflowed():
+            if step < n_pairs and any(log.losses):
                 check_gradients(model, trainer.adam)
             # After the last step, only the weights are needed.
             optimizer = trainer.state_dict() if step != steps[-1] else {}

@@ -13,7 +13,6 @@ pixels, is called a cell.
   PyTorch.
 * `training` has the forward passes for finetuning, over the same sub-networks, and
   `recomputation` lowers their memory use.
-* `gpu_pass` speeds the exact pass up on a GPU, with `gpu_layers` and `gpu_correlation`.
 
 All modules but `estimator` need PyTorch.
 """

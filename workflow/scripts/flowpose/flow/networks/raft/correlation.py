@@ -4,9 +4,8 @@
 and can be traced for the conversion to int8. `TrainablePyramid` gives them a cheaper backward pass.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import nullcontext
-from functools import partial
 from typing import Any
 
 import torch
@@ -17,9 +16,6 @@ from torch.nn.functional import avg_pool2d, grid_sample
 N_LEVELS = 4
 # The backward pass holds the correlation maps of this many cells at a time.
 _CELLS_AT_ONCE = 512
-
-# Takes a function or a module, and returns one that computes the same, such as `torch.compile`.
-Compiler = Callable[[Any], Any]
 
 
 def build_correlation_pyramid(
@@ -38,13 +34,13 @@ def build_correlation_pyramid(
         One tensor for each level, of shape (b * rows * columns, 1, rows of the level, columns of
         the level). It has a correlation map of the second image for each position in the first.
     """
-    queries, levels = make_queries_and_keys(features, next_features)
+    queries, levels = _make_queries_and_keys(features, next_features)
     return [
         (queries @ keys.flatten(2)).view(-1, 1, keys.shape[2], keys.shape[3]) for keys in levels
     ]
 
 
-def make_queries_and_keys(
+def _make_queries_and_keys(
     features: Float[Tensor, "b c rows columns"], next_features: Float[Tensor, "b c _ _"]
 ) -> tuple[Float[Tensor, "b cells c"], list[Tensor]]:
     """Return the first image's scaled feature vectors, and the second's feature map by level."""
@@ -96,7 +92,7 @@ class TrainablePyramid:
     Plain autograd would fill a whole pyramid with the gradient of each lookup, which is 1.3 GB for
     images of 1000 x 1000 px. Here, the lookups read a pyramid without gradients, and each adds a
     *probe* of zeros to its result. A probe's gradient is thus the gradient of its lookup.
-    The gradients of all probes arrive at once, and are then sent to the features.
+    `_Probes.backward` gets the gradients of all probes at once, and sends them to the features.
 
     Args:
         features: The feature maps of both images.
@@ -108,15 +104,13 @@ class TrainablePyramid:
         self, features: Float[Tensor, "2 c rows columns"], radius: int, n_lookups: int
     ) -> None:
         self._radius, self._positions = radius, list[Tensor]()
-        # 16 bits are too coarse for the correlation.
+        # bfloat16 is too coarse for the correlation.
         device = features.device.type
         with nullcontext() if features.is_meta else torch.autocast(device, enabled=False):
             self._pyramid = build_correlation_pyramid(*features.detach().split(1))
-        queries, levels = make_queries_and_keys(*features.split(1))
+        queries, levels = _make_queries_and_keys(*features.split(1))
         keys = (level[0] for level in levels)
-        backward = partial(_backpropagate, self._positions, radius)
-        shape = 1, N_LEVELS * (2 * radius + 1) ** 2, *features.shape[2:]
-        self._probes = make_probes(backward, n_lookups, shape, queries[0], *keys)
+        self._probes = iter(_Probes.apply(self._positions, radius, n_lookups, queries[0], *keys))
 
     def look_up(
         self, positions: Float[Tensor, "1 2 rows columns"]
@@ -127,56 +121,43 @@ class TrainablePyramid:
         return samples.add_(next(self._probes))
 
 
-def _backpropagate(
-    positions: list[Tensor],
-    radius: int,
-    to_probes: tuple[Tensor, ...],
-    queries: Float[Tensor, "cells c"],
-    *levels: Float[Tensor, "c _ _"],
-) -> tuple[Tensor, ...]:
-    """Send the gradients of all lookups to the maps of a few cells at a time, and onward."""
-
-    def group_by_cell(tensors: Sequence[Tensor], cells: slice) -> Float[Tensor, "_ n _"]:
-        return torch.stack([each[0].flatten(1).T[cells] for each in tensors], 1)
-
-    to_queries, *to_levels = (each.new_zeros(each.shape) for each in (queries, *levels))
-    for start in range(0, len(queries), _CELLS_AT_ONCE):
-        cells = slice(start, start + _CELLS_AT_ONCE)
-        centres = group_by_cell(positions, cells)
-        # A lookup is linear in the maps, so its gradient is the same for maps of zeros.
-        pyramid = [keys.new_zeros(len(centres), 1, *keys.shape[1:]) for keys in levels]
-        with torch.enable_grad():
-            samples = _sample([maps.requires_grad_() for maps in pyramid], centres, radius)
-        to_pyramid = torch.autograd.grad(samples, pyramid, group_by_cell(to_probes, cells))
-        # The maps are the product `queries @ keys`.
-        for keys, to_keys, to_maps in zip(levels, to_levels, to_pyramid, strict=True):
-            to_queries[cells] += to_maps.flatten(1) @ keys.flatten(1).T
-            to_keys += (queries[cells].T @ to_maps.flatten(1)).view_as(keys)
-    return to_queries, *to_levels
-
-
-def make_probes(
-    backward: Callable[..., tuple[Tensor, ...]], n: int, shape: tuple[int, ...], *inputs: Tensor
-) -> Iterator[Tensor]:
-    """Make `n` tensors of zeros, through which gradients reach `inputs`.
-
-    `backward` gets the tuple of all probes' gradients, followed by the inputs, and returns the
-    gradient of each input.
-    """
-    return iter(_Probes.apply(backward, n, shape, *inputs))
-
-
 class _Probes(torch.autograd.Function):
-    """The node of `make_probes` in autograd's graph."""
+    """The zeros through which the gradients of all lookups reach the queries and the keys."""
 
     @staticmethod
     def forward(
-        ctx: Any, backward: Any, n: int, shape: tuple[int, ...], *inputs: Tensor
+        ctx: Any,
+        positions: list[Tensor],
+        radius: int,
+        n_lookups: int,
+        queries: Float[Tensor, "cells c"],
+        *levels: Float[Tensor, "c _ _"],
     ) -> tuple[Tensor, ...]:
-        ctx.save_for_backward(*inputs)
-        ctx.backpropagate = backward
-        return tuple(inputs[0].new_zeros(()).expand(shape) for _ in range(n))
+        """Return a probe for each lookup. The lookups will add their `positions` to the list."""
+        ctx.save_for_backward(queries, *levels)
+        ctx.positions, ctx.radius = positions, radius
+        shape = 1, N_LEVELS * (2 * radius + 1) ** 2, *levels[0].shape[1:]
+        return tuple(queries.new_zeros(()).expand(shape) for _ in range(n_lookups))
 
     @staticmethod
     def backward(ctx: Any, *to_probes: Tensor) -> tuple[Tensor | None, ...]:
-        return None, None, None, *ctx.backpropagate(to_probes, *ctx.saved_tensors)
+        """Send the gradients of all lookups to the maps of a few cells at a time, and onward."""
+
+        def group_by_cell(tensors: Sequence[Tensor], cells: slice) -> Float[Tensor, "cells n _"]:
+            return torch.stack([each[0].flatten(1).T[cells] for each in tensors], 1)
+
+        queries, *levels = ctx.saved_tensors
+        to_queries, *to_levels = (each.new_zeros(each.shape) for each in (queries, *levels))
+        for start in range(0, len(queries), _CELLS_AT_ONCE):
+            cells = slice(start, start + _CELLS_AT_ONCE)
+            centres = group_by_cell(ctx.positions, cells)
+            # A lookup is linear in the maps, so its gradient is the same for maps of zeros.
+            pyramid = [keys.new_zeros(len(centres), 1, *keys.shape[1:]) for keys in levels]
+            with torch.enable_grad():
+                samples = _sample([maps.requires_grad_() for maps in pyramid], centres, ctx.radius)
+            to_pyramid = torch.autograd.grad(samples, pyramid, group_by_cell(to_probes, cells))
+            # The maps are the product `queries @ keys`.
+            for keys, to_keys, to_maps in zip(levels, to_levels, to_pyramid, strict=True):
+                to_queries[cells] += to_maps.flatten(1) @ keys.flatten(1).T
+                to_keys += (queries[cells].T @ to_maps.flatten(1)).view_as(keys)
+        return None, None, None, to_queries, *to_levels

@@ -9,7 +9,6 @@ from flowpose.arrays import File, Flows, Frames
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.raft.encoders import Encoders
-from flowpose.flow.networks.raft.gpu_pass import GpuPass
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import ExactPass, FastPass
 from flowpose.flow.networks.raft.weights import load_raft
@@ -18,11 +17,10 @@ from flowpose.flow.networks.raft.weights import load_raft
 class RaftNetwork(Network):
     """RAFT in PyTorch, ready for inference or finetuning.
 
-    RAFT has two speed-ups that flowpose's other flow networks lack: it can run in 16 bits, and it
+    RAFT has two speed-ups that flowpose's other flow networks lack: it can run in bfloat16, and it
     can be finetuned with its encoders frozen.
     """
 
-    prefers_channels_last = True
     # The fast mode trains only RAFT's last layers for few iterations, which needs a higher rate.
     fast_learning_rate = 2.5e-4
     has_fast_pass = True
@@ -66,8 +64,7 @@ class RaftNetwork(Network):
         Returns:
             An object that loads frame pairs and predicts their flow with gradients.
         """
-        kind = GpuPass if next(self.model.parameters()).is_cuda else ExactPass
-        return kind(self, frames, memory_mb)
+        return ExactPass(self, frames, memory_mb)
 
     def make_fast_pass(self, frames: Frames, flows: Flows) -> ForwardPass:
         """Create a forward pass for finetuning RAFT quickly on one video.

@@ -120,13 +120,12 @@ class _Update(nn.Module):
             The new hidden state and the new flow.
         """
         correlation = look_up(constants[:N_LEVELS], grid + flow, self.radius)
-        hidden_state = self.update_state(hidden_state, flow, correlation, *constants[N_LEVELS:])
-        return hidden_state, flow + self.flow_head(hidden_state)
+        return self.iterate(hidden_state, flow, correlation, *constants[N_LEVELS:])
 
-    def update_state(
+    def iterate(
         self, hidden_state: HiddenState, flow: CellFlow, correlation: Tensor, *context_terms: Tensor
-    ) -> HiddenState:
-        """Update the GRU's hidden state with the correlation around the current flow."""
+    ) -> tuple[HiddenState, CellFlow]:
+        """Update the GRU with the correlation around the current flow, and correct the flow."""
         dtype, terms = hidden_state.dtype, iter(context_terms)
         motion = self.motion_encoder(flow.to(dtype), correlation.to(dtype))
         # Operations work in place: temporary tensors would leave gaps between stored activations.
@@ -136,7 +135,7 @@ class _Update(nn.Module):
             candidate = candidate_conv(torch.cat([reset_gate * hidden_state, motion], 1))
             candidate = candidate.add_(next(terms)).tanh_()
             hidden_state = torch.lerp(hidden_state, candidate, update_gate)
-        return hidden_state
+        return hidden_state, flow + self.flow_head(hidden_state)
 
 
 class _Upsample(nn.Module):

@@ -29,8 +29,7 @@ def should_recompute(
     """Decide whether training RAFT needs gradient checkpointing to fit into memory.
 
     Args:
-        device: The device on which RAFT is trained. On a GPU, the limit is its free memory,
-            or the share to which PyTorch is limited.
+        device: The device on which RAFT is trained. On a GPU, its free memory is the limit.
         image_shape: The height and width of the frames in pixels.
         iterations: The number of RAFT's iterations in a training step.
         memory_mb: The memory that the process may use on a CPU, in MB. None means no limit.
@@ -40,8 +39,7 @@ def should_recompute(
     """
     if device.type == "cuda":
         torch.cuda.empty_cache()
-        free, total = torch.cuda.mem_get_info(device)
-        free_mb = min(free, total * torch.cuda.get_per_process_memory_fraction(device)) / 1e6
+        free_mb = torch.cuda.mem_get_info(device)[0] / 1e6
     elif memory_mb is not None:
         free_mb = memory_mb - PROCESS_MB
     else:

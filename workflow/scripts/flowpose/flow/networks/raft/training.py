@@ -23,10 +23,9 @@ from flowpose.arrays import Flow, Flows, Frames
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.padding import CELL_PX, Window, find_window, in_px, locate_image, pad
-from flowpose.flow.networks.raft.correlation import Compiler, TrainablePyramid
+from flowpose.flow.networks.raft.correlation import TrainablePyramid
 from flowpose.flow.networks.raft.encoders import Encoders, FeatureMap, PaddedFrame
 from flowpose.flow.networks.raft.estimator import CONTEXT_CELLS, CONTINUED_ITERATIONS
-from flowpose.flow.networks.raft.gpu_correlation import GpuPyramid
 from flowpose.flow.networks.raft.parts import split_raft
 from flowpose.flow.networks.raft.recomputation import call, should_recompute
 from flowpose.flow.networks.tensors import as_images, pad_image, upload
@@ -56,10 +55,6 @@ class ExactPass(ForwardPass):
         self.recompute = should_recompute(
             self._device, self._shape, iterations=raft.iterations, memory_mb=memory_mb
         )
-        self.is_float16 = raft.precision == "float16"
-        # `GpuPass` replaces these two.
-        self._layers: RAFT = self.model
-        self._compiler: Compiler = _leave_uncompiled
 
     def load(self, t: int) -> tuple[Tensor, ...]:
         """Pad the frames `t` and `t + 1`, and copy them to RAFT's device with channels first."""
@@ -78,11 +73,7 @@ class ExactPass(ForwardPass):
         recompute = bool(self.recompute) and torch.is_grad_enabled()
         with self._raft.autocast():
             flow = predict_flow(
-                self._layers,
-                images,
-                iterations=self._iterations,
-                recompute=recompute,
-                compiler=self._compiler,
+                self.model, images, iterations=self._iterations, recompute=recompute
             )
         return flow[..., *locate_image(self._shape)]
 
@@ -130,7 +121,6 @@ class FastPass(ForwardPass):
         self._raft, self._frames, self._flows = raft, frames, flows
         self._encoders = encoders or Encoders(raft)
         self._iterations = min(raft.iterations, CONTINUED_ITERATIONS)
-        self.is_float16 = raft.precision == "float16"
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
 
     def load(self, t: int) -> FastInputs:
@@ -167,7 +157,7 @@ class FastPass(ForwardPass):
         """Predict the optical flow with a few recurrent iterations of RAFT, from an initial flow.
 
         Gradients are computed only for the last iteration and the upsampling. The correlation and
-        the flow stay in float32, even if the layers run in 16 bits.
+        the flow stay in float32, even if the layers run in bfloat16.
 
         Args:
             inputs: The two frames, the flow to start from, and optionally an image window.
@@ -225,23 +215,13 @@ class FastPass(ForwardPass):
         return FastInputs(frame, next_frame, pad_image(flow, self._device).float(), window)
 
 
-def _leave_uncompiled(part: Any) -> Any:
-    return part
-
-
 def predict_flow(
-    model: RAFT,
-    images: Float[Tensor, "2 3 h w"],
-    *,
-    iterations: int,
-    recompute: bool = False,
-    compiler: Compiler = _leave_uncompiled,
+    model: RAFT, images: Float[Tensor, "2 3 h w"], *, iterations: int, recompute: bool = False
 ) -> Float[Tensor, "1 2 h w"]:
     """Run RAFT on two images, and return the flow with gradients through all iterations.
 
     The flow and its gradients are those of torchvision's `RAFT.forward` up to rounding. Three
-    things save work: `split_raft`, one backward pass for all lookups, and upsampling only the last
-    flow.
+    things save work: `split_raft`, `TrainablePyramid`, and upsampling only the last flow.
 
     Args:
         model: RAFT, in training or evaluation mode.
@@ -249,28 +229,21 @@ def predict_flow(
         iterations: The number of recurrent iterations.
         recompute: Whether to save memory by recomputing activations in the backward pass (gradient
             checkpointing).
-        compiler: Is applied to the encoders, the lookup and the GRU, to fuse their operations.
 
     Returns:
         The flow from the first image to the second in pixels, still with the padding.
     """
     parts: Any = split_raft(model)
-    encoded = call(compiler(model.context_encoder), images[:1], recompute=recompute)
-    features = call(compiler(model.feature_encoder), images, recompute=recompute).to(images.dtype)
+    encoded = call(model.context_encoder, images[:1], recompute=recompute)
+    features = call(model.feature_encoder, images, recompute=recompute).to(images.dtype)
+    pyramid = TrainablePyramid(features, model.corr_block.radius, iterations)
     hidden_state, *context_terms = parts.prepare(encoded)
-    grid, radius = _locate_cells(features[:1]), model.corr_block.radius
-    pyramid: GpuPyramid | TrainablePyramid
-    if images.is_cuda:
-        pyramid = GpuPyramid(features, radius, iterations, compiler)
-    else:
-        pyramid = TrainablePyramid(features, radius, iterations)
-    flow, update_state = torch.zeros_like(grid), compiler(parts.update.update_state)
-    for n in range(1, iterations + 1):
-        inputs = hidden_state, flow, pyramid.look_up(grid + flow), *context_terms
-        hidden_state = call(update_state, *inputs, recompute=recompute)
+    grid = _locate_cells(features[:1])
+    flow = torch.zeros_like(grid)
+    for _ in range(iterations):
         # As in RAFT's paper, gradients reach earlier iterations only through the hidden state.
-        with torch.set_grad_enabled(torch.is_grad_enabled() and n == iterations):
-            flow = flow + parts.update.flow_head(hidden_state)
+        inputs = hidden_state, flow.detach(), pyramid.look_up(grid + flow), *context_terms
+        hidden_state, flow = call(parts.update.iterate, *inputs, recompute=recompute)
     # The backward pass does not need the pyramid, and the upsampling needs its memory.
     del pyramid
     return parts.upsample(flow, hidden_state)[0].permute(0, 3, 1, 2)
@@ -279,9 +252,7 @@ def predict_flow(
 def _locate_cells(features: FeatureMap) -> Positions:
     """Return the x and y of each cell of a feature map, with the map's dtype."""
     y, x = (torch.arange(n, device=features.device) for n in features.shape[-2:])
-    grid = torch.stack(torch.meshgrid(x, y, indexing="xy"))[None].to(features.dtype)
-    # One tensor with its channels first would pass that layout on to the GRU's inputs.
-    return grid.contiguous(memory_format=torch.channels_last) if grid.is_cuda else grid
+    return torch.stack(torch.meshgrid(x, y, indexing="xy"))[None].to(features.dtype)
 
 
 @contextmanager
