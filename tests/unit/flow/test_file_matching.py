@@ -14,9 +14,7 @@ ALL = range(7)
 
 def select(numbers, frames=ALL, function=select_pair_files):
     """Match files with these numbers to a video of 7 frames. Returns each pair's number, or -."""
-    info, crop = VideoInfo((8, 8), 30.0, len(ALL)), CropTransform((0, 0, 8, 8))
-    header = FramesHeader(np.array(frames), np.array(frames) / 30, info, crop)
-    paths = function([Path(f"flow/cam2_{n}.flo") for n in numbers], header)
+    paths = function([Path(f"flow/cam2_{n}.flo") for n in numbers], make_header(frames))
     return "".join(path.stem[-1] if path else "-" for path in paths)
 
 
@@ -46,12 +44,34 @@ def test_a_file_is_placed_by_its_number(numbers, frames, expected):
         ("013456", range(0, 7, 2), "cam2_3.flo follows cam2_1.flo"),
         ([0, 1, "1 (copy)", 2, 3, 4], ALL, "copy"),
         ("234567", ALL, "cam2_2.flo"),
+        ("234567", range(4), "cam2_2.flo"),
     ],
-    ids=["from 0 or 1", "a part", "of other pairs", "a copy", "the first"],
+    ids=["from 0 or 1", "a part", "of other pairs", "a copy", "the first", "the first, in a part"],
 )
 def test_an_ambiguous_gap_is_named(numbers, frames, message):
     with pytest.raises(InputError, match=f"flow: .*{message}"):
         select(numbers, frames)
+
+
+def make_header(frames, images=()):
+    info = VideoInfo((8, 8), 30.0, len(ALL), filenames=tuple(images))
+    return FramesHeader(np.array(frames), np.array(frames) / 30, info, CropTransform((0, 0, 8, 8)))
+
+
+def test_an_export_is_placed_by_the_two_frames_in_its_names():
+    files = [Path(f"flo/{n:06d}_{n + 1:06d}.flo") for n in range(4)]
+    assert select_pair_files(files, make_header(range(1, 4))) == files[1:3]
+    for frames in range(1, 6), range(0, 7, 2):
+        with pytest.raises(InputError, match=r"flo: .*(000004_000005|000000_000002)"):
+            select_pair_files(files[: len(frames) - 1], make_header(frames))
+
+
+def test_a_surplus_file_that_is_named_like_a_lost_image_is_refused():
+    header = make_header(ALL, [f"frame_{n}.png" for n in range(2, 9)])
+    files = [Path(f"flow/frame_{n}.flo") for n in range(1, 8)]
+    with pytest.raises(InputError, match=r"flow: .*frame_1\.flo"):
+        select_pair_files(files, header)
+    assert select_pair_files(files[:-1], header) == files[:-1]
 
 
 def test_masks_of_the_whole_video_suit_any_step():

@@ -5,7 +5,9 @@ folder is refused.
 """
 
 import logging
+import re
 from collections.abc import Sequence
+from itertools import pairwise
 from pathlib import Path
 
 from flowpose.errors import check, format_count
@@ -23,6 +25,7 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
     1. The video is a folder of images, and each file is named like the first image of its pair.
     2. There is exactly one file for each processed pair.
     3. There is one file for each pair of the whole video.
+    4. Each file is named after both frames of its pair, as flowpose's exports are.
 
     Layouts 1 and 3 require `frames.step: 1`. In layouts 2 and 3, files may be missing only if the
     numbers of the others show which frames they belong to.
@@ -35,13 +38,14 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
         The file of each of the T-1 pairs, or None for a pair without a file.
 
     Raises:
-        InputError: The files fit none of the three layouts, or have a gap and cannot be placed.
+        InputError: The files fit none of the layouts, or have a gap and cannot be placed.
     """
     is_dense = header.frame_range.step == 1
-    if matched := _match_by_name(files, header) or _match_by_number(files, header, is_dense):
+    matched = _match_by_name(files, header) or _match_by_pair(files, header)
+    if matched := matched or _match_by_number(files, header, is_dense):
         return matched
     n_pairs, n_video_pairs = len(header.index) - 1, header.video.n_frames - 1
-    if len(files) == n_pairs == n_video_pairs:
+    if len(files) == n_video_pairs:
         # Counted from 1, such files may lack the first pair, and have one for the last frame.
         problem = f"the files begin with {files[0].name}, so the one before it may be missing"
         remedy = "add that file, or number the files from 0 or 1"
@@ -57,6 +61,9 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
         "file after its image"
     )
     check(covers_video, files[0].parent, problem, remedy)
+    if len(files) > n_video_pairs and files[1].stem == next(iter(header.video.stems), None):
+        problem = f"{files[0].name} has no image, so the first image may be missing"
+        check(False, files[0].parent, problem, "add the image, or remove the surplus file")
     return [files[frame] for frame in header.index[:-1].tolist()]
 
 
@@ -84,6 +91,27 @@ def select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Seq
     remedy = f"give one for each selected frame, or one for each of the video's {n_video} frames"
     check(len(masks) == n_video, masks[0].parent, problem, remedy)
     return [masks[frame] for frame in header.index[:-1]]
+
+
+def _match_by_pair(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
+    """Match files with names such as `000007_000008.flo` to the pairs that the names state.
+
+    Returns:
+        The file of each pair. The list is empty for other names, and if a file is missing.
+
+    Raises:
+        InputError: There is one file for each selected pair, but the files are of other pairs.
+    """
+    if not all(re.fullmatch(r"\d{6}_\d{6}", path.stem) for path in files):
+        return []
+    by_name = {path.stem: path for path in files}
+    names = [f"{first:06d}_{second:06d}" for first, second in pairwise(header.index.tolist())]
+    if not (absent := [name for name in names if name not in by_name]):
+        return [by_name[name] for name in names]
+    problem = f"the files are of other frames than the selected ones: none is named {absent[0]}"
+    remedy = "select the frames that the files were made for, or number the files from 0"
+    check(len(files) != len(names), files[0].parent, problem, remedy)
+    return []
 
 
 def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
