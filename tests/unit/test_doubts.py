@@ -201,9 +201,12 @@ def test_a_pose_in_barely_half_of_the_frames_is_a_doubt(n_missing, kinds):
 @pytest.mark.parametrize(
     ("name", "meant"),
     [
-        *[(name, "joints_2d") for name in ("joints2d", "Joints_2D", "keypoints_2d")],
+        *[(name, "joints_2d") for name in ("joints2d", "Joints_2D", "keypoints_2d", "2d_joints")],
         *[(name, "confidence") for name in ("confidences", "confidance", "conf")],
-        *[(name, None) for name in ("fps", "config", "joints_3d_raw", "joint_names")],
+        *[
+            (name, None)
+            for name in ("fps", "config", "joints_3d_raw", "joint_names", "joints_valid")
+        ],
     ],
 )
 def test_a_misspelt_array_is_refused_and_another_one_is_ignored(tmp_path, name, meant):

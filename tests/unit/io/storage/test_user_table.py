@@ -26,6 +26,7 @@ def save(tmp_path):
         "first_frame\nfirst_frame;shot\n0,0;1\n30,00;2\n",
         ',note,first_frame,note\n0,"two\nlines",0.0,"a, b"\n1,,30.0\n',
         "note,first_frame\nwide,0,\nclose,30,\n",
+        "note,first_frame\na.mp4,0,\nb.mp4,30,\n",
         "first_frame\n0\t\t\n30\n",
         "sep=;\nFIRST_FRAME\n0\n30",
     ],

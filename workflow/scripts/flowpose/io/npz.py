@@ -67,18 +67,21 @@ def read_joints_npz(path: File) -> Arrays:
     arrays = read_npz(path)
     unknown = [name for name in arrays if name not in _JOINT_ARRAYS]
     for name in unknown:
-        if meant := _guess_array(name):
-            problem = f"the file has an array {name}, but none named {meant}"
-            check(meant in arrays, path, problem, f"rename the array to {meant}, or remove it")
+        meant = _guess_array(name, [item for item in _JOINT_ARRAYS if item not in arrays])
+        problem = f"the file has an array {name}, but none named {meant}"
+        check(not meant, path, problem, f"rename the array to {meant}, or remove it")
     if unknown:
         message = "%s: the arrays %s are ignored (the npz format has only %s)"
         _log.warning(message, path, ", ".join(unknown), ", ".join(_JOINT_ARRAYS))
     return arrays
 
 
-def _guess_array(name: str) -> str | None:
-    """Return the array of the format `npz` that a name misspells or abbreviates, if any."""
-    known, name = {squash(item): item for item in _JOINT_ARRAYS}, squash(name)
+def _guess_array(name: str, absent: list[str]) -> str | None:
+    """Return the absent array of the format `npz` that a name misspells or abbreviates, if any."""
+    # One letter tells the 2D joints from the 3D ones, and from an array such as joints_valid.
+    dimensions = set(name) & {"2", "3"}
+    known = {squash(item): item for item in absent if set(item) & {"2", "3"} == dimensions}
+    name = squash(name)
     similar = get_close_matches(name, known, 1, _MIN_SIMILARITY)
     longer = [item for item in known if item.startswith(name) and len(name) >= _MIN_LETTERS]
     return next((known[item] for item in similar + longer), None)

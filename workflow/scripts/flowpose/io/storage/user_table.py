@@ -18,7 +18,7 @@ from flowpose.io.storage.user_files import suggest_path
 # The tab is first, so that a table with a single column may have commas in its cells.
 _DELIMITERS = "\t;,"
 # A delimiter that looks like a part of its cell, as in 1,64 or "Doe, Jane".
-_SPLIT_CELL = r"\d(?={0}),\d|{0} +[^\s{0}]"
+_SPLIT_CELL = r"(^|,) *[-+]?\d+(?={0}),\d+(?![\d.])|{0} +[^\s{0}]"
 # A title above the header has fewer lines than this.
 _MAX_HEADER_LINE = 100
 
