@@ -47,6 +47,16 @@ def test_only_the_outdated_files_are_moved_and_the_printed_command_makes_them_ag
     assert project.planned(*options, target=targets) == {"check_export_folder": 1, "export_flow": 1}
 
 
+@pytest.mark.slow
+def test_a_new_figure_moves_the_old_tables(project):
+    change = "--config", "refinements={gaussian: {filter: savitzky_golay}}"
+    run = project.snakemake(*change, target=f"{TOY}/figure.png")
+    assert run.ok and ": snakemake all " in run.text, run.text
+    assert {"table.csv", "table.md", "table.tex", "sequences.csv"} <= list_outdated(project)
+    assert (project.folder / "results/outdated/table.md").exists()
+    assert project.planned(*change) == {"make_tables": 1, "copy_table": 1}
+
+
 @pytest.mark.release
 def test_a_failed_run_moves_the_pictures_of_the_changed_sequence(project):
     (project.folder / "inputs/metro.npz").write_text("damaged")

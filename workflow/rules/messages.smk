@@ -78,8 +78,12 @@ def put_outdated_aside():
     # A download changes no result.
     if not needed_settings:
         return
+    # A run that asks for the tables has either updated them, or failed and kept the last ones.
+    tables = "code/tables/make_tables" not in needed_settings
     with exit_on_input_error():
-        paths = find_outdated(dataset, lambda key: format_settings(dataset, key, USES_CONDA))
+        paths = find_outdated(
+            dataset, lambda key: format_settings(dataset, key, USES_CONDA), tables=tables
+        )
         moved = move_outdated(dataset, paths)
     if moved:
         # What is registered first is printed last.

@@ -44,12 +44,19 @@ def test_new_dates_and_a_file_managers_files_are_no_edit():
     assert not is_complete(FOLDER)
 
 
-def test_without_a_list_the_names_decide():
-    locate_list(FOLDER).unlink()
-    check_replaceable(FOLDER)
-    touch(f"{FOLDER}/a.flo", f"{FOLDER}/b.flo")
-    with pytest.raises(InputError, match=r"a\.flo and 1 "):
-        check_replaceable(FOLDER)
+@pytest.mark.parametrize("is_outdated", [False, True])
+def test_a_folder_without_a_list_is_kept_whole_for_good(is_outdated):
+    touch("a.mp4")
+    dataset = read_dataset({"videos": "a.mp4"})
+    for content in "mine", "also mine":
+        export(content)
+        locate_list(FOLDER).unlink()
+        move_outdated(dataset, [FOLDER]) if is_outdated else check_replaceable(FOLDER)
+        assert not FOLDER.exists()
+    export("listed")
+    move_outdated(dataset, [FOLDER])
+    kept = {path.read_text() for path in FOLDER.parent.glob(f"outdated/*/{FLOW}")}
+    assert kept == {"mine", "also mine", "listed"}
 
 
 def test_an_outdated_export_replaces_an_earlier_one_but_no_file_of_the_users():

@@ -97,6 +97,8 @@ def describe_outdated(dataset: Dataset, moved: Mapping[Path, Path], arguments: l
     lines = ["These files no longer match the study, and have been moved:", *places]
     default = set(list_targets(dataset))
     wanted = [str(path) for path in moved if _can_make(dataset, path)]
+    if any(path.name == "table.csv" for path in moved):
+        wanted.append(f"{dataset.config.results}/table.csv")
     if targets := sorted({"all" if path in default else path for path in wanted}):
         command = [*targets, "--cores", "all", *_list_config_options(arguments)]
         is_here = "--directory" in command or _show(Path()) == Path()
@@ -106,9 +108,11 @@ def describe_outdated(dataset: Dataset, moved: Mapping[Path, Path], arguments: l
 
 
 def _can_make(dataset: Dataset, path: Path) -> bool:
-    """Tell whether a result is still a valid target. figure.pdf and page.mp4 come with others."""
+    """Tell whether a result is still a valid target. Tables and PDFs come with other targets."""
     if path.suffix in (".png", ".pdf") or path.name == "page.mp4":
         return str(path) in list_figures(dataset)
+    if Path(dataset.folder) not in path.parent.parents:
+        return False
     sequence, *rest = path.relative_to(dataset.folder).parts
     method = dataset.study.by_folder.get(f"methods/{rest[1]}/" if rest[0] == "methods" else "")
     if not (method and sequence in dataset.sequences):

@@ -5,7 +5,9 @@ its files beside the folder, and the folder is checked against that list first.
 """
 
 import json
-import re
+import logging
+import os
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -16,8 +18,7 @@ from flowpose.io.storage.versions import VERSION_ITEM, check_version
 
 # Snakemake and file managers leave these in a folder.
 _LITTER = {".snakemake_timestamp", ".DS_Store", "Thumbs.db"}
-# Without a list, as after a killed job, only the names tell what an export has written.
-_EXPORTED_NAME = re.compile(r"pixels\.csv|\d{6,}_\d{6,}\.(flo|png)|.+_keypoints\.json")
+OUTDATED = "outdated"
 
 
 def locate_list(folder: Path) -> Path:
@@ -34,8 +35,8 @@ def write_list(output: Path | str) -> None:
 
 def is_complete(folder: Path) -> bool:
     """Tell whether an exported folder exists, and none of its listed files has been deleted."""
-    names = {path.name for path in folder.glob("*")}
-    return names >= _read_list(folder).keys() and any(map(_EXPORTED_NAME.fullmatch, names))
+    names = {path.name for path in folder.glob("*")} - _LITTER
+    return bool(names) and names >= _read_list(folder).keys()
 
 
 def split_files(folder: Path) -> tuple[list[Path], list[Path]]:
@@ -45,8 +46,6 @@ def split_files(folder: Path) -> tuple[list[Path], list[Path]]:
     def is_exported(path: Path) -> bool:
         if path.is_symlink() or not path.is_file():
             return False
-        if not listed:
-            return bool(_EXPORTED_NAME.fullmatch(path.name))
         # A copy of the study may have other dates.
         entry = listed.get(path.name)
         return bool(entry and (_measure(path) == entry[:2] or sha256(path) == entry[2]))
@@ -58,8 +57,23 @@ def split_files(folder: Path) -> tuple[list[Path], list[Path]]:
     return exported, others
 
 
+def keep_unlisted(folder: Path) -> Path | None:
+    """Move a folder without a list to a new place below `outdated`, and return that place.
+
+    An earlier flowpose or a killed job leaves no list, so any of the files may be the user's.
+    """
+    if _read_list(folder) or not split_files(folder)[1]:
+        return None
+    places = (folder.parent / OUTDATED / f"{folder.name}.{n}" for n in count(1))
+    place = next(path for path in places if not os.path.lexists(path))
+    place.parent.mkdir(exist_ok=True)
+    return folder.rename(place)
+
+
 def check_replaceable(folder: Path) -> None:
     """Raise an InputError if deleting an exported folder would delete anything of the user's."""
+    if place := keep_unlisted(folder):
+        logging.getLogger(__name__).warning("the earlier %s is now %s", folder, place)
     if others := split_files(folder)[1]:
         more = f" and {format_count(len(others) - 1, 'other file')}" if others[1:] else ""
         problem = "edited or not from flowpose, and a new export would delete the whole folder"

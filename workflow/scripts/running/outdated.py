@@ -13,23 +13,26 @@ from pathlib import Path
 from flowpose.errors import FlowposeError
 from planning.dataset import Dataset
 from planning.stage_settings import is_current
-from running.export_folders import locate_list, split_files
+from running.export_folders import OUTDATED, keep_unlisted, locate_list, split_files
 from running.records import Record, map_makers, read_records, trace_jobs
 
-OUTDATED = "outdated"
 # The rules whose outputs are for a reader. people.png stays with the tracks that it shows.
 _SHOWING_RULES = {
     *("draw_page", "draw_overlay", "draw_methods", "draw_cycles", "draw_mean_cycles"),
     *("export_pose", "export_openpose", "export_flow"),
 }
+_TABLE_RULES = {"make_tables", "copy_table"}
 
 
-def find_outdated(dataset: Dataset, format_settings: Callable[[str], str]) -> list[Path]:
+def find_outdated(
+    dataset: Dataset, format_settings: Callable[[str], str], *, tables: bool
+) -> list[Path]:
     """List the existing pictures, pages and exports that Snakemake would make again if asked.
 
     Args:
         dataset: The videos and the methods that the config defines.
         format_settings: Gives the text that a settings file should have, by the file's key.
+        tables: Whether to list outdated tables, too.
     """
     results, settings = f"{dataset.config.results}/", f"{dataset.folder}/.settings/"
     logs = [Path(results, "logs", dataset.config.dataset), *Path(dataset.folder).glob("*/logs")]
@@ -62,9 +65,9 @@ def find_outdated(dataset: Dataset, format_settings: Callable[[str], str]) -> li
             has_other_settings(path) for path in inputs if path.startswith(settings)
         )
 
-    found: list[Path] = []
+    found, rules = list[Path](), _SHOWING_RULES | _TABLE_RULES if tables else _SHOWING_RULES
     for job in {id(job): job for job in makers.values()}.values():
-        if job.facts["rule"] in _SHOWING_RULES and not job.is_running():
+        if job.facts["rule"] in rules and not job.is_running():
             outputs = list(filter(read_date, job.list_files("outputs")))
             if outputs and is_outdated(job, outputs):
                 found += map(Path, outputs)
@@ -79,12 +82,17 @@ def move_outdated(dataset: Dataset, paths: Iterable[Path]) -> dict[Path, Path]:
     moved = {}
     for path in paths:
         name = OUTDATED
-        while path.parent == Path(dataset.folder) and name in dataset:
+        # A sequence or a dataset may have that name.
+        while (path.parent == Path(dataset.folder) and name in dataset) or (
+            path.parent / name / ".settings"
+        ).exists():
             name += "_"
         target = path.parent / name / path.name
         if not path.is_dir():
             target.parent.mkdir(exist_ok=True)
             moved[path] = path.replace(target)
+        elif place := keep_unlisted(path):
+            moved[path] = place
         elif _move_folder(path, target):
             moved[path] = target
     return moved
