@@ -28,7 +28,7 @@ from flowpose.labels.datasets.joint_labels import read_multiview
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS
 
 CLIP = f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
-FRAMES = {"rate": 10, "end": 0.5, "max_side": 320}
+FRAMES = {"rate": 10, "end": 0.5}
 MODULES_WITH_EXAMPLES = [
     f"{package}.{path.stem}"
     for package in ("api", "command")
@@ -94,7 +94,8 @@ def test_the_workflow_finds_the_same_in_an_own_video(demo):
     Path("my.mp4").symlink_to(demo["video"])
     project = Project(Path.cwd(), configfile=None)
     folder = Path("results/video/my/guided/mediapipe.dis.guided-sparse")
-    keys = ["videos=my.mp4", "height=1.7", f"frames={FRAMES}"]
+    # A study's frames are larger than the API's by default.
+    keys = ["videos=my.mp4", "height=1.7", f"frames={FRAMES | {'max_side': 320}}"]
     run = project.snakemake("--config", *keys, target=f"{folder}/dis/flow_1.h5")
     assert run.ok, run.text
     clip = flowpose.Clip.from_video("my.mp4", height=1.7, frames=FRAMES)

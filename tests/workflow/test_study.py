@@ -123,7 +123,7 @@ def test_an_export_has_the_pose_of_its_row(study, export, name):
     with np.load(project.folder / export) as exported:
         joints = [exported["joints"].tolist().index(joint) for joint in METRO_14.joints]
         for stage, row in rows.items():
-            pose = read_pose(project.folder / FOLDER / POSES[row])
+            pose = read_pose(project.folder / FOLDER / POSES[row]).in_camera_axes()
             found = exported[f"joints_2d_{stage}"][:, joints]
             np.testing.assert_allclose(found, pose.joints_2d, atol=1e-4)
 

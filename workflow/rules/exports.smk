@@ -1,24 +1,9 @@
 # Exports of the results in the file formats of other tools. An export is made if the config key
 # `exports` lists it, or if its path is given as a target.
 from flowpose.people.writers import POSE_WRITERS
-from running.export_folders import is_complete
 
 # Exists only between the check of an exported folder and the job that replaces the folder.
 REPLACEABLE = f"{LOGS}/{{row}}{{folder}}.replaceable"
-
-
-def before_replacing(folder):
-    """Make an input function that checks an exported folder, and restores its deleted files."""
-
-    def inputs(w):
-        names = {"sequence": w.sequence, "row": w.row, "folder": folder.format(**w)}
-        with exit_on_input_error():
-            is_whole = workflow.remote_exec or is_complete(
-                Path(f"{EXPORTS}{{folder}}".format(**names))
-            )
-        return {"checked": REPLACEABLE.format(**names), "trigger": [] if is_whole else run_if(True)}
-
-    return inputs
 
 
 rule export_pose:

@@ -7,6 +7,7 @@ from flowpose.errors import check
 from flowpose.io.storage.manifest import has_other_source
 from planning.changes import list_changes
 from planning.stage_settings import format_settings, is_current
+from running.export_folders import is_complete
 
 TRIGGER = Path(".snakemake/flowpose/triggers", CONFIG.dataset)
 if not TRIGGER.exists():
@@ -104,3 +105,17 @@ def run_if_copy_differs(copy, original):
     copy, original = Path(copy), Path(original)
     both_exist = copy.exists() and original.exists()
     return run_if(not both_exist or copy.read_bytes() != original.read_bytes())
+
+
+def before_replacing(folder):
+    """Make an input function that checks an exported folder, and restores its deleted files."""
+
+    def inputs(w):
+        names = {"sequence": w.sequence, "row": w.row, "folder": folder.format(**w)}
+        with exit_on_input_error():
+            is_whole = workflow.remote_exec or is_complete(
+                Path(f"{EXPORTS}{{folder}}".format(**names))
+            )
+        return {"checked": REPLACEABLE.format(**names), "trigger": [] if is_whole else run_if(True)}
+
+    return inputs
