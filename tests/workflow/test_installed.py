@@ -39,6 +39,11 @@ def test_only_flowpose_is_at_the_top_of_the_packages(installed):
     assert names == {"flowpose", "borrowed.pth"}
 
 
+def test_the_check_of_a_gpu_is_installed(installed, tmp_path):
+    run = installed.run(tmp_path, "flowpose", "gpu-check", "--help")
+    assert run.ok and "Usage: flowpose gpu-check" in run.text, run.text
+
+
 def test_one_command_gives_the_table_and_names_the_results(installed, study):
     folder, text = study
     table = pd.read_csv(folder / TABLE, index_col="method")
