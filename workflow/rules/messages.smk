@@ -73,13 +73,13 @@ def stop_polling():
         scheduler.job_rate_limiter = None
 
 
-def put_outdated_aside():
+def put_outdated_aside(*, has_succeeded):
     """Move what this run has left outdated, and end the run with the command that makes it again."""
     # A download changes no result.
     if not needed_settings:
         return
-    # A run that asks for the tables has either updated them, or failed and kept the last ones.
-    tables = "code/tables/make_tables" not in needed_settings
+    # The last tables outlive a failed run. A run that has asked for the tables has updated them.
+    tables = has_succeeded and "code/tables/make_tables" not in needed_settings
     with exit_on_input_error():
         paths = find_outdated(
             dataset, lambda key: format_settings(dataset, key, USES_CONDA), tables=tables
@@ -125,7 +125,7 @@ onstart:
 
 onsuccess:
     tidy_openpose_folders(dataset)
-    put_outdated_aside()
+    put_outdated_aside(has_succeeded=True)
     if needed_settings:
         needs_table = is_calm() and "tables" in needed_settings
         summary = describe_results(dataset, STARTED, needs_table=needs_table)
@@ -137,4 +137,4 @@ onerror:
     tidy_openpose_folders(dataset)
     if failures := report_failures(dataset, STARTED):
         atexit.register(print, failures, file=sys.stderr)
-    put_outdated_aside()
+    put_outdated_aside(has_succeeded=False)
