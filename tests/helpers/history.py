@@ -240,6 +240,11 @@ class History:
         self.unlock()
         for name in before.keys() - set(started.read_text().splitlines()):
             path = self.folder / name
+            if "outdated" in Path(name).parts:
+                continue
+            # A run in which the fault did not strike moves outdated tables aside, unchanged.
+            if run.ok and not path.exists():
+                path = path.parent / "outdated" / path.name
             assert path.exists() and path.read_bytes() == before[name], f"{name} is lost"
         return run
 
