@@ -157,7 +157,9 @@ def test_a_trial_of_other_settings_and_a_failure_cost_no_training(history):
     assert re.search(r"resuming .*\b2\b", succeed(history, WEIGHTS))
     history.switch("epochs")
     assert "reusing" in succeed(history, WEIGHTS)
-    assert history.read_results() == before and len(history.list_trainings()) == 2
+    # The trial has outdated the tables.
+    after = {name.replace("outdated/", ""): data for name, data in history.read_results().items()}
+    assert after == before and len(history.list_trainings()) == 2
 
 
 @pytest.mark.release
