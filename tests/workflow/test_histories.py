@@ -42,6 +42,11 @@ TARGETS += ("results/a/right/scores/initial.toy.own.h5",)
 FORCED = (*TARGETS, "results/a/right/frames.h5", "results/a/table.csv")
 
 
+def read_with_outdated(history: History) -> dict[str, bytes]:
+    """Read the results, with any tables that a run has moved aside under their former names."""
+    return {name.replace("outdated/", ""): data for name, data in history.read_results().items()}
+
+
 def draw_steps(rng: random.Random, switch: str) -> list[str]:
     """Two or three runs, with changes and losses at any place before, between or after them."""
     steps = [rng.choice(RUNS), *rng.choices(EVENTS, k=rng.randint(1, 2))]
@@ -157,9 +162,7 @@ def test_a_trial_of_other_settings_and_a_failure_cost_no_training(history):
     assert re.search(r"resuming .*\b2\b", succeed(history, WEIGHTS))
     history.switch("epochs")
     assert "reusing" in succeed(history, WEIGHTS)
-    # The trial has outdated the tables.
-    after = {name.replace("outdated/", ""): data for name, data in history.read_results().items()}
-    assert after == before and len(history.list_trainings()) == 2
+    assert read_with_outdated(history) == before and len(history.list_trainings()) == 2
 
 
 @pytest.mark.release
@@ -180,7 +183,7 @@ def test_a_surviving_job_with_the_same_settings_does_not_disturb_the_new_one(his
     assert not history.fail(Fault("survivor"), INITIAL_FLOW, "--force").ok
     run = history.run(INITIAL_FLOW, fault=Fault("survivors end"))
     assert run.ok and ".estimate_flow.own.lock: " in run.text, run.text
-    assert history.read_results() == before
+    assert read_with_outdated(history) == before
 
 
 @pytest.mark.release
