@@ -86,7 +86,8 @@ def write_study(out):
             copy = out / "study" / file.relative_to(results / "toy/spot")
             copy.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, copy)
-    shutil.copy(*results.rglob("*.checkpoint"), out / "study/finished.checkpoint")
+    for file in results.glob("checkpoints/*/[!.]*"):
+        shutil.copy(file, out / f"study/finished{file.suffix}")
 
 
 def write_unfinished_checkpoint(path):

@@ -68,5 +68,6 @@ with (
                 check_time_without_gpu(guess_exact_finetuning(settings, extent))
             with timed():
                 loss = finetune(frames, pose, network, settings, options, flows, header)
-        network.save(output.weights)
+            network.save(output.weights)
+            file.share_weights(output.weights)
     write_loss(output.loss, loss, provenance, file.hardware)

@@ -308,3 +308,48 @@ def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
     # The previous checkpoint is still there.
     assert file.read().losses == checkpoint.losses
     assert list(checkpoint_path.parent.iterdir()) == [checkpoint_path]
+
+
+def finish(folder, name, wrap=lambda weights: weights):
+    """Do what a job does with a training that may have been done before. Returns its result."""
+    file, result, weights = open_file(folder), folder / name, {"bias": torch.arange(1e4)}
+    if not file.read():
+        file.write(Checkpoint(weights, [0.5]))
+    torch.save(wrap(weights), result)
+    file.share_weights(result)
+    return result
+
+
+def assert_is_whole(folder):
+    checkpoint = open_file(folder).read()
+    assert checkpoint.losses == [0.5] and checkpoint.weights["bias"].equal(torch.arange(1e4))
+
+
+@pytest.mark.parametrize("wrap", [lambda weights: weights, lambda weights: {"state_dict": weights}])
+def test_finished_weights_are_on_the_disk_once_and_outlive_either_name(tmp_path, wrap):
+    result = finish(tmp_path, "a.pt", wrap)
+    sizes = {file.stat().st_ino: file.stat().st_size for file in tmp_path.iterdir()}
+    assert sum(sizes.values()) < 1.1 * result.stat().st_size
+    content = result.read_bytes()
+    result.unlink()
+    assert_is_whole(tmp_path)
+    assert finish(tmp_path, "a.pt", wrap).stat().st_nlink == 2
+    (tmp_path / "d1gest.pt").unlink()
+    assert result.read_bytes() == content
+
+
+def test_two_results_of_one_training_keep_their_own_dates(tmp_path):
+    assert not finish(tmp_path, "a.pt").samefile(finish(tmp_path, "b.pt"))
+
+
+def test_weights_that_were_edited_through_the_result_are_not_reused(tmp_path, caplog):
+    torch.save({"bias": torch.zeros(10_000)}, finish(tmp_path, "a.pt"))
+    assert open_file(tmp_path).read() is None and "changed" in caplog.text
+    finish(tmp_path, "a.pt")
+    assert_is_whole(tmp_path)
+
+
+def test_a_disk_without_hard_links_keeps_both_files(tmp_path):
+    with patch.object(Path, "hardlink_to", side_effect=PermissionError):
+        finish(tmp_path, "a.pt").unlink()
+    assert_is_whole(tmp_path)

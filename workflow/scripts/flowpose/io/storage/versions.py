@@ -7,7 +7,7 @@ a function of this module, and then sees the current layout.
 * Format 2 has no number. An entry has a `stamp` of hashes. All other files are as in format 1.
 * Format 3 adds its number, the doubts and two flags of a pose. A job's record has no warnings.
 * Format 4 adds doubts to an entry. It turns a pose from a crop's axes, and adds the unturned one as
-  the group `crop_axes`.
+  the group `crop_axes`. A finished checkpoint may have its weights in a second file.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """

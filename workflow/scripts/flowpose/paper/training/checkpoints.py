@@ -7,7 +7,7 @@ The workflow wraps each finetuning in `resumable_training`. The training loop th
 import logging
 import shlex
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -16,9 +16,10 @@ import torch
 from torch import Tensor, nn
 
 from flowpose.arrays import File, Progress
-from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
+from flowpose.errors import FlowposeError, InputError, check, wrap_parse_errors
 from flowpose.flow.networks.weight_files import load_tensors
 from flowpose.io.storage.atomic import atomic_write
+from flowpose.io.storage.hashes import hash_file
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.versions import VERSION_ITEM, check_version
 from flowpose.paper.training.step import Trainer
@@ -63,8 +64,8 @@ class Checkpoint:
 class CheckpointFile:
     """The file that holds the latest checkpoint of one finetuning.
 
-    Each epoch replaces the file. Once it holds the checkpoint of the finished training, it is never
-    changed or deleted, so that later jobs can reuse the weights.
+    Each epoch replaces the file. The checkpoint of the finished training is never replaced or
+    deleted, so that later jobs can reuse the weights. `share_weights` moves those to a second file.
 
     Args:
         path: The location of the file. Do not declare it as the output of a Snakemake rule, because
@@ -79,6 +80,7 @@ class CheckpointFile:
 
     def __init__(self, path: File, hardware: Mapping[str, str]) -> None:
         self.path = Path(path)
+        self._weights = self.path.with_suffix(".pt")
         self.hardware = self._own_hardware = dict(hardware)
 
     def read(self) -> Checkpoint | None:
@@ -111,13 +113,31 @@ class CheckpointFile:
         self.hardware = self._own_hardware
         try:
             if not self._is_finished():
-                content = VERSION_ITEM | vars(checkpoint) | {"hardware": self.hardware}
-                with atomic_write(self.path) as temporary:
-                    torch.save(content, temporary)
+                self._save(vars(checkpoint) | {"hardware": self.hardware})
         except (FlowposeError, OSError, RuntimeError) as error:
             _log.warning(
                 "cannot save the checkpoint, so an interruption would lose all progress: %s", error
             )
+
+    def share_weights(self, result: File) -> None:
+        """Keep a finished training's weights on the disk only once, if the disk has hard links.
+
+        Args:
+            result: The file in which `Network.save` has saved the same weights. It becomes a second
+                name of the checkpoint's weights, and either name may then be deleted.
+        """
+        with suppress(FlowposeError, OSError, RuntimeError):
+            content = check_version(self.path, load_tensors(self.path))
+            if content["optimizer"]:
+                return
+            if "weights" in content:
+                _link(result, self._weights)
+                del content["weights"]
+                self._save(content | {"weights_sha256": hash_file(self._weights)})
+            # Two results must not be one file: the date of the later one would outdate all that
+            # follows from the earlier one.
+            elif self._weights.stat().st_nlink == 1:
+                _link(self._weights, result)
 
     def discard(self) -> None:
         """Delete the checkpoint file, unless it holds a finished training."""
@@ -142,8 +162,23 @@ class CheckpointFile:
         """
         with wrap_parse_errors(self.path, "a checkpoint"):
             content = check_version(self.path, load_tensors(self.path))
+            if digest := content.pop("weights_sha256", None):
+                # A program that writes into the other name of the file changes these weights, too.
+                check(hash_file(self._weights) == digest, self._weights, "missing or changed")
+                saved = load_tensors(self._weights)
+                content["weights"] = saved.get("state_dict", saved)
             hardware = content.pop("hardware")
             return Checkpoint(**content), hardware
+
+    def _save(self, content: Mapping[str, Any]) -> None:
+        with atomic_write(self.path) as temporary:
+            torch.save({**VERSION_ITEM, **content}, temporary)
+
+
+def _link(source: File, name: File) -> None:
+    """Give a file a second name, in place of any file that has this name."""
+    with atomic_write(name) as temporary:
+        temporary.hardlink_to(source)
 
 
 @dataclass(frozen=True)
@@ -224,7 +259,7 @@ def _offer_checkpoint_of_other_code(path: Path) -> None:
         latest = max(others, key=lambda other: other.stat().st_mtime)
         _log.warning(
             "training again, because flowpose's code has changed. To reuse the results of the "
-            "earlier code instead, stop this run, and copy its checkpoints: cp %s/*.checkpoint %s",
+            "earlier code instead, stop this run, and copy its checkpoints: cp %s/* %s",
             shlex.quote(str(latest.parent)),
             shlex.quote(str(path.parent)),
         )
