@@ -44,6 +44,8 @@ TORCH_ENVIRONMENT = "../../envs/torch.yaml"
 # Jobs that read the user's files, or make the pose, run first. So bad files are found before a
 # network runs, and users who only need the pose get it early.
 INPUT_PRIORITY = 10
+# A GPU's next job gets the cores that its last job has freed.
+GPU_PRIORITY = 6
 # A result is scored at once, so that `make status` can show it.
 SCORE_PRIORITY = 5
 # The wildcard constraint for the second and all later cycles.

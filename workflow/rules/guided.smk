@@ -71,7 +71,7 @@ rule adapt_flow:
         f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.log",
     benchmark:
         f"{LOGS}/adapt_flow.{{estimator}}.{{flow}}.{{refinement}}.{{crop_flow}}.tsv"
-    priority: by_sequence
+    priority: priority_of_flow
     conda:
         environment_of_flow
     threads: threads_of_flow

@@ -78,7 +78,7 @@ rule estimate_flow:
         f"{LOGS}/estimate_flow.{{flow}}.tsv"
     wildcard_constraints:
         flow=any_of(name for name, flow in CONFIG.flows.items() if not flow.folder),
-    priority: by_sequence
+    priority: priority_of_flow
     conda:
         environment_of_flow
     threads: threads_of_flow

@@ -111,18 +111,30 @@ def by_sequence(w):
     return rank_sequences(dataset).get(w.sequence, 0)
 
 
-def threads_of_video(w):
-    """Return a sequence's share of the cores."""
+def priority_of_flow(w):
+    """Return the priority of a job that runs or finetunes a flow preset."""
+    # The rank keeps the order of the sequences, and adds at most 1.
+    return GPU_PRIORITY + 1 / (1 - by_sequence(w)) if RESOURCES.flow_gpus(w) else by_sequence(w)
+
+
+def count_cores():
+    """Return the value of --cores."""
     try:
-        return share_cores(workflow.cores, dataset)
+        return workflow.cores
     except WorkflowError:
         # `--report` needs no --cores.
         return 1
 
 
+def threads_of_video(w):
+    """Return a sequence's share of the cores."""
+    return share_cores(count_cores(), dataset)
+
+
 def threads_of_flow(w):
     """Return the threads of a job that runs or finetunes a flow preset."""
-    return RESOURCES.flow_threads(w, threads_of_video(w))
+    is_local = workflow.local_exec and not workflow.remote_exec
+    return RESOURCES.flow_threads(w, threads_of_video(w), count_cores() if is_local else None)
 
 
 # --- The results of methods ---

@@ -46,7 +46,7 @@ rule finetune:
         loss=f"{PAPER_1}/weights_1.loss.csv",
     benchmark:
         f"{LOGS}/finetune.{{estimator}}.{{flow}}.{{finetuning}}.tsv"
-    priority: by_sequence
+    priority: priority_of_flow
     conda:
         environment_of_flow
     threads: threads_of_flow
@@ -80,7 +80,7 @@ rule estimate_finetuned_flow:
         f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.log",
     benchmark:
         f"{LOGS}/estimate_finetuned_flow.{{estimator}}.{{flow}}.{{finetuning}}.tsv"
-    priority: by_sequence
+    priority: priority_of_flow
     conda:
         environment_of_flow
     threads: threads_of_flow

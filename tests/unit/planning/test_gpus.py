@@ -5,7 +5,8 @@ import re
 
 import pytest
 
-from planning.resources import has_gpu
+from planning.configuration import Config
+from planning.resources import JobResources, has_gpu
 
 
 @pytest.fixture
@@ -44,3 +45,22 @@ def test_auto_falls_back_to_the_cpu_if_pytorch_cannot_use_the_gpu(nvidia_smi, ca
 def test_with_conda_the_driver_decides(nvidia_smi, answer, works):
     nvidia_smi(answer)
     assert has_gpu("auto", uses_conda=True) == works and not has_gpu("cpu", uses_conda=True)
+
+
+@pytest.mark.parametrize(("version", "works"), [("2.14.1+rocm7.1", True), ("2.14.1", False)])
+def test_a_build_for_amd_is_asked_without_nvidia_smi(
+    nvidia_smi, tmp_path, monkeypatch, version, works
+):
+    (info := tmp_path / "torch-2.dist-info").mkdir()
+    (info / "METADATA").write_text(f"Name: torch\nVersion: {version}\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr("planning.resources._ask_torch", lambda: "")
+    assert has_gpu("auto", uses_conda=False) == works
+
+
+@pytest.mark.parametrize(("cores", "threads"), [(1, 1), (2, 1), (4, 2), (32, 4), (None, 4)])
+def test_a_job_on_a_gpu_leaves_half_of_the_cores_to_others(cores, threads):
+    resources = JobResources(Config.read({"videos": "a.mp4", "device": "cuda"}), uses_conda=False)
+    assert resources.flow_threads({"flow": "raft"}, 3, cores) == threads
+    assert resources.flow_threads({"flow": "dis"}, 3, cores) == 3

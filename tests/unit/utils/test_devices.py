@@ -309,12 +309,25 @@ def test_convolutions_still_follow_a_precision_that_the_caller_sets_later():
     assert printed.split() == ["tf32", "ieee"]
 
 
-@pytest.mark.parametrize(("capability", "expected"), [((7, 5), "float32"), ((8, 0), "bfloat16")])
-def test_auto_precision_is_bfloat16_on_gpus_that_have_it(monkeypatch, capability, expected):
-    monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
-    assert resolve_precision(torch.device("cuda"), "auto") == expected
-    has_tf32 = resolve_precision(torch.device("cuda"), "tf32") == "tf32"
-    assert has_tf32 == (expected == "bfloat16")
+@pytest.mark.parametrize(
+    ("architecture", "major", "auto", "tf32"),
+    [
+        ("", 7, "float32", "float32"),
+        ("", 8, "bfloat16", "tf32"),
+        ("gfx90a", 9, "bfloat16", "float32"),
+        ("gfx1100", 11, "bfloat16", "float32"),
+        ("gfx942", 9, "bfloat16", "tf32"),
+    ],
+)
+def test_a_gpu_gets_only_the_precisions_that_it_has(monkeypatch, architecture, major, auto, tf32):
+    gpu = SimpleNamespace(major=major, gcnArchName=architecture)
+    monkeypatch.setattr(torch.version, "hip", architecture and "7.1")
+    monkeypatch.setattr(torch.cuda, "get_device_properties", lambda *_: gpu)
+    monkeypatch.setattr(torch.cuda, "device", nullcontext)
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
+    monkeypatch.setattr(torch.cuda, "current_device", lambda: 0)
+    assert resolve_precision(torch.device("cuda"), "auto") == auto
+    assert resolve_precision(torch.device("cuda"), "tf32") == tf32
     for requested in ("float32", "bfloat16"):
         assert resolve_precision(torch.device("cuda"), requested) == requested
 

@@ -12,6 +12,7 @@ import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
+from importlib.metadata import distributions
 from pathlib import Path
 
 from planning.configuration import Config
@@ -95,12 +96,21 @@ class JobResources:
         """Request one GPU for a flow network if the run has one, or else 0."""
         return self.gpus_if(self.config.flows[name_flow(w)].is_network)
 
-    def flow_threads(self, w: Named, share: int) -> int:
-        """Choose the threads of a flow job, which usually gets its sequence's `share` of cores."""
-        # A GPU needs threads that load its frames. An exact inference needs too much memory to run
-        # beside other jobs, so it might as well use more cores.
-        is_exact = self.config.flows[name_flow(w)].inference == "exact"
-        return _MAX_THREADS if self.flow_gpus(w) or is_exact else share
+    def flow_threads(self, w: Named, share: int, local_cores: int | None = None) -> int:
+        """Choose the threads of a job that runs or finetunes a flow preset.
+
+        Args:
+            w: The job's wildcards.
+            share: The sequence's share of the cores, which most jobs get.
+            local_cores: The cores for which all jobs compete, or None on a cluster.
+        """
+        if self.flow_gpus(w):
+            # The threads load frames and compress flows. If they took all cores, the GPU would
+            # have to wait for every other job.
+            return min(_MAX_THREADS, max(1, local_cores // 2)) if local_cores else _MAX_THREADS
+        # An exact inference needs too much memory to run beside other jobs, so it might as well use
+        # more cores.
+        return _MAX_THREADS if self.config.flows[name_flow(w)].inference == "exact" else share
 
     def flow_mb(self, w: Named, input: Named, threads: int, attempt: int) -> int:
         """Estimate the memory of a job that computes optical flow."""
@@ -159,9 +169,13 @@ def has_gpu(device: str, *, uses_conda: bool) -> bool:
     Returns:
         True if the jobs should run on a GPU.
     """
-    if device != "auto" or shutil.which("nvidia-smi") is None:
+    if device != "auto":
         return device == "cuda"
     has_torch = not uses_conda and importlib.util.find_spec("torch") is not None
+    # Asking PyTorch takes seconds, which are spared unless a GPU of NVIDIA or AMD is likely.
+    is_for_amd = has_torch and any("rocm" in each.version for each in distributions(name="torch"))
+    if not (shutil.which("nvidia-smi") or is_for_amd):
+        return False
     if problem := _ask_torch() if has_torch else _ask_driver():
         print(f"device: auto uses the CPU, because {problem}", file=sys.stderr)
     return not problem

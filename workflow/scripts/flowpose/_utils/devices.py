@@ -354,10 +354,11 @@ def resolve_precision(device: torch.device, requested: Precision | Literal["auto
     if requested == "float32" or (requested == "bfloat16" and device.type == "cuda"):
         return requested
     if device.type == "cuda":
-        # NVIDIA GPUs support bfloat16 and TF32 since Ampere.
-        if torch.cuda.get_device_capability(device) < (8, 0):
-            return "float32"
-        return "bfloat16" if requested == "auto" else requested
+        with torch.cuda.device(device):
+            if requested == "tf32":
+                return "tf32" if torch.cuda.is_tf32_supported() else "float32"
+            is_native = torch.cuda.is_bf16_supported(including_emulation=False)
+        return "bfloat16" if is_native else "float32"
     features = torch.cpu.get_capabilities()
     has_bfloat16 = features.get("avx512_bf16") or features.get("amx_bf16")
     return "bfloat16" if has_bfloat16 and requested != "tf32" else "float32"
