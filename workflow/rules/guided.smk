@@ -29,8 +29,7 @@ rule refine_pose:
     input:
         code=code("guided/refine_pose"),
         refinement=settings("refinements/{refinement}"),
-        height=settings("sequences/{sequence}/height"),
-        error=settings("sequences/{sequence}/errors/{estimator}"),
+        priors=settings("sequences/{sequence}/priors/{estimator}"),
         lifter=lambda w: lifter(w.refinement),
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,

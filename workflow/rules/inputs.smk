@@ -160,7 +160,6 @@ def person_mask(w):
     # All methods of a sequence share the mask, so that their scores can be compared.
     names = {"sequence": w.sequence, "estimator": dataset.choose_mask_estimator(w.sequence)}
     return {
-        "mask": settings(f"sequences/{w.sequence}/mask"),
         "mask_pose": INITIAL_POSE.format(**names),
         "mask_keypoints": KEYPOINTS.format(**names),
     }

@@ -12,7 +12,6 @@ rule score:
     input:
         unpack(scored_results),
         code=code("tables/score"),
-        has_true_flow=settings("sequences/{sequence}/has_true_flow"),
         truth=TRUTH,
         trust=settings("sequences/{sequence}/truth"),
         trigger=run_if_missing(SCORES),

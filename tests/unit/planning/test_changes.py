@@ -13,8 +13,8 @@ METHOD = {"name": "mine", "algorithm": "paper"}
 CONFIG = {"sequences": {"walk": WALK}, "methods": [METHOD]}
 KEYS = [
     *("flow_step", "finetunings/fast", "tables", "custom"),
-    *(f"sequences/walk/{key}" for key in ("people", "frames", "truth", "height")),
-    *(f"sequences/walk/{key}/mediapipe" for key in ("estimators", "errors")),
+    *(f"sequences/walk/{key}" for key in ("people", "frames", "truth")),
+    *(f"sequences/walk/{key}/mediapipe" for key in ("estimators", "priors")),
 ]
 
 

@@ -119,7 +119,7 @@ CONCERNS = {
     "note": "",
     "show": "method",
     "subject": "",
-    "height": ".*/(height|estimators/.*)",
+    "height": ".*/(priors|estimators)/.*",
     "truth": ".*/truth",
     "focal_length": ".*/estimators/.*",
     "intrinsics": ".*/(estimators/.*|truth.*)",
@@ -222,7 +222,7 @@ def test_a_key_of_a_part_changes_only_the_file_of_that_part(files):
     for prefix, key, changed in try_keys(STUDY | DATA_SETS["sequences"], places):
         assert changed, prefix + key
         names = [file.removeprefix("sequences/walk/") for file in changed - {"tables"}]
-        own = "errors/mediapipe" if key == "error_mm" else prefix.rstrip(".").replace(".", "/")
+        own = "priors/mediapipe" if key == "error_mm" else prefix.rstrip(".").replace(".", "/")
         assert names == [own], key
 
 

@@ -69,16 +69,15 @@ def _as_config(key: str, values: dict[str, Any]) -> dict[str, Any]:
         case ["sequences", _, "estimators", name]:
             shared = {item: values.get(item) for item in (*ESTIMATE_KEYS, "calibrated_size")}
             return shared | {"estimators": {name: values["formats"]}}
-        case ["sequences", _, "errors", name]:
-            return {"estimators": {name: values}}
+        case ["sequences", _, "priors", name]:
+            estimator = {"error_mm": values["error_mm"]}
+            return {"height": values["height"], "estimators": {name: estimator}}
         case ["sequences", _, "truth" | "true_flow"]:
             return {"intrinsics": values.get("intrinsics"), **values["formats"]}
         case ["sequences", _, "frames"]:
             return {name: value for name, value in values.items() if name in ESTIMATE_KEYS}
         case ["sequences", _, "people"]:
             return {"detector": values["detector"]}
-        case ["sequences", _, "height"]:
-            return values
     return {}
 
 

@@ -78,7 +78,7 @@ def _may_repeat_flows(key: str) -> bool:
         "code/figures/",
         "code/exports/",
     )
-    return not (key.startswith(late) or key.endswith(("method", "truth", "true_flow", "mask")))
+    return not (key.startswith(late) or key.endswith(("method", "truth", "true_flow")))
 
 
 def _is_new(path: str) -> bool:

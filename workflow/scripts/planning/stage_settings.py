@@ -232,8 +232,9 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
                 has_height=has_own_size and sequence.settings.height is not None,
             )
             return _with_video(sequence, content)
-        case ["errors", name]:
-            return Content({"error_mm": sequence.get_estimator(name).error_mm})
+        case ["priors", name]:
+            error_mm = sequence.get_estimator(name).error_mm
+            return Content(sequence.select("height") | {"error_mm": error_mm})
         case ["models", name]:
             return _with_video(sequence, _describe_model(sequence, name))
         case ["flows", name]:
@@ -241,16 +242,14 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             return Content(paths={"folder": folder})
         case ["truth"]:
             return _describe_sources(
-                sequence.truth, **sequence.select("intrinsics", "trust_inputs")
+                sequence.truth,
+                **sequence.select("intrinsics", "trust_inputs"),
+                # Only the scores depend on these two, but each further file would be another job.
+                has_true_flow=bool(sequence.true_flow),
+                mask_estimator=dataset.choose_mask_estimator(sequence.name),
             )
         case ["true_flow"]:
             return _describe_sources(sequence.true_flow)
-        case ["has_true_flow"]:
-            return Content({"has_true_flow": bool(sequence.true_flow)})
-        case ["mask"]:
-            return Content({"estimator": dataset.choose_mask_estimator(sequence.name)})
-        case ["height"]:
-            return Content(sequence.select("height"))
     raise LookupError(f"A sequence has no settings {'/'.join(key)!r}.")
 
 

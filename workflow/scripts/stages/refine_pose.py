@@ -25,8 +25,7 @@ with (
     refined = refine_pose(
         read_initial_estimate(inputs.estimate, inputs.keypoints),
         PoseSettings(**read_settings(inputs.refinement)),
-        height=read_settings(inputs.height)["height"],
-        error_mm=read_settings(inputs.error)["error_mm"],
+        **read_settings(inputs.priors),
         flows=flows,
         fb_errors=flows and flows.fb_errors,
         progress=progress(snakemake, "step"),
