@@ -148,7 +148,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
         case ["flow_step"]:
             return Content({"step_px": config.step_px})
         case ["finetunings", name]:
-            return Content(config.finetunings[name].model_dump(mode="json"))
+            return Content(config.finetunings[name].dump_for_reruns())
         case ["refinements", name] if name in study.refinements:
             return _describe_refinement(study.refinements[name])
         case ["sequences", name, *rest]:

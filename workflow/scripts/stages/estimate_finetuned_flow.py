@@ -35,7 +35,8 @@ with (
     finetuning = FinetuningSettings(**read_settings(inputs.finetuning))
     initial = read_initial_estimate(inputs.estimate, inputs.keypoints) if inputs.flow else None
     cache = get_cache(snakemake, frames)
-    with open_network(flow, inputs.weights or None, device, threads, cache) as network, timed():
+    weights, seed = inputs.weights or None, finetuning.seed
+    with open_network(flow, weights, device, threads, cache, seed=seed) as network, timed():
         flows = estimate_finetuned_flow(
             frames, earlier_flows, initial, network, flow, finetuning, threads=threads
         )

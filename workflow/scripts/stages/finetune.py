@@ -48,7 +48,8 @@ with (
     header = read_header(inputs.frames)
     pose = choose_starting_pose(read_pose(inputs.pose), header.time)
     cache = get_cache(snakemake, frames)
-    with open_network(flow, inputs.get("weights") or None, device, threads, cache) as network:
+    weights = inputs.get("weights") or None
+    with open_network(flow, weights, device, threads, cache, seed=settings.seed) as network:
         # The code is hashed only now that all of it is imported, so the hash is of what will run.
         code, network_code = digest_training_code(snakemake, provenance)
         name = compute_fingerprint(frames, header, pose, flows, network, flow, settings)

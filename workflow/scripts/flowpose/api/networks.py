@@ -37,7 +37,7 @@ DOUBTS_ATTRIBUTE = "flowpose_doubts"
 
 
 def load_network(
-    flow: FlowSettings, network: Module | None, device: Device, frames: Frames
+    flow: FlowSettings, network: Module | None, device: Device, frames: Frames, seed: int = 0
 ) -> AbstractContextManager[Any]:
     """Load an optical flow network in PyTorch, to finetune it or run it on one video clip.
 
@@ -48,6 +48,7 @@ def load_network(
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
         frames: The clip's frames. If the network is RAFT, its encoder outputs for these frames are
             cached on disk.
+        seed: The seed of any random weights that no checkpoint sets.
 
     Returns:
         A context manager that provides the loaded `Network`.
@@ -59,7 +60,7 @@ def load_network(
 
     check_device(device)
     weights = _choose_weights(flow, network)
-    return open_network(flow, weights, device, count_threads(), _get_cache(flow, frames))
+    return open_network(flow, weights, device, count_threads(), _get_cache(flow, frames), seed=seed)
 
 
 def load_estimator(

@@ -215,7 +215,7 @@ def finetune(
     flow = configure_for_training(flow, settings)
     with collect_doubts(pose, flows, *of_weights, *get_network_doubts(network)) as doubts:
         fields = None if flows is None else parse_fields(clip, flows)
-        with load_network(flow, network, device, clip.frames) as loaded:
+        with load_network(flow, network, device, clip.frames, settings.seed) as loaded:
             finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
             setattr(loaded.model, DOUBTS_ATTRIBUTE, tuple(doubts))
             return loaded.model

@@ -113,7 +113,7 @@ def finetune(
         targets = LazyStream(load_target, pairs)
         plan = plan_steps(len(usable), settings, network.fast_learning_rate)
         plan = plan._replace(order=usable[plan.order].tolist())
-        losses = train(forward, plan, targets, settings.loss, options)
+        losses = train(forward, plan, targets, settings.loss, options, settings.seed)
     if is_fast and network.has_fast_pass and plan.order:
         mark(network.model)
     return losses

@@ -13,6 +13,7 @@ from flowpose.limits import MAX_CYCLES, MAX_SIDE_PX
 
 Count = Annotated[int, Field(ge=1), expects("an integer of at least 1")]
 Index = Annotated[int, Field(ge=0), expects("an integer of at least 0")]
+Seed = Annotated[int, Field(ge=0, lt=2**32), expects(f"an integer from 0 to {2**32 - 1}")]
 Positive = Annotated[float, Field(gt=0), expects("a number above 0")]
 NonNegative = Annotated[float, Field(ge=0), expects("a number of at least 0")]
 Text = Annotated[str, Field(min_length=1), expects("a text")]

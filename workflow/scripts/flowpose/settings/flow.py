@@ -13,7 +13,7 @@ from flowpose._utils.validation import Model, expects
 from flowpose.errors import check
 from flowpose.limits import MAX_SIDE_PX
 from flowpose.settings.downloads import DOWNLOADS
-from flowpose.settings.fields import Count, FilePath, Index, Positive, Width
+from flowpose.settings.fields import Count, FilePath, Index, Positive, Seed, Width
 from flowpose.settings.flow_kinds import CUSTOM, FLOW_KINDS, FOLDER, FlowKind, parse_model
 
 # The finetuning recipe of the paper's authors, which gives the defaults of `mode: exact`.
@@ -239,6 +239,16 @@ class FinetuningSettings(Model):
     """Width of the limbs that are drawn into the target flow, in % of the frame's longer side or in
     px of the original video. The paper's authors use `30 px` in videos of 1000 px.
     """
+
+    seed: Seed = 0
+    """The seed of the order of the pairs in fast mode, and of whatever your own network draws from
+    the global generators of PyTorch, NumPy or Python when it is built or trained. A list gives
+    [one row with the mean and the standard deviation](../docs/reference/results.md#seeds).
+    """
+
+    def dump_for_reruns(self) -> dict[str, Any]:
+        """List the values that identify a stored finetuning, which name a seed unless it is 0."""
+        return self.model_dump(mode="json", exclude=None if self.seed else {"seed"})
 
     @model_validator(mode="before")
     @classmethod

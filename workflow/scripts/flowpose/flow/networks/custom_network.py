@@ -18,6 +18,7 @@ import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
 
+from flowpose._utils.seeding import seeded
 from flowpose._utils.user_code import allow_imports, explain_errors, load_function
 from flowpose.arrays import File, Flow, Frame, Frames
 from flowpose.errors import check
@@ -167,7 +168,10 @@ class CustomNetwork(Network):
             options["iterations"] = iterations or self.iterations
         if initial_flow is not None:
             options["initial_flow"] = self.upload(initial_flow)
-        flow = self._call(*(image.contiguous() / 255 for image in images), **options)
+        # A network that draws random numbers must give the same flow in every run. Only a training
+        # step has gradients, and is seeded by its finetuning.
+        with nullcontext() if torch.is_grad_enabled() else seeded(0, images[0].device):
+            flow = self._call(*(image.contiguous() / 255 for image in images), **options)
         # Recurrent networks return the flow of each iteration, and the last one is the best.
         flow = flow[-1] if isinstance(flow, list | tuple) and flow else flow
         expected = (1, 2, *images[0].shape[2:])

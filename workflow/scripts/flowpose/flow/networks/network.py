@@ -25,8 +25,10 @@ from flowpose._utils.devices import (
     resolve_precision,
     select_device,
 )
+from flowpose._utils.seeding import seeded
 from flowpose.arrays import File, Flow, Flows, Frames
 from flowpose.flow.estimator import Estimator
+from flowpose.flow.learning_rates import OTHER_LEARNING_RATE
 from flowpose.flow.networks.disk_cache import Cache
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.weight_files import copy_module
@@ -56,7 +58,7 @@ class Network(ABC):
         has_fast_pass: Whether that variant only trains the network to correct an existing flow.
     """
 
-    fast_learning_rate: ClassVar[float] = 6e-5
+    fast_learning_rate: ClassVar[float] = OTHER_LEARNING_RATE
     has_fast_pass: ClassVar[bool] = False
 
     model: nn.Module
@@ -200,6 +202,7 @@ def open_network(
     threads: int,
     cache: Cache | None = None,
     is_lazy: bool = False,
+    seed: int = 0,
 ) -> Iterator[Network]:
     """Load a flow network onto a device, as a context manager.
 
@@ -217,6 +220,7 @@ def open_network(
             settings. If False, they apply throughout the `with` block. If True, they apply only
             inside `with network.activate()`, which the caller must put around each use of the
             network.
+        seed: The seed of any random weights that no checkpoint sets.
 
     Yields:
         The network in evaluation mode. Its attributes tell which device and precision were chosen.
@@ -236,8 +240,7 @@ def open_network(
         else:
             # Weights that no checkpoint sets are random. The seed makes them equal in all jobs.
             # A user's file may switch gradients off on import. Leaving `enable_grad` undoes that.
-            with torch.random.fork_rng(devices=[]), torch.enable_grad():
-                torch.default_generator.manual_seed(0)
+            with seeded(seed, torch_device), torch.enable_grad():
                 model = kind.load(settings.model, weights or settings.weights)
         model = move_model(model, torch_device, precision=precision).eval()
         if is_lazy:

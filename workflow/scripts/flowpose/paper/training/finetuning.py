@@ -16,6 +16,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from flowpose._utils.seeding import seeded
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flows, Losses
 from flowpose.errors import check, describe_full_gpu
@@ -59,6 +60,7 @@ def train(
     targets: Flows,
     loss_name: str,
     options: TrainingOptions,
+    seed: int = 0,
 ) -> Losses:
     """Train a flow network with Adam to predict target flows, one frame pair per step.
 
@@ -73,6 +75,7 @@ def train(
         targets: The target flow of each frame pair in pixels, each of shape (H, W, 2).
         loss_name: The loss between the predicted and the target flow: "smooth_l1", "l1" or "l2".
         options: The checkpoint to resume from, and how to save checkpoints and report progress.
+        seed: The seed of any random numbers that the network draws in a step.
 
     Returns:
         The loss before each step, shape (epochs, pairs), indexed by epoch and frame pair. If the
@@ -82,7 +85,7 @@ def train(
         FlowposeError: The network has no parameters, fewer than 1 % of them get a gradient, a loss
             or a weight is not finite, or the disk is full.
     """
-    take_steps = partial(_take_steps, forward, plan, targets, loss_name)
+    take_steps = partial(_take_steps, forward, plan, targets, loss_name, seed)
     if forward.recompute is not False:
         return take_steps(options)
     # A failed step has changed BatchNorm's statistics, and Adam works on the tensors of a restored
@@ -108,7 +111,12 @@ def train(
 
 
 def _take_steps(
-    forward: ForwardPass, plan: StepPlan, targets: Flows, loss_name: str, options: TrainingOptions
+    forward: ForwardPass,
+    plan: StepPlan,
+    targets: Flows,
+    loss_name: str,
+    seed: int,
+    options: TrainingOptions,
 ) -> Losses:
     """Run the training loop of `train`, from the checkpoint in `options` if there is one."""
     model, checkpoint = forward.model, options.resume_from
@@ -142,7 +150,8 @@ def _take_steps(
     threads = 1 if device.type == "cpu" else torch.get_num_threads()
     examples = prefetch_map(load_example, steps, threads=threads)
     for step, (inputs, target) in zip(log.show(steps), examples, strict=True):
-        log.add(trainer.step(inputs, target, learning_rates[step]))
+        with seeded(seed, device, step):
+            log.add(trainer.step(inputs, target, learning_rates[step]))
         if log.ends_epoch(step):
             log.check_weights(model)
             if step < n_pairs and any(log.losses):
@@ -164,13 +173,13 @@ def plan_steps(n_pairs: int, settings: FinetuningSettings, fast_learning_rate: f
 
     With `settings.mode` "exact", the pairs are taken in order, at a constant learning rate.
 
-    With "fast", the pairs are shuffled with a fixed seed, so that even a few steps sample the whole
-    video. The learning rate rises linearly during the first tenth of the steps, and then falls
+    With "fast", the pairs are shuffled by `settings.seed`, so that even a few steps sample the
+    whole video. The learning rate rises linearly in the first tenth of the steps, and then falls
     linearly toward zero.
 
     Args:
         n_pairs: The number of pairs of consecutive frames in the video.
-        settings: The mode, the number of epochs, the step limit and the learning rate.
+        settings: The mode, the number of epochs, the step limit, the learning rate and the seed.
         fast_learning_rate: The peak learning rate in the mode "fast". It is used only if
             `settings.learning_rate` is not set.
 
@@ -181,7 +190,7 @@ def plan_steps(n_pairs: int, settings: FinetuningSettings, fast_learning_rate: f
     if settings.mode == "exact":
         rate = settings.learning_rate or _EXACT_LEARNING_RATE
         return StepPlan(n_pairs, [step % n_pairs for step in range(n_steps)], [rate] * n_steps)
-    generator, order = np.random.default_rng(0), list[int]()
+    generator, order = np.random.default_rng(settings.seed), list[int]()
     while len(order) < n_steps:
         order += generator.permutation(n_pairs).tolist()
     peak = math.ceil(_WARM_UP_FRACTION * n_steps)

@@ -23,6 +23,7 @@ from torch import Tensor, nn
 
 from flowpose._utils.user_code import is_users_object
 from flowpose.arrays import Flows, Frames
+from flowpose.flow.learning_rates import find_learning_rate
 from flowpose.flow.networks.network import Network
 from flowpose.geometry.frames import FramesHeader
 from flowpose.settings import FinetuningSettings, FlowSettings
@@ -83,9 +84,17 @@ def compute_fingerprint(
         # Moving a user's network changes nothing. `digest_training_code` hashes its files.
         "network": Path(flow_settings.model).name,
         "inference": flow_settings.model_dump(include={"iterations", "precision"}),
-        "finetuning": settings.model_dump(),
+        "finetuning": _describe_settings(flow_settings, settings),
     }
     return hashlib.sha256(json.dumps(inputs, default=_hash_array).encode()).hexdigest()[:32]
+
+
+def _describe_settings(flow: FlowSettings, settings: FinetuningSettings) -> dict[str, object]:
+    """List a finetuning's settings, so that a default learning rate equals the same written one."""
+    default = FinetuningSettings(mode=settings.mode)
+    if find_learning_rate(flow, settings) == find_learning_rate(flow, default):
+        settings = settings.model_copy(update={"learning_rate": default.learning_rate})
+    return settings.dump_for_reruns()
 
 
 def _describe(value: object, parents: tuple[int, ...] = ()) -> object:

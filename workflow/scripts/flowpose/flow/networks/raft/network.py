@@ -6,6 +6,7 @@ The wrapper creates the objects that run RAFT for inference and for finetuning.
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import File, Flows, Frames
+from flowpose.flow.learning_rates import RAFT_LEARNING_RATE
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.network import Network
 from flowpose.flow.networks.raft.encoders import Encoders
@@ -22,7 +23,7 @@ class RaftNetwork(Network):
     """
 
     # The fast mode trains only RAFT's last layers for few iterations, which needs a higher rate.
-    fast_learning_rate = 2.5e-4
+    fast_learning_rate = RAFT_LEARNING_RATE
     has_fast_pass = True
 
     @classmethod
