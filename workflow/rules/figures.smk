@@ -1,5 +1,5 @@
 # Visualise the results: a web page and an overlay video for each sequence, a figure that compares
-# all methods, and figures of the paper's cycles, for each sequence and for the whole study.
+# all methods, a plot of the sweeps, and figures of the paper's cycles.
 
 
 rule draw_page:
@@ -79,10 +79,39 @@ rule draw_methods:
     params:
         contents=lambda w: UserTexts(dataset.describe_tables()),
         examples=lambda w: UserTexts(names=[method.name for method in choose_examples(study)]),
+        trained=lambda w: UserTexts(name=getattr(choose_trained(study), "name", "")),
     message:
         announce("Drawing the figure of the methods")
     script:
         "../scripts/stages/draw_methods.py"
+
+
+rule draw_sweep:
+    """Plot each error against each setting for which a preset has a list of values."""
+    input:
+        code=code("figures/draw_sweep"),
+        settings=settings("tables"),
+        scores=swept_scores,
+        trigger=run_if_missing(f"{DATASET}/sweep.png", f"{DATASET}/sweep.pdf"),
+    output:
+        report(
+            f"{DATASET}/sweep.png",
+            caption="../report/sweep.rst",
+            category="Dataset",
+            labels={"shows": "the errors against the swept values"},
+        ),
+        f"{DATASET}/sweep.pdf",
+    log:
+        f"{DATASET_LOGS}/draw_sweep.log",
+    localrule: True
+    conda:
+        ENVIRONMENT
+    params:
+        contents=lambda w: UserTexts(dataset.describe_tables()),
+    message:
+        announce("Drawing the figure of the sweep")
+    script:
+        "../scripts/stages/draw_sweep.py"
 
 
 rule draw_cycles:

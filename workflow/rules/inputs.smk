@@ -5,7 +5,7 @@ from flowpose.paper.cycles import changes_network, continues_flow, finetuning_re
 from planning.networks import locate_weights
 from planning.resources import name_flow, rank_sequences, share_cores
 from planning.rows import choose_examples, choose_finetuned, choose_sequence, describe_cycles
-from planning.rows import find_exported, list_linked, list_scored
+from planning.rows import choose_trained, find_exported, has_sweep, list_linked, list_scored
 
 # --- The files that the config names ---
 
@@ -174,6 +174,14 @@ def all_scores(w):
     return [path for sequence in dataset.sequences for path in scores_of(sequence)]
 
 
+def swept_scores(w):
+    """List the score files for sweep.png; exit if the study has no sweep."""
+    with exit_on_input_error():
+        remedy = "list several values in a preset, as in learning_rate: [1.0e-4, 1.0e-3]"
+        check(has_sweep(study), "sweep.png", "no method has a sweep", remedy)
+    return all_scores(w)
+
+
 def exported(w):
     """Look up the method that an export or a page shows."""
     return find_exported(study, w.row)
@@ -234,7 +242,10 @@ def example_results(methods, sequence):
 
 def cycles_of(sequences):
     """List the scores after each cycle of the paper's method, for the curves of cycles.png."""
-    ids = dict.fromkeys(id for curve in describe_cycles(study)["curves"] for id in curve["ids"])
+    runs = (
+        ids for item in describe_cycles(study)["curves"] for ids in (item["ids"], *item["repeats"])
+    )
+    ids = dict.fromkeys(id for run in runs for id in run)
     return [SCORES.format(sequence=name, method=id) for name in sequences for id in ids]
 
 
@@ -242,5 +253,6 @@ def losses_and_true_flow(w):
     """Return the losses and the true flow of the example's sequence, for figure.png."""
     sequence, methods = choose_sequence(dataset), choose_examples(study)
     # The panel has room for the finetunings of one method.
-    losses = next(filter(None, (study.locate(item, "losses", sequence) for item in methods)), [])
+    trained = choose_trained(study)
+    losses = study.locate(trained, "losses", sequence) if trained else []
     return {"losses": losses, **true_flow_for(methods[0], sequence)}

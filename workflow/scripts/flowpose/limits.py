@@ -3,6 +3,8 @@
 from flowpose.errors import check
 
 MAX_CYCLES = 100
+# Of the lists in a preset, and in all presets of one method. Seeds count.
+MAX_COMBINATIONS = 200
 # The jobs into which the workflow divides a data set.
 MAX_SHARDS = 10_000
 # For the frames of a video, of a crop, and after scaling. An 8K video has 7,680 px.

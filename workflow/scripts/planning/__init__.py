@@ -3,7 +3,8 @@
 A run uses the modules in this order:
 
 1. `configuration` validates the config. `named_videos` lists its videos.
-2. `methods` lists the method variants that are to be compared.
+2. `methods` lists the method variants that are to be compared. `sweeps` turns a preset's lists
+   into further presets, and `swept_rows` into rows.
 3. `dataset` and `sequence` locate and check the input files of each video, with the help of
    `human36m`, `threedpw`, `labels`, `placeholders`, `pose_models` and `networks`.
 4. `stage_settings` writes the settings and hashes of each processing step into a small file, so

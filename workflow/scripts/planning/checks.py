@@ -89,7 +89,7 @@ def estimate_flow_bytes(dataset: Dataset, sequence: str) -> float:
         The number of bytes for each pixel of each pair of frames.
     """
     study, paths = dataset.study, set()
-    for method in (method for method in study.methods if method.has("flow")):
+    for method in (method for method in study.runs if method.has("flow")):
         for cycle in range(method.parts.get("cycles", 0) + 1):
             shorter = replace(method, parts={**method.parts, "cycles": cycle})
             paths.add(study.locate(shorter, "flow", sequence))

@@ -14,7 +14,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import AfterValidator, Field, model_validator
+from pydantic import AfterValidator, Field, PrivateAttr, model_validator
 
 from flowpose._utils.validation import Model, expects, make_error
 from flowpose.errors import InputError, check
@@ -48,6 +48,7 @@ from flowpose.settings.parts import (
 )
 from planning.human36m import locate_paper_estimates, locate_raw_positions
 from planning.named_videos import sequences_from_table, sequences_from_videos
+from planning.sweeps import Sweep
 
 # The alternative keys with which a config names its videos.
 SOURCES = ("videos", "sequences", "human36m", "threedpw")
@@ -310,8 +311,8 @@ class MethodEntry(Model):
     compared_with: Text | None = None
     """The name of the row with which this method's errors are compared. By default, a method is
     compared with its initial estimate. If several rows have the given name, the row with the same
-    estimator as this method is used. The run prints the difference, unless the row is [a
-    control](#controls-and-ablations).
+    estimator and the same swept values as this method is used. The run prints the difference,
+    unless the row is [a control](#controls-and-ablations).
     """
 
 
@@ -414,6 +415,8 @@ class Config(SequenceSettings):
     human36m: Human36m | None = None
     threedpw: ThreeDpw | None = None
 
+    _sweeps: dict[str, dict[str, Sweep]] = PrivateAttr()
+
     @classmethod
     def names_videos(cls, values: Mapping[str, Any]) -> bool:
         """Tell whether a user's config specifies any input videos or a data set.
@@ -455,17 +458,37 @@ class Config(SequenceSettings):
             InputError: Keys are unknown, missing or without effect, or values are invalid. The
                 message has one line for each problem.
         """
-        config = cls.parse(_spell_out(values))
+        spelled_out = _spell_out(values)
+        sweeps = _take_lists(spelled_out)
+        config = cls.parse(spelled_out)
         problem = f"one of {', '.join(SOURCES)} must be set"
         has_videos = config.sequences or config.human36m or config.threedpw or config.extract
         check(has_videos, "config", problem, "for example, add --config videos=my.mp4")
-        for name, flow in config.flows.items():
-            flow.check_keys(f"flows.{name}")
+        config._add_variants(sweeps)
         unused = config._find_unused_in_benchmark() | config._find_replaced_by_sequences()
         given = sorted(name for name in unused if get_value(values, name) is not None)
         if given:
             raise InputError("\n".join(f"{name}: {unused[name]}" for name in given))
         return config
+
+    def _add_variants(self, sweeps: dict[str, dict[str, Sweep]]) -> None:
+        """Add a preset for each combination of the listed values, and check all flows."""
+        self._sweeps = sweeps
+        for section, presets in sweeps.items():
+            for sweep in presets.values():
+                for name, settings in sweep.list_variants().items():
+                    sweep.check_free(name, presets)
+                    if isinstance(settings, FlowSettings):
+                        settings.check_keys(f"flows.{sweep.name}")
+                    getattr(self, section)[name] = settings
+
+    @property
+    def sweeps(self) -> Mapping[str, Mapping[str, Sweep]]:
+        """The presets of `flows` and `finetunings` as they were written, with any lists.
+
+        The attributes of these two names also have the variants that the lists give.
+        """
+        return self._sweeps
 
     @property
     def folder(self) -> str:
@@ -601,6 +624,23 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
         estimators = list(map(str, presets)) if isinstance(presets, Mapping) else []
         spelled_out["sequences"] = sequences_from_table(table, estimators)
     return spelled_out
+
+
+def _take_lists(values: dict[str, Any]) -> dict[str, dict[str, Sweep]]:
+    """Remove the sweeps' lists from a config in place, and return its flows and finetunings."""
+    sweeps: dict[str, dict[str, Sweep]] = {}
+    sections = ("flows", FlowSettings, FLOWS), ("finetunings", FinetuningSettings, FINETUNINGS)
+    for section, model, built_in in sections:
+        # Values that are not dictionaries are left to the validation.
+        if isinstance(presets := values[section], Mapping):
+            sweeps[section] = {
+                name: Sweep.read(section, name, model, keys, built_in.get(name, {}))
+                for name, keys in presets.items()
+                if isinstance(keys, Mapping)
+            }
+            fixed = {name: sweep.fixed for name, sweep in sweeps[section].items()}
+            values[section] = {**presets, **fixed}
+    return sweeps
 
 
 def locate_demo_files(values: Any, home: Path) -> Any:

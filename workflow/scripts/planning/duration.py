@@ -87,7 +87,7 @@ def _is_new(path: str) -> bool:
 
 def _is_pending(dataset: Dataset, sequence: VideoSequence) -> bool:
     """Tell whether the final flow of any method is missing in a sequence."""
-    methods = (method for method in dataset.study.methods if method.has("flow"))
+    methods = (method for method in dataset.study.runs if method.has("flow"))
     return any(_is_new(dataset.study.locate(method, "flow", sequence.name)) for method in methods)
 
 

@@ -3,14 +3,15 @@
 An algorithm, such as `paper` or `guided`, is a set of Snakemake rules. A preset is a named group of
 settings, such as `raft` under `flows`. A method is an algorithm with one preset of each kind that
 the algorithm needs, and possibly a number of cycles; the code calls these choices the method's
-`parts`. Each method is one row of the table.
+`parts`. Each method is one row of the table. Lists in its presets multiply a method, and give it a
+*run* for each seed.
 """
 
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Any
 
@@ -22,6 +23,8 @@ from flowpose.settings import PaperSettings
 from flowpose.settings.merging import flatten, merge
 from flowpose.settings.parts import FINETUNINGS, FLOWS, NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
+from planning.sweeps import Sweep, read_values
+from planning.swept_rows import SEED, describe_values, list_swept_rows, list_values_in_effect
 
 # The algorithm that changes nothing. Its rows are the initial estimates.
 INITIAL = "initial"
@@ -81,13 +84,17 @@ class Method:
     Attributes:
         algorithm: The name of the algorithm, such as "guided".
         parts: The chosen options, such as `{"estimator": "mediapipe", "flow": "raft", "cycles":
-            2}`.
+            2}`. A preset with lists is replaced by its variant for this row and the first seed.
         label: The base name: the `name` that the config gives, or else the algorithm's name.
             Several methods can have the same label.
         name: The unique name in the table. It is the label, followed by the options that
             distinguish this method from others with that label, as in "paper, 2 cycles".
         compared_with: The name of the method to use as this one's baseline, if the config gives
             one.
+        presets: The names of the presets with lists as the config has them, by part.
+        stem: The name without the swept values, which the rows of one sweep share.
+        swept: The row's values from the lists, by keys such as "finetuning.learning_rate".
+        seeds: If the seed is a list, the name of the finetuning's variant for each seed.
     """
 
     algorithm: str
@@ -95,6 +102,22 @@ class Method:
     label: str
     name: str = ""
     compared_with: str | None = None
+    presets: Mapping[str, str] = field(default_factory=dict)
+    stem: str = ""
+    swept: Mapping[str, Any] = field(default_factory=dict)
+    seeds: Mapping[int, str] = field(default_factory=dict)
+
+    @property
+    def written_parts(self) -> dict[str, Any]:
+        """The chosen options as the config names them, without the names of variants."""
+        return {**self.parts, **self.presets}
+
+    @property
+    def runs(self) -> list["Method"]:
+        """The method with each of its seeds, or else the method alone."""
+        names = self.seeds.values()
+        runs = [replace(self, parts={**self.parts, "finetuning": name}, seeds={}) for name in names]
+        return runs or [self]
 
     @property
     def id(self) -> str:
@@ -137,7 +160,8 @@ class Study:
 
     Attributes:
         methods: The unrefined baselines, followed by the config's methods in their order.
-        by_id: All that can be scored, by ID: the methods, and their results after earlier cycles.
+        runs: The methods, each once for each of its seeds.
+        by_id: All that can be scored, by ID: the runs, and their results after earlier cycles.
         shown: The method whose web page and exported files are put at the top level of each video's
             output folder.
         by_folder: Maps each output subfolder, such as `methods/guided/`, to the method whose files
@@ -152,15 +176,19 @@ class Study:
     def __init__(self, config: Config, algorithms: Mapping[str, Algorithm]) -> None:
         self._config, self._algorithms = config, algorithms
         self.refinements: dict[str, Model] = {}
+        self._refinement_sweeps: dict[str, Sweep] = {}
         listed = [
             method
             for n, entry in enumerate(config.methods)
             for method in self._expand(entry, f"methods.{n}")
         ]
         named = _name_methods(_drop_repeats([*_list_initial_estimates(listed), *listed]))
-        self.methods = [_free_baseline_of_grid(method, named) for method in named]
-        earlier = (row for method in self.methods for row in _list_earlier_cycles(method))
-        self.by_id = {method.id: method for method in (*earlier, *self.methods)}
+        rows = [row for item in named for row in self._sweep(_free_baseline_of_grid(item, named))]
+        _check_folders(rows)
+        self.methods = [_free_baseline_of_grid(method, rows) for method in rows]
+        self.runs = [run for method in self.methods for run in method.runs]
+        earlier = (row for method in self.runs for row in _list_earlier_cycles(method))
+        self.by_id = {method.id: method for method in (*earlier, *self.runs)}
         self._baselines = {method.name: self._find_baseline(method) for method in self.methods}
         self.shown = self._find_shown(config.show) if config.show else self.list_main()[-1]
         self.by_folder = {"": self.shown} | {f"methods/{row.folder}/": row for row in self.methods}
@@ -179,12 +207,18 @@ class Study:
 
     def list_own(self) -> list[Method]:
         """List a researcher's own variants: the methods that are neither main ones nor controls."""
-        main, own = self.list_main(), []
-        for method in self.methods:
-            max_steps = self.list_settings(method).get("finetuning", {}).get("max_steps")
-            if method not in main and not is_control(method.name, method.algorithm, max_steps):
-                own.append(method)
-        return own
+        main = self.list_main()
+        return [row for row in self.methods if row not in main and not self.is_control(row)]
+
+    def is_control(self, method: Method) -> bool:
+        """Tell whether a method's name, its algorithm or its lack of steps makes it a control."""
+        max_steps = self.list_settings(method).get("finetuning", {}).get("max_steps")
+        return is_control(method.name, method.algorithm, max_steps)
+
+    def find_closest(self, method: Method, rows: list[Method]) -> Method:
+        """Choose the first of the rows of a sweep that has the most swept values of `method`."""
+        own = self._list_values(method)
+        return max(rows, key=lambda row: sum(item in own.items() for item in row.swept.items()))
 
     def list_names(self, *parts: str) -> list[str]:
         """List the distinct values that the config's `methods` choose for the given options.
@@ -196,9 +230,10 @@ class Study:
             *parts: The names of the options, such as "flow" and "finetuning".
 
         Returns:
-            The values in the order of the methods. The value `none` is left out.
+            The values in the order of the methods, with the variants in place of a preset that has
+            lists. The value `none` is left out.
         """
-        names = (item.parts[part] for item in self.methods for part in parts if item.has(part))
+        names = (item.parts[part] for item in self.runs for part in parts if item.has(part))
         return list(dict.fromkeys(names))
 
     def get_initial_estimate(self, method: Method) -> Method:
@@ -260,17 +295,17 @@ class Study:
         Returns:
             A text such as "refinement paper (weights.flow: 0.1)" for each preset of a flow, a
             finetuning or a refinement that differs. A preset with a new name is compared with the
-            defaults.
+            defaults. Lists are left out, because the tables have columns for them.
         """
         changes = []
         for part, settings in self._list_presets(method).items():
-            name, kind = method.parts[part], part.removeprefix("crop_")
-            original = {}
+            name, kind = method.written_parts[part], part.removeprefix("crop_")
+            original, lists = {}, self._get_sweep(part, name).lists
             # The settings of a user's algorithm may have keys without a default.
             with suppress(InputError):
                 built_in = type(settings).parse(_BUILT_IN[kind].get(name, {}))
-                original = dict(flatten(built_in.model_dump(mode="json")))
-            values = flatten(settings.model_dump(mode="json"))
+                original = read_values(built_in)
+            values = (item for item in read_values(settings).items() if item[0] not in lists)
             keys = {key: value for key, value in values if value != original.get(key, [])}
             changes += describe_preset(kind, name, keys)
         return list(dict.fromkeys(changes))
@@ -290,16 +325,58 @@ class Study:
         """Collect a method's name, options and settings in a dictionary, for the result tables.
 
         Returns:
-            All fields of `method`, with `compared_with` set to the name of the method that it is
-            compared with, or None. Two entries are added: `id`, and `settings`, a flat dictionary
-            with keys such as `flow.model`.
+            The fields of a `MethodRow` of the tables, except `changes`.
         """
-        baseline = self._baselines[method.name]
-        return vars(method) | {
-            "id": method.id,
+        baseline, settings = self._baselines[method.name], self._list_values(method)
+        if method.seeds:
+            del settings[SEED]
+        row = {
+            "algorithm": method.algorithm,
+            "parts": method.written_parts,
+            "label": method.label,
+            "name": method.name,
             "compared_with": baseline and baseline.name,
-            "settings": dict(flatten(self.list_settings(method))),
+            "id": method.id,
+            "settings": settings,
         }
+        seeds = [[seed, run.id] for seed, run in zip(method.seeds, method.runs, strict=False)]
+        lists = {"stem": method.stem, "swept": list(method.swept), "seeds": seeds}
+        return row | lists if method.presets else row
+
+    def _list_values(self, method: Method) -> dict[str, Any]:
+        """List the settings that are in effect in a method, by keys such as `flow.model`."""
+        presets = self._list_presets(method)
+        values = {
+            part: list_values_in_effect(settings, presets.get("flow"))
+            for part, settings in presets.items()
+        }
+        return dict(flatten(values))
+
+    def _get_sweep(self, part: str, name: str) -> Sweep:
+        """Look up a preset with its lists, by the name that the config gives it."""
+        if part == "refinement":
+            return self._refinement_sweeps[name]
+        return self._config.sweeps["finetunings" if part == "finetuning" else "flows"][name]
+
+    def _sweep(self, method: Method) -> Iterator[Method]:
+        """Yield a row for each combination of those listed values that can affect a method."""
+        parts = filter(method.has, ("flow", "crop_flow", "finetuning", "refinement"))
+        sweeps = {part: self._get_sweep(part, method.parts[part]) for part in parts}
+        presets = {part: sweep.name for part, sweep in sweeps.items() if sweep.lists}
+        for row in list_swept_rows(sweeps, method.name):
+            if "refinement" in row.variants:
+                name, settings = row.variants["refinement"]
+                sweeps["refinement"].check_free(name, self._config.refinements)
+                self.refinements[name] = settings
+            yield replace(
+                method,
+                parts={**method.parts, **{part: name for part, (name, _) in row.variants.items()}},
+                name=", ".join([method.name, *describe_values(row.values)]),
+                presets=presets,
+                stem=method.name,
+                swept=row.values,
+                seeds=row.seeds,
+            )
 
     def _expand(self, entry: MethodEntry, where: str) -> Iterator[Method]:
         """Yield the validated methods that one entry of the config's list `methods` describes.
@@ -358,11 +435,12 @@ class Study:
           flows.
         """
         config, parts = self._config, method.parts
+        flows = list(config.sweeps["flows"])
         known = {
             "estimator": config.list_estimators(),
-            "flow": [*config.flows, NONE] if method.algorithm == INITIAL else config.flows,
-            "crop_flow": [*config.flows, NONE],
-            "finetuning": [*config.finetunings, NONE],
+            "flow": [*flows, NONE] if method.algorithm == INITIAL else flows,
+            "crop_flow": [*flows, NONE],
+            "finetuning": [*config.sweeps["finetunings"], NONE],
         }
         for part in filter(known.__contains__, parts):
             _check_name(parts[part], known[part], f"{where}.{part}")
@@ -376,7 +454,7 @@ class Study:
             check(not config.flows[parts["crop_flow"]].folder, f"{where}.crop_flow", problem, hint)
 
     def _add_refinement(self, method: Method, where: str) -> None:
-        """Validate a method's pose refinement settings, and store them in `refinements`.
+        """Validate a method's pose refinement settings, and store them with their lists.
 
         The method selects the settings by a name, such as "gaussian". An InputError is raised if
         two algorithms use this name but would get different settings from it. `where` is the config
@@ -389,13 +467,15 @@ class Study:
         )
         known = merge(built_in, self._config.refinements)
         _check_name(name, known, where)
-        settings = algorithm.refinement.parse(known[name], f"refinements.{name}.")
+        own = built_in.get(name, {})
+        sweep = Sweep.read("refinements", name, algorithm.refinement, known[name], own)
+        _, settings = sweep.vary(next(sweep.list_combinations()))
         for key, term in settings.terms.items() if isinstance(settings, PaperSettings) else ():
             # The files are hashed while planning, so they must exist. Only a job can import them.
             prefix = f"refinements.{name}.terms.{key}"
             list_user_files(f"{prefix}.function", str(term.function), [])
             list_user_files(f"{prefix}.files", "", term.files)
-        is_same = self.refinements.setdefault(name, settings) == settings
+        is_same = self._refinement_sweeps.setdefault(name, sweep) == sweep
         check(is_same, where, f"another algorithm uses the preset {name}", "define one for each")
 
     def _find_baseline(self, method: Method) -> Method | None:
@@ -406,7 +486,8 @@ class Study:
 
         The config key `compared_with` selects another method as the baseline, by its name. A
         shortened name, such as "paper" for "paper, 2 cycles", is accepted if it matches exactly
-        one method with the same pose estimator as `method`.
+        one method with the same pose estimator as `method`. If that method is a sweep, its row with
+        the same values is taken, or else its first row.
         """
         name, where = method.compared_with, f"{method.name}: compared_with"
         if not name:
@@ -414,6 +495,9 @@ class Study:
         others = [row for row in self.methods if row is not method]
         if exact := [row for row in others if row.name == name]:
             return exact[0]
+        others = [row for row in others if row.stem != method.stem]
+        if sweep := [row for row in others if row.stem == name]:
+            return self.find_closest(method, sweep)
         grid = [row for row in others if row.label == name]
         if method.label == name:
             # Rows that are all compared with their own label are not compared with each other.
@@ -422,8 +506,9 @@ class Study:
         estimator = method.parts["estimator"]
         rows = [row for row in grid if row.parts["estimator"] == estimator]
         check(rows, where, f"no row of {name!r} has the estimator {estimator}", _offer(grid))
-        check(len(rows) == 1, where, f"{name!r} stands for several rows", _offer(rows))
-        return rows[0]
+        is_one = len({row.stem for row in rows}) == 1
+        check(is_one, where, f"{name!r} stands for several rows", _offer(rows))
+        return self.find_closest(method, rows)
 
     def _find_shown(self, name: str) -> Method:
         """Find the method called `name`, or raise an InputError that lists the valid names.
@@ -432,7 +517,7 @@ class Study:
         are put at the top level of each video's output folder.
         """
         rows = {row.name: row for row in self.methods}
-        grid = [row for row in self.methods if row.label == name]
+        grid = [row for row in self.methods if name in (row.label, row.stem)]
         problem = f"{name!r} stands for several rows" if grid else f"no row has the name {name!r}"
         check(name in rows, "show", problem, _offer(grid or self.methods))
         return rows[name]
@@ -515,14 +600,9 @@ def _name_methods(methods: list[Method]) -> list[Method]:
     """Give each method a unique name for the results table.
 
     If several methods have the same base name, the options in which they differ are appended, as in
-    "paper, 1 cycle" and "paper, 2 cycles". The name of each method's output folder is derived
-    from its name.
-
-    Raises:
-        InputError: A name gives an empty folder name, or the same folder name as another method. Or
-            the name is "true flow", which the table uses for the ground-truth flow.
+    "paper, 1 cycle" and "paper, 2 cycles".
     """
-    by_folder: dict[str, Method] = {}
+    named = []
     for method in methods:
         alike = [_list_words(other) for other in methods if other.label == method.label]
         words = [
@@ -530,14 +610,26 @@ def _name_methods(methods: list[Method]) -> list[Method]:
             for part, word in _list_words(method).items()
             if word and any(other.get(part, word) != word for other in alike)
         ]
-        named = replace(method, name=", ".join([method.label, *words]))
-        is_free = named.folder and named.folder not in by_folder and named.name != TRUE_FLOW_ROW
+        named.append(replace(method, name=", ".join([method.label, *words])))
+    _check_folders(named)
+    return named
+
+
+def _check_folders(methods: list[Method]) -> None:
+    """Check that each method's name gives it an output folder of its own.
+
+    Raises:
+        InputError: A name gives an empty folder name, or the same folder name as another method. Or
+            the name is "true flow", which the table uses for the ground-truth flow.
+    """
+    folders = set()
+    for method in methods:
+        is_free = method.folder and method.folder not in folders and method.name != TRUE_FLOW_ROW
         problem = (
-            f"the name {named.name!r} has no letters, or is too similar to that of another row"
+            f"the name {method.name!r} has no letters, or is too similar to that of another row"
         )
         check(is_free, "methods", problem, "rename the method with its key `name`")
-        by_folder[named.folder] = named
-    return list(by_folder.values())
+        folders.add(method.folder)
 
 
 def _list_words(method: Method) -> dict[str, str]:

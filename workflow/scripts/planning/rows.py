@@ -1,6 +1,7 @@
 """The choice of the rows that are scored, drawn and exported, and of a run's default targets."""
 
 import re
+from itertools import groupby
 from typing import Any
 
 from flowpose.errors import check
@@ -23,15 +24,22 @@ def list_figures(dataset: Dataset) -> list[str]:
     study, figures = dataset.study, []
     if any(method.has("flow") for method in study.list_main() + study.list_own()):
         figures.append(f"{dataset.folder}/figure.png")
+    if has_sweep(study):
+        figures.append(f"{dataset.folder}/sweep.png")
     if list_finetuned(study):
         folders = [dataset.folder, *(item.folder for item in dataset.sequences.values())]
         figures += [f"{folder}/cycles.png" for folder in folders]
     return figures
 
 
+def has_sweep(study: Study) -> bool:
+    """Tell whether a list in a preset gives any method several rows, which sweep.png can plot."""
+    return len({method.stem for method in study.methods}) < len(study.methods)
+
+
 def list_scored(dataset: Dataset, sequence: str) -> list[str]:
-    """List the IDs of all methods, and "truth" if the sequence has a ground-truth flow."""
-    ids = list(dict.fromkeys(method.id for method in dataset.study.methods))
+    """List the IDs of all runs, and "truth" if the sequence has a ground-truth flow."""
+    ids = list(dict.fromkeys(method.id for method in dataset.study.runs))
     return [*ids, "truth"] if dataset[sequence].true_flow else ids
 
 
@@ -46,11 +54,20 @@ def choose_sequence(dataset: Dataset) -> str:
 def choose_examples(study: Study) -> list[Method]:
     """Choose the rows for figure.png: an initial estimate, and up to three methods with a flow."""
     # Each algorithm is represented by its last main method. The user's own variants follow.
+    # Controls are pictured only in a study that has nothing else.
     main = [method for method in study.list_main() if method.has("flow")]
     own = [method for method in study.list_own() if method.has("flow")]
     check(main + own, "figure.png", "no method has a flow", "table.md shows their errors")
+    tested = [row for row in main if row.algorithm != INITIAL and not study.is_control(row)]
+    main = tested if tested or own else main
     last = {method.algorithm: method for method in main if method.algorithm != INITIAL}
     return [study.get_initial_estimate((own + main)[-1]), *[*last.values(), *own][-3:]]
+
+
+def choose_trained(study: Study) -> Method | None:
+    """Choose the row whose losses figure.png shows: the first of its examples that trains."""
+    rows = (row for row in choose_examples(study) if study.locate(row, "losses", ""))
+    return next((row for row in rows if not row.has("finetuning") or _trains(study, row)), None)
 
 
 @exit_on_input_error()
@@ -64,18 +81,22 @@ def choose_finetuned(study: Study) -> list[Method]:
 def describe_cycles(study: Study) -> dict[str, Any]:
     """Collect what cycles.png shows: the method of its pictures, and the curves.
 
-    Rows that differ only in their number of cycles share a curve.
+    Rows that differ only in their number of cycles share a curve. Of a sweep, only the row with the
+    values of the pictured method gets one.
     """
     _, shown = choose_finetuned(study)
     rows = [row for row in study.methods if row.algorithm == "paper" and row.has("finetuning")]
+    sweeps = (list(group) for _, group in groupby(rows, lambda row: row.stem))
+    rows = [study.find_closest(shown, sweep) for sweep in sweeps]
     # Within a curve, the row with the most cycles comes last, and replaces the others.
     rows.sort(key=lambda row: row.parts["cycles"])
-    longest = {str({**row.parts, "cycles": 0}): row for row in rows}
+    longest = {str([{**row.parts, "cycles": 0}, row.seeds]): row for row in rows}
     curves = [
         {
-            "label": re.sub(r", \d+ cycles?$", "", row.name),
+            "label": re.sub(r", \d+ cycles?$", "", row.stem) + row.name.removeprefix(row.stem),
             "ids": [step.id for step in study.list_cycles(row)],
             "is_control": not _trains(study, row),
+            "repeats": [[step.id for step in study.list_cycles(run)] for run in row.runs[1:]],
         }
         for row in longest.values()
     ]

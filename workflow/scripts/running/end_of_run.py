@@ -58,10 +58,12 @@ def describe_results(dataset: Dataset, since: float, needs_table: bool = False) 
         lines += _name_finetuned(dataset, sequence)
     if is_new(figure := results / "figure.png"):
         lines.append(f"Figure: {_show(figure)}")
+    if is_new(sweep := results / "sweep.png"):
+        lines.append(f"The errors against the swept values: {_show(sweep)}")
     pages = [folder / "page.html", *(path for path in exports if path.name == "page.html")]
     if page := next(filter(is_new, pages), None):
         lines.append(f"Open in a browser: {page.resolve().as_uri()}")
-    if needs_table and not any(map(is_new, [table, cycles, figure, *exports])):
+    if needs_table and not any(map(is_new, [table, cycles, figure, sweep, *exports])):
         lines.append("Nothing to be done: these results were up to date.")
     return "\n".join(lines)
 

@@ -33,12 +33,13 @@ from flowpose._utils.shutdown import skip_last_collection
 from flowpose._utils.user_code import list_imported_files
 from flowpose.doubts import Doubt, collect_doubts
 from flowpose.errors import FlowposeError, InputError, check
+from flowpose.flow.learning_rates import find_learning_rate
 from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
 from flowpose.io.storage.user_files import delete_bytecode
-from flowpose.settings import VideoSettings
+from flowpose.settings import FinetuningSettings, FlowSettings, VideoSettings
 from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
 from running.records import Recorder, locate_record
@@ -422,12 +423,23 @@ def _collect_provenance(snakemake) -> Provenance:
     paths = [str(path) for path in snakemake.input if path != snakemake.input.get("trigger")]
     return Provenance(
         stage=snakemake.rule,
-        parameters=values | dict(snakemake.params.items()),
+        parameters=values | _fill_in_finetuning(snakemake) | dict(snakemake.params.items()),
         threads=snakemake.threads,
         code=digest_value([[item["code"], item["user_digests"]] for item in settings.values()]),
         inputs={path: digest_file(path) for path in paths},
         software=get_software_versions(),
     )
+
+
+def _fill_in_finetuning(snakemake) -> dict[str, Any]:
+    """List a job's finetuning, if it has one, with the learning rate and the seed in effect."""
+    inputs = snakemake.input
+    if not (inputs.get("finetuning") and inputs.get("network")):
+        return {}
+    flow = FlowSettings(**read_settings(inputs.network))
+    finetuning = FinetuningSettings(**read_settings(inputs.finetuning))
+    rate = {"learning_rate": find_learning_rate(flow, finetuning)}
+    return {f"finetunings/{Path(inputs.finetuning).stem}": finetuning.model_dump() | rate}
 
 
 def _read_input_doubts(snakemake, unrelated: Collection[str]) -> list[Doubt]:

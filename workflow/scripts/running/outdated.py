@@ -19,7 +19,7 @@ from running.records import Record, map_makers, read_records, trace_jobs
 # The rules whose outputs are for a reader. people.png stays with the tracks that it shows.
 _SHOWING_RULES = {
     *("draw_page", "draw_overlay", "draw_methods", "draw_cycles", "draw_mean_cycles"),
-    *("export_pose", "export_openpose", "export_flow"),
+    *("draw_sweep", "export_pose", "export_openpose", "export_flow"),
 }
 _TABLE_RULES = {"make_tables", "copy_table"}
 

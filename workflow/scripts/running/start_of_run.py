@@ -37,7 +37,7 @@ def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> N
     for sequence in dataset.sequences.values():
         pending = {
             result: dataset.config.finetunings[method.parts["finetuning"]]
-            for method in study.methods
+            for method in study.runs
             if method.parts.get("finetuning") in exact
             for result in study.locate(method, "losses", sequence.name)
             if not Path(result).exists()
@@ -74,11 +74,12 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
         if name != "mediapipe"
         or all(item.get_estimator(n).keypoints for item in sequences for n in estimators)
     ]
+    parts = [method.written_parts for method in study.methods]
     used = {
         "estimators": [*estimators, *followed],
-        "flows": study.list_names("flow", "crop_flow"),
-        "finetunings": study.list_names("finetuning"),
-        "refinements": study.list_names("refinement"),
+        "flows": [item.get(part) for item in parts for part in ("flow", "crop_flow")],
+        "finetunings": [item.get("finetuning") for item in parts],
+        "refinements": [item.get("refinement") for item in parts],
     }
     owners = [values, *(item.entry for item in sequences)]
     unused = {

@@ -17,4 +17,7 @@ with job(snakemake):
     example = read_example(inputs.frames, inputs.truth, inputs.get("true_flow") or None, methods)
     losses = [read_loss(path) for path in inputs.get("losses") or []]
     means, sequence = read_means(study, list(inputs.scores)), Path(inputs.frames).parent.name
-    draw_methods(example, study, means, losses, *snakemake.output, sequence=sequence)
+    trained = snakemake.params.trained["name"]
+    draw_methods(
+        example, study, means, losses, *snakemake.output, sequence=sequence, trained=trained
+    )

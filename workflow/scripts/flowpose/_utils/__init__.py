@@ -8,6 +8,7 @@
   memory.
 * `messages`, `stderr`: collect and summarise warnings, and silence C libraries.
 * `rounding`: round results so that their files compress well.
+* `seeding`: seed the global random generators.
 * `shutdown`: end a process quickly.
 * `syntax`: hash Python code, and find the modules that it imports.
 * `tensors`, `user_code`, `user_models`: import, build and call a user's models.

@@ -5,6 +5,7 @@ Dense flow:
 * `estimator`: the interface that all estimators of dense flow implement.
 * `dis`: dense inverse search, the estimator that needs no neural network.
 * `networks`: the estimators that run a neural network, such as RAFT.
+* `learning_rates`: the default rates with which these networks are finetuned.
 * `estimate_flow`: runs an estimator on all pairs of consecutive frames.
 * `consistency`: the forward-backward error and the occlusion mask of a flow.
 * `import_flow`: reads flow that another program has computed, from a `flow_folder`.

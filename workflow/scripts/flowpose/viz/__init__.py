@@ -13,6 +13,7 @@ For an experiment with several methods:
 
 * `methods_figure` draws figure.png, and `cycles_figure` draws cycles.png. Both show the pair of
   frames that `example` reads, in the Matplotlib panels of `panels`.
+* `sweep_figure` draws sweep.png.
 
 `palette` has the colours and the drawing functions that all of these share.
 """

@@ -36,11 +36,13 @@ class Curve(NamedTuple):
         label: The method's name in the legend.
         ids: The IDs under which its results after 0, 1, ... cycles are scored.
         is_control: Whether its cycles have no training step.
+        repeats: The `ids` of each further seed. The curve shows the mean of all seeds.
     """
 
     label: str
     ids: Sequence[str]
     is_control: bool
+    repeats: Sequence[Sequence[str]] = ()
 
 
 def read_errors(files: Iterable[File]) -> pd.DataFrame:
@@ -112,7 +114,8 @@ def _draw_curves(axes: Axes, curves: Sequence[Curve], errors: pd.DataFrame) -> N
     name = next((name for name in _METRICS if errors[name].count()), _METRICS[-1])
     metric, values = METRICS_BY_NAME[name], errors[name].unstack("sequence")
     for curve in curves:
-        means = values.loc[list(curve.ids)].mean(axis=1)
+        runs = [values.loc[list(ids)].mean(axis=1) for ids in (curve.ids, *curve.repeats)]
+        means = np.mean(runs, axis=0)
         axes.plot(range(len(means)), means, "o--" if curve.is_control else "o-", label=curve.label)
     n_sequences = values.notna().any().sum()
     title = metric.title + f", {format_count(n_sequences, 'sequence')}" * (values.shape[1] > 1)

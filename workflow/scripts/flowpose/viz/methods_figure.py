@@ -48,8 +48,8 @@ _BARS: dict[str, dict[str, Any]] = {
     "control or ablation": {"facecolor": WHITE, "edgecolor": COLOURS["after"], "hatch": "//"},
 }
 _DOTS: dict[str, Any] = {"marker": "o", "linestyle": "", "color": "0.3", "markerfacecolor": WHITE}
-# The number of characters that fit above a panel.
-_TITLE_WIDTH = 20
+# The number of characters that fit above a picture, and below a chart.
+_TITLE_WIDTH, _LABEL_WIDTH = 20, 32
 
 
 def draw_methods(
@@ -59,6 +59,7 @@ def draw_methods(
     losses: Sequence[Losses],
     *paths: File,
     sequence: str,
+    trained: str = "",
 ) -> None:
     """Draw the figure that compares methods: example poses and flows, and charts of the errors.
 
@@ -68,25 +69,28 @@ def draw_methods(
             the charts of the lower half.
         means: The mean of each metric for each method and sequence, from `read_means`.
         losses: The loss curves of finetuning the flow network on the example's video: one array of
-            shape (epochs, steps) for each time that the network was finetuned. If the list is
-            empty, the figure has no loss panel.
+            shape (epochs, steps) for each time that the network was finetuned. Without any
+            step, the figure has no loss panel.
         *paths: The files to write. Their suffixes choose the formats, such as PNG and PDF.
         sequence: The name of the example's sequence.
+        trained: The name of the method to which the losses belong.
     """
     title = f"{study.dataset}: {sequence} at {example.time:.2f} s"
     kinds = {name: _classify(study, name) for name in means.index.unique("method")}
+    has_losses = any(np.isfinite(loss).any() for loss in losses)
     heights = 1.6 + 16 / max(3, len(example.methods)), max(4.5, 0.3 * len(kinds))
     with create_figure(paths, title, (16, sum(heights))) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False, height_ratios=heights).flat
         _draw_example(upper, example)
-        panels = lower.subplots(1, len(_PANEL_METRICS) + bool(losses))
+        panels = lower.subplots(1, len(_PANEL_METRICS) + has_losses)
         for panel, candidates in zip(panels, _PANEL_METRICS, strict=False):
             _draw_means(panel, candidates, means, kinds)
         if any(PARTIAL in text.get_text() for panel in panels for text in panel.texts):
             lower.supxlabel(ABOUT_PARTIAL_MEANS, fontsize=11, color="0.3")
         panels[0].set_yticks(range(len(kinds)), kinds)
-        if losses:
+        if has_losses:
             draw_losses(panels[-1], losses)
+            _name_trained(panels[-1], trained)
         shown = set(kinds.values())
         if np.isfinite(example.truth.joints_2d).any():
             shown.add("ground truth")
@@ -104,7 +108,13 @@ def _classify(study: StudyDescription, name: str) -> str:
     row = study.methods[name]
     if row.algorithm in (INITIAL, TRUTH):
         return "initial estimate" if row.algorithm == INITIAL else "ground truth"
-    return "control or ablation" if row in study.controls else "method"
+    return "control or ablation" if row.is_control else "method"
+
+
+def _name_trained(axes: Axes, name: str) -> None:
+    """Add the name of the trained method below the panel of its losses."""
+    lines = textwrap.wrap(name, _LABEL_WIDTH)
+    axes.set_xlabel("\n".join([axes.get_xlabel(), *lines]), fontsize=11)
 
 
 def _draw_example(area: SubFigure, example: Example) -> None:

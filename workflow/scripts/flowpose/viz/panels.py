@@ -1,4 +1,4 @@
-"""The Matplotlib style and the panels from which figure.png and cycles.png are built.
+"""The Matplotlib style and the panels from which a study's figures are built.
 
 `create_figure` opens and saves a figure. Each `draw_` function fills one or more of its axes with
 images, poses, flows or training losses.
@@ -35,6 +35,7 @@ _MAP_QUANTILE = 0.995
 # A training has converged if its last epoch changes the loss by less than this fraction.
 _CONVERGED_CHANGE = 0.02
 _STYLE: dict[Any, Any] = {
+    "figure.dpi": 100,
     "font.size": 13,
     "axes.titlesize": 14,
     "axes.titlelocation": "left",
@@ -51,21 +52,26 @@ _STYLE: dict[Any, Any] = {
 
 @contextmanager
 def create_figure(
-    paths: Sequence[File], title: str, size_inches: tuple[float, float]
+    paths: Sequence[File],
+    title: str,
+    size_inches: tuple[float, float],
+    style: Mapping[str, Any] | None = None,
 ) -> Iterator[Figure]:
     """Create a Matplotlib figure in flowpose's style, and save it when the `with` block ends.
 
     Args:
         paths: The files to write. Their suffixes choose the formats, such as PNG and PDF.
-        title: The title at the top left of the figure.
-        size_inches: The width and height of the figure, at 100 pixels per inch.
+        title: The title at the top left of the figure. It may be empty.
+        size_inches: The width and height of the figure, by default at 100 pixels per inch.
+        style: Changes of the style, as Matplotlib's `rcParams`.
 
     Yields:
         The empty figure, with a constrained layout.
     """
-    with rc_context(_STYLE):
-        figure = Figure(size_inches, dpi=100, layout="constrained")
-        figure.suptitle(title, x=0.008, ha="left", fontsize=18, wrap=True)
+    with rc_context(_STYLE | dict(style or {})):
+        figure = Figure(size_inches, layout="constrained")
+        if title:
+            figure.suptitle(title, x=0.008, ha="left", fontsize=18, wrap=True)
         yield figure
         _save_figure(figure, *paths)
 

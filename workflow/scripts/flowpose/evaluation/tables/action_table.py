@@ -25,6 +25,7 @@ from flowpose.evaluation.tables.text_tables import (
     TextTable,
     describe_changes,
     describe_joints,
+    describe_seeds,
     join_tables,
 )
 from flowpose.io.storage.atomic import write_text
@@ -108,6 +109,7 @@ def _format(
         sentences.append(f"± gives the 95 % confidence interval of the mean over {counts} actions.")
     sentences += explain_partial(numbers, ABOUT_PARTIAL_MEANS)
     sentences += describe_joints(means, [metric])
+    sentences += describe_seeds(study.methods[name] for name in table["method"])
     sentences += describe_changes(study.methods[name] for name in table["method"])
     caption = " ".join([*sentences, study.note]).strip()
     return TextTable(metric.heading, table[["method"]], numbers, caption)

@@ -47,6 +47,7 @@ def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
     """Format each method's mean of one metric as a table column.
 
     A mean gets a dagger (†) if it covers fewer videos, frames or joints than another method's mean.
+    A mean over several seeds is followed by their standard deviation, as in "5.2 ± 0.1".
 
     Args:
         summary: A table with one row per method, as `build_summary` returns it.
@@ -58,6 +59,8 @@ def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
     """
     means, is_partial = summary[column], summary[f"{metric.name}_partial"]
     cells = means.map(metric.format)
+    if (spread := summary.get(f"{column}_sd")) is not None:
+        cells = cells.mask(spread.notna(), cells + " ± " + spread.map(metric.format))
     cells = cells.mask(is_partial, cells + PARTIAL)
     heading = metric.title, f"({metric.unit})"
     return Column(heading, list(cells), list(summary[f"{metric.name}_n_sequences"]))

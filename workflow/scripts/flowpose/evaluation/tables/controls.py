@@ -5,6 +5,11 @@ Snakemake imports this module while it plans its jobs, so it must not import Num
 
 import re
 
+# The settings that have no effect in a finetuning with `max_steps: 0`.
+IDLE_WITHOUT_STEPS = {
+    f"finetuning.{key}" for key in ("epochs", "learning_rate", "limb_width", "seed")
+}
+
 
 def is_control(name: str, algorithm: str, max_steps: int | None) -> bool:
     """Tell whether a row of a study that is compared with another method is only a control.

@@ -1,7 +1,7 @@
 """The machine-readable result tables of an experiment.
 
 table.csv has one row per method, with the main metrics averaged over the sequences. sequences.csv
-has one row per method and sequence, with all metrics. docs/reference/results.md explains the
+has one row per method, sequence and seed, with all metrics. docs/reference/results.md explains the
 columns.
 """
 
@@ -16,7 +16,7 @@ from flowpose.evaluation.metrics.sequence import (
     REFERENCE_METRICS,
     select_main_metrics,
 )
-from flowpose.evaluation.tables.study import StudyDescription, average_sequences, pool
+from flowpose.evaluation.tables.study import StudyDescription, average_sequences, pool, split_seeds
 
 # The columns of sequences.csv that count frames, with their definitions for the docs.
 COUNTS = {
@@ -31,7 +31,7 @@ _NOBODY = "no person was found, so the result is the unchanged initial flow"
 
 
 def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
-    """Build the table of sequences.csv, with one row for each method and video sequence.
+    """Build the table of sequences.csv, with one row for each method, video sequence and seed.
 
     Args:
         study: The description of the experiment: the compared methods and the video sequences.
@@ -42,7 +42,7 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
         sequence could not be scored, its metrics are empty, and the column `missing` gives the
         reason.
     """
-    scored = means.reset_index()
+    scored = split_seeds(means).reset_index()
     scored["missing"] = [
         study.missing.get(sequence, "" if has_person else _NOBODY)
         for sequence, has_person in zip(scored["sequence"], scored["has_person"], strict=True)
@@ -61,7 +61,8 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
     if study.recordings:
         recordings = [study.recordings.get(name, ("", "")) for name in table["sequence"]]
         table[["subject", "action"]] = recordings
-    results = table.filter(["method", *_RESULTS, "missing", "doubts"])
+    seed = ["seed"] if any(row.seeds for row in study.methods.values()) else []
+    results = table.filter(["method", *seed, *_RESULTS, "missing", "doubts"])
     return _describe_methods(study).merge(results, on="method")
 
 
@@ -77,9 +78,11 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
         `<name>` is the mean with equal weight for each sequence. `<name>_pooled` is the mean with
         equal weight for each frame. `<name>_difference` is the mean difference from a reference
         method, whose name is in the column `compared_with`. Further columns hold confidence
-        intervals and counts (see `summarise`).
+        intervals and counts (see `summarise`). If a method has several seeds, `<name>_sd` and
+        `<name>_pooled_sd` are the standard deviations between the seeds' own means.
     """
-    by_method = means["precision"].groupby("method", sort=False)
+    runs = split_seeds(means)
+    by_method = runs["precision"].groupby("method", sort=False)
     precisions = by_method.agg(lambda names: " and ".join(sorted(set(names) - {""})))
     baselines = {name: study.methods[name].compared_with for name in precisions.index}
     columns = [precisions, pd.Series(baselines, name="compared_with")]
@@ -88,8 +91,20 @@ def build_summary(study: StudyDescription, means: pd.DataFrame) -> pd.DataFrame:
         pooled = {method: pool(rows, name) for method, rows in means.groupby("method")}
         columns += [summarise(means, name), summarise(means, f"{name}_difference")]
         columns.append(pd.Series(pooled, name=f"{name}_pooled"))
+        if study.has_repeats:
+            columns.append(_measure_spread(runs, name))
     statistics = pd.concat(columns, axis=1)
     return _describe_methods(study).join(statistics, on="method", how="inner")
+
+
+def _measure_spread(runs: pd.DataFrame, metric: str) -> pd.DataFrame:
+    """Compute each method's standard deviations between its seeds, from `split_seeds`."""
+    by_seed = runs.groupby(["method", "seed"])
+    means = {
+        f"{metric}_sd": by_seed[metric].mean(),
+        f"{metric}_pooled_sd": by_seed.apply(lambda rows: pool(rows, metric)),
+    }
+    return pd.DataFrame(means).groupby("method").std()
 
 
 def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
@@ -102,7 +117,8 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
     Returns:
         One row per method, with its name, its mean errors and its main settings. The column
         `compared_with` names a reference method. Further columns give the differences from that
-        method's errors, with 95 % confidence intervals.
+        method's errors, with 95 % confidence intervals. If a method has several seeds, each error
+        is followed by its standard deviation between the seeds.
     """
     errors = [metric.name for metric in select_main_metrics(list(summary), study.metrics)]
     differences = [f"{name}_difference" for name in errors]
@@ -115,12 +131,15 @@ def build_table(study: StudyDescription, summary: pd.DataFrame) -> pd.DataFrame:
     table = summary.copy().assign(
         n_sequences=counts[counts > 0].min(axis=1),
         partial=[" ".join(names[row]) for row in is_partial],
+        n_seeds=[len(study.methods[name].ids) for name in summary["method"]],
         missing=", ".join(study.missing),
         changes=["; ".join(study.methods[name].changes) for name in summary["method"]],
     )
     parts = dict.fromkeys(["cycles", "estimator", "flow", *study.find_sweeps()])
     about = ["changes", "dataset", "n_sequences", "partial", "missing", "doubts", "compared_with"]
-    return table.filter(["method", *errors, *pooled, *parts, *about, *intervals])
+    values = [name + end for name in errors + pooled for end in ("", "_sd")]
+    n_seeds = ["n_seeds"] if study.has_repeats else []
+    return table.filter(["method", *values, *parts, *n_seeds, *about, *intervals])
 
 
 def summarise(means: pd.DataFrame, column: str) -> pd.DataFrame:
@@ -151,7 +170,7 @@ def _describe_methods(study: StudyDescription) -> pd.DataFrame:
     rows = [
         {"dataset": study.dataset, "method": row.name, "algorithm": row.algorithm}
         | {part: row.parts.get(part) for part in (*PARTS, *row.parts)}
-        | {key: row.settings.get(key) for key in varied}
+        | {key: row.cells.get(key) for key in varied}
         for row in study.methods.values()
     ]
     # The dtype object keeps pandas from turning integers into floats in columns with empty cells.

@@ -19,7 +19,7 @@ from flowpose.doubts import Doubt
 from flowpose.errors import Message, check
 from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
-from flowpose.evaluation.tables.controls import is_control
+from flowpose.evaluation.tables.controls import IDLE_WITHOUT_STEPS, is_control
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.tables import name_missing
 from flowpose.settings.parts import NONE
@@ -54,9 +54,13 @@ class MethodRow:
             {"flow": "dis", "cycles": 2}.
         compared_with: The name of the method that serves as this one's baseline, or None. The
             tables show the difference between their errors.
-        settings: The values inside those presets, by keys such as "refinement.sigma_flow_m".
+        settings: The values in effect in those presets, by keys such as "refinement.sigma_flow_m".
         changes: For each preset that differs from the built-in one of its name, or else from the
             defaults, a text such as "refinement paper (weights.flow: 0.1)".
+        stem: If a preset has lists, the name without the swept values, which a sweep shares.
+        swept: The keys of `settings` whose values come from lists, apart from the seed.
+        seeds: If the seed is a list, each seed with the identifier of its results. The first one is
+            `id`.
     """
 
     id: str
@@ -67,6 +71,26 @@ class MethodRow:
     compared_with: str | None = None
     settings: Mapping[str, Any] = field(default_factory=dict)
     changes: Sequence[str] = ()
+    stem: str = ""
+    swept: Sequence[str] = ()
+    seeds: Sequence[tuple[int, str]] = ()
+
+    @property
+    def ids(self) -> list[str]:
+        """The identifiers of the method's results, one for each seed."""
+        return [id for _, id in self.seeds] or [self.id]
+
+    @property
+    def is_control(self) -> bool:
+        """Whether the method's name, its algorithm or its lack of steps makes it a control."""
+        return is_control(self.name, self.algorithm, self.settings.get("finetuning.max_steps"))
+
+    @property
+    def cells(self) -> dict[str, Any]:
+        """The settings for the tables' columns, without those of a training that takes no step."""
+        idle = IDLE_WITHOUT_STEPS if self.settings.get("finetuning.max_steps") == 0 else set()
+        values = {key: value for key, value in self.settings.items() if key not in idle}
+        return values | {key: "null" for key in self.swept if values[key] is None}
 
     @property
     def final_flow_part(self) -> str:
@@ -157,6 +181,11 @@ class StudyDescription:
         return notices
 
     @property
+    def has_repeats(self) -> bool:
+        """Whether any method has several seeds."""
+        return any(row.seeds[1:] for row in self.methods.values())
+
+    @property
     def compared(self) -> list[MethodRow]:
         """The methods whose errors are compared with those of another method, their baseline."""
         return [row for row in self.methods.values() if row.compared_with]
@@ -173,11 +202,7 @@ class StudyDescription:
     @property
     def controls(self) -> list[MethodRow]:
         """The `variants` that are controls or ablations, and not a researcher's own methods."""
-        return [
-            row
-            for row in self.variants
-            if is_control(row.name, row.algorithm, row.settings.get("finetuning.max_steps"))
-        ]
+        return [row for row in self.variants if row.is_control]
 
     def name_baseline(self, row: MethodRow) -> str:
         """Return the text for a method's entry in the table column "compared with".
@@ -198,27 +223,34 @@ class StudyDescription:
         if estimator not in (row.parts.get("estimator"), None, *other.name.split(", ")):
             return f"{other.name}, {estimator}"
         is_own = all(row.parts.get(key, name) == name for key, name in other.parts.items())
+        is_own &= all(row.settings.get(key) == other.settings[key] for key in other.swept)
         return "its initial estimate" if other.algorithm == INITIAL and is_own else other.name
 
     def find_varied_settings(self) -> list[str]:
         """List the names of the settings that an experiment varies within an algorithm.
 
         For example, if two of the compared methods run the same algorithm with different values of
-        "refinement.sigma_flow_m", that name is listed.
+        "refinement.sigma_flow_m", that name is listed. So is each setting with a list.
         """
         by_algorithm = defaultdict(list)
         for row in self.compared:
             by_algorithm[row.algorithm].append(row.settings)
-        return [*dict.fromkeys(key for rows in by_algorithm.values() for key in find_varied(rows))]
+        varied = (key for rows in by_algorithm.values() for key in find_varied(rows))
+        return [*dict.fromkeys([*self.listed_settings, *varied])]
+
+    @property
+    def listed_settings(self) -> list[str]:
+        """The names of the settings for which the config has a list, apart from the seed."""
+        return [*dict.fromkeys(key for row in self.methods.values() for key in row.swept)]
 
     def find_sweeps(self) -> list[str]:
         """List the names of the numeric settings for which the experiment has a parameter sweep.
 
-        A sweep is three or more methods that differ only in the value of one setting. The result
-        tables give each such setting a column.
+        A sweep is a list of values, or three or more methods that differ only in the value of one
+        setting. The result tables give each such setting a column.
         """
         varied = find_varied(row.choices for row in self.compared)
-        return [key for key in varied if self._is_swept(key)]
+        return [*dict.fromkeys([*self.listed_settings, *filter(self._is_swept, varied)])]
 
     def _is_swept(self, key: str) -> bool:
         """Check whether the experiment contains a parameter sweep of the numeric setting `key`.
@@ -261,7 +293,8 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
     Returns:
         A table indexed by `method` and `sequence`, in the order of `study`. Some columns describe
         the frames, such as `n_frames` and `rate_hz`, and `doubts` has the doubts about the scores.
-        Each metric that has values gets these columns:
+        The errors of a method with several seeds are their mean, and `by_seed` has the result of
+        `average_scores` for each of its seeds. Each metric that has values gets these columns:
 
         * `<name>`: the mean.
         * `<name>_count`: the number of values in the mean.
@@ -283,7 +316,11 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
     rows = defaultdict(list)
     for sequence in study.sequences:
         scores = _match_rows(study, sequence, map(read_scores, by_sequence[sequence]))
-        for name, means in _compare_rows(study, scores).items():
+        averaged = {name: _average_seeds(runs) for name, runs in scores.items()}
+        for name, means in _compare_rows(study, averaged).items():
+            runs = zip(study.methods[name].seeds, scores[name], strict=False)
+            means["by_seed"] = {seed: average_scores(run) for (seed, _), run in runs}
+            means["software"] = [run.software for run in scores[name]]
             rows[name].append({"method": name, "sequence": sequence, **means})
     table = pd.DataFrame(row for name in study.methods for row in rows[name])
     remedy = "add 2D keypoints or ground truth for the selected frames"
@@ -297,16 +334,17 @@ def _doubt_versions(software: pd.Series) -> pd.Series:
     """Find the scores that other versions of the packages have computed than most scores.
 
     Args:
-        software: For each of the scores, the versions by the packages' names.
+        software: For each row and each of its seeds, the versions by the packages' names.
 
     Returns:
-        For each of the scores, a tuple with one doubt or none.
+        For each row, a tuple with one doubt or none.
     """
-    counts = Counter(item for versions in software for item in versions.items())
+    counts = Counter(item for runs in software for versions in runs for item in versions.items())
     usual = dict(item for item, _ in reversed(counts.most_common()))
 
-    def compare(versions: Mapping[str, str]) -> tuple[Doubt, ...]:
-        others = [f"{name} {own}" for name, own in versions.items() if own != usual[name]]
+    def compare(runs: Sequence[Mapping[str, str]]) -> tuple[Doubt, ...]:
+        found = dict.fromkeys(item for versions in runs for item in versions.items())
+        others = [f"{name} {own}" for name, own in found if own != usual[name]]
         message: Message = (
             f"some scores are of {', '.join(others)}, and others of another version (to compute "
             "all with the same packages, run again with --forceall)"
@@ -318,8 +356,8 @@ def _doubt_versions(software: pd.Series) -> pd.Series:
 
 def _match_rows(
     study: StudyDescription, sequence: str, scores: Iterable[Scores]
-) -> dict[str, Scores]:
-    """Look up each method's per-frame errors (scores) on one video, and return them by method name.
+) -> dict[str, list[Scores]]:
+    """Look up each method's per-frame errors (scores) on one video, with an item for each seed.
 
     `study` lists the methods, and `sequence` is the video's name. A method that takes the
     ground-truth flow as its input is skipped if it has no scores, because some videos lack that
@@ -329,14 +367,29 @@ def _match_rows(
         InputError: Any other method has no scores, or the scores cover different numbers of frames.
     """
     by_id, remedy = {item.method: item for item in scores}, "run again with --forcerun score"
-    for row in study.methods.values():
-        problem = f"the scores of the method {row.id} are missing"
-        check(row.id in by_id or row.algorithm == TRUTH, sequence, problem, remedy)
-    found = {name: by_id[row.id] for name, row in study.methods.items() if row.id in by_id}
-    lengths = {len(item.flags["scored"]) for item in found.values()}
+    rows = [row for row in study.methods.values() if row.id in by_id or row.algorithm != TRUTH]
+    for id in (id for row in rows for id in row.ids):
+        check(id in by_id, sequence, f"the scores of the method {id} are missing", remedy)
+    found = {row.name: [by_id[id] for id in row.ids] for row in rows}
+    lengths = {len(item.flags["scored"]) for runs in found.values() for item in runs}
     problem = "the scores of the methods cover different numbers of frames"
     check(len(lengths) == 1, sequence, problem, "delete this sequence's results, and run again")
     return found
+
+
+def _average_seeds(runs: Sequence[Scores]) -> Scores:
+    """Average the errors of a method's seeds in each frame and joint that all seeds have."""
+    first, *others = runs
+    if not others:
+        return first
+    metrics = {}
+    for name, own in first.metrics.items():
+        # The mean of the deviations is exactly 0 where the seeds agree, as in a shared pose.
+        deviations = [run.metrics[name].values - own.values for run in runs]
+        metrics[name] = MetricValues(own.values + np.mean(deviations, axis=0))
+    doubts = tuple(dict.fromkeys(doubt for run in runs for doubt in run.doubts))
+    precision = " and ".join(sorted({run.precision for run in runs}))
+    return replace(first, metrics=metrics, doubts=doubts, precision=precision)
 
 
 def _compare_rows(
@@ -386,6 +439,21 @@ def average_scores(scores: Scores) -> dict[str, Any]:
             row |= {name: values.mean(), f"{name}_count": count}
     row["n_joints"] = scores.metrics["mpjpe_mm"].valid.any(0).sum() if "mpjpe_mm" in row else np.nan
     return row
+
+
+def split_seeds(means: pd.DataFrame) -> pd.DataFrame:
+    """Give each seed of a method its own row in the table from `read_means`.
+
+    Returns:
+        The table with a further column `seed`, which is empty for a method without a list of seeds.
+        The differences and the doubts remain those of all seeds together.
+    """
+    rows = [
+        row | own | {"seed": seed, "doubts": row["doubts"]}
+        for row in means.reset_index().to_dict("records")
+        for seed, own in (row["by_seed"] or {None: {}}).items()
+    ]
+    return pd.DataFrame(rows).astype({"seed": "Int64"}).set_index(["method", "sequence"]).copy()
 
 
 def pool(means: pd.DataFrame, metric: str) -> float:

@@ -263,6 +263,7 @@ def _tabulate_means(
     about_data = [*_compare_sequences(shown, metrics), *describe_joints(shown, metrics)]
     sentences = [
         *_describe_frames(study, shown, numbers),
+        *describe_seeds(rows, has_spread=True),
         *about_data,
         *_explain_cycles(summary),
         *about_partial,
@@ -281,7 +282,8 @@ def _tabulate_means(
         about_pooled = _ABOUT_POOLED.format(name_sequences(numbers))
         about_data = [*_compare_sequences(shown, pooled), *describe_joints(shown, pooled)]
         about_protocol = [text for name, text in _ABOUT_PROTOCOL.items() if name in names]
-        sentences = [about_pooled, *about_protocol, *about_data, *about_partial]
+        about_seeds = describe_seeds(rows, has_spread=True)
+        sentences = [about_pooled, *about_seeds, *about_protocol, *about_data, *about_partial]
         caption = " ".join([*sentences, *describe_changes(rows)])
         title = "Errors as the authors' code prints them"
         tables.append(TextTable(title, texts, numbers, caption))
@@ -322,7 +324,7 @@ def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFra
     keys = [key for key in ("algorithm", *PARTS, *varied) if key in varied]
     if not any("crop_flow" in row.choices for row in rows):
         keys = [key for key in keys if key != "crop_flow"]
-    values = [{"method": row.label, **vars(row), **row.parts, **row.settings} for row in rows]
+    values = [{"method": row.label, **vars(row), **row.parts, **row.cells} for row in rows]
     shown = "method", *keys, *study.find_sweeps()
     columns = {key: [str(item.get(key, "")) for item in values] for key in shown}
     return pd.DataFrame(columns).rename(columns=lambda key: key.removeprefix("refinement."))
@@ -359,6 +361,7 @@ def _tabulate_differences(
     if any(_NO_BASELINE in column.cells for column in numbers):
         sentences.append(f"{_NO_BASELINE} means that the other row has no value for this metric.")
     baselines = [study.methods[str(row.compared_with)] for row in methods]
+    sentences += describe_seeds([*methods, *baselines])
     sentences += describe_changes([*methods, *baselines])
     return TextTable("Paired differences", texts, numbers, " ".join(sentences))
 
@@ -490,6 +493,27 @@ def describe_changes(rows: Iterable[MethodRow]) -> Iterator[str]:
         yield f"The config changes or defines these presets: {'; '.join(changes)}."
 
 
+def describe_seeds(rows: Iterable[MethodRow], *, has_spread: bool = False) -> Iterator[str]:
+    """Yield sentences for a table's caption if any of its rows has several seeds.
+
+    Args:
+        rows: The table's rows.
+        has_spread: Whether the table shows the standard deviations between the seeds.
+    """
+    if not (repeated := [row for row in rows if row.seeds[1:]]):
+        return
+    seeds = f"{_format_range(pd.Series([len(row.seeds) for row in repeated]))} seeds"
+    if has_spread:
+        yield f"A value with ± is the mean of {seeds}, and the standard deviation between them."
+    else:
+        yield f"In a row with {seeds}, each sequence counts once, with the mean of its seeds."
+    if any(row.settings["finetuning.mode"] == "exact" for row in repeated):
+        yield (
+            "The exact mode draws nothing at random unless the network itself does, so its seeds "
+            "are repeats, which differ only on a GPU."
+        )
+
+
 def _explain_cycles(summary: pd.DataFrame) -> Iterator[str]:
     """Yield a sentence for a table's caption that explains why two rows have equal pose errors.
 
@@ -556,7 +580,8 @@ def _describe_iterations(rows: Iterable[MethodRow]) -> list[str]:
     """List the iterations of the rows' networks, with the presets' names if the numbers differ."""
     presets = defaultdict(set)
     for row, part in product(rows, ("flow", "crop_flow")):
-        if count := row.settings.get(f"{part}.iterations"):
+        # A list of iterations has a column.
+        if (count := row.settings.get(f"{part}.iterations")) and "flow.iterations" not in row.swept:
             # In its fast mode, RAFT stops once the flow has converged.
             may_stop = row.settings.get(f"{part}.inference") == "fast"
             may_stop &= str(row.settings.get(f"{part}.model")).startswith("raft_")
