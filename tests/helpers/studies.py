@@ -1,6 +1,7 @@
 """Studies whose scores are made up, for the tests of tables and figures."""
 
 import re
+from dataclasses import replace
 from itertools import product
 
 import numpy as np
@@ -57,3 +58,24 @@ def parse_tables(markdown):
     blocks = (block.splitlines() for block in markdown.split("\n\n") if block.startswith("|"))
     rows = ([line for line in lines if not re.match(r"\|(.[ -]| unit )", line)] for lines in blocks)
     return [[[cell.strip() for cell in line.split("|")[1:-1]] for line in lines] for lines in rows]
+
+
+def make_sweep(mode="fast"):
+    """Two rates with three seeds, and a control. Returns the table's rows, and those of the runs.
+
+    In the three sequences, the rate 0.1 gains 1, 2 and 6 px, and 0.001 gains nothing. The seeds add
+    -1, 0 and 4 px to the first sequence, and twice as much to the second.
+    """
+    key, initial = "finetuning.learning_rate", np.array([10.0, 20, 90])
+    settings = {"finetuning.mode": mode, "finetuning.max_steps": 9, key: 0.5}
+    rows = [make_row(INITIAL)]
+    runs = [(rows[0], {"epe_px": initial})]
+    for rate, gain in (0.1, [1, 2, 6]), (0.001, 0):
+        row = make_row(f"paper, learning_rate {rate}", settings=settings | {key: rate})
+        seeds = [(seed, f"{row.id} {seed}") for seed in (0, 1, 7)]
+        rows.append(replace(row, id=seeds[0][1], stem="paper", swept=[key], seeds=seeds))
+        for (_, id), noise in zip(seeds, (-1, 0, 4), strict=True):
+            errors = initial - gain + noise * np.array([1, 2, 0])
+            runs.append((replace(row, id=id), {"epe_px": errors}))
+    rows.append(make_row("control", rows[1].name, settings | {"finetuning.max_steps": 0}))
+    return {row.name: row for row in rows}, [*runs, (rows[-1], {"epe_px": initial + 3})]

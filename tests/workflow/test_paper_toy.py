@@ -1,5 +1,6 @@
 """A real run of the paper's method, and when its training is reused."""
 
+import json
 import re
 import shutil
 
@@ -151,3 +152,24 @@ def test_the_initial_estimate_alone_keeps_its_errors(paper, tmp_path):
     run = project.snakemake(target="all")
     assert run.ok and not (project.folder / RESULTS).exists(), run.text
     pd.testing.assert_frame_equal(project.read_table().dropna(axis=1), before.dropna(axis=1))
+
+
+@pytest.mark.slow
+def test_a_sweep_with_seeds_computes_only_what_is_new(paper, tmp_path):
+    project = paper.copy(tmp_path / "project")
+    project.set("methods", [PAPER | {"cycles": 1}])
+    project.set("finetunings.fast", {"epochs": 1, "learning_rate": [2.5e-4, 1e-3], "seed": [0, 1]})
+    run = project.snakemake(target=["results/table.csv", "results/toy/sweep.png"])
+    assert run.ok and run.jobs()["finetune"] == 3 and "reusing" not in run.text, run.text
+    errors = project.read_table().set_index(["finetuning.learning_rate", "seed"])["epe_px"]
+    before = paper.read_table().set_index("method")["epe_px"]
+    assert errors[2.5e-4, 0] == before["paper, 1 cycle"] and errors.nunique() == 1 + 4
+    with h5py.File(project.folder / RESULTS / "flow_1.h5") as h5:
+        finetuning = json.loads(h5.attrs["parameters"])["finetunings/fast"]
+    assert (finetuning["learning_rate"], finetuning["seed"]) == (2.5e-4, 0)
+
+    project.set("finetunings.fast", {"epochs": 1, "learning_rate": 1e-3, "seed": 1})
+    run = project.snakemake(target="results/table.csv")
+    assert run.ok and run.text.count("reusing") == 1, run.text
+    assert project.read_table()["epe_px"].iloc[-1] == errors[1e-3, 1]
+    assert (project.folder / "results/toy/outdated/sweep.pdf").exists()

@@ -8,7 +8,15 @@ import numpy as np
 import pandas as pd
 import pytest
 from scipy.stats import ttest_1samp, ttest_rel
-from studies import INITIAL, SIGMAS, make_row, make_scores, make_two_factors, parse_tables
+from studies import (
+    INITIAL,
+    SIGMAS,
+    make_row,
+    make_scores,
+    make_sweep,
+    make_two_factors,
+    parse_tables,
+)
 
 from flowpose.errors import InputError
 from flowpose.evaluation.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores, write_scores
@@ -547,3 +555,28 @@ def test_the_caption_names_the_joints_of_each_metric(write_study, tabulate):
     ).prose
     assert "MPJPE is scored at 4 joints (right knee, hips, neck)." in prose
     assert re.search(r"is scored at 4 to 14 joints \(nose, pinkies, feet, .*right eye\)", prose)
+
+
+@pytest.mark.parametrize("mode", ["fast", "exact"])
+def test_seeds_are_one_row_and_an_interval_counts_the_sequences(write_study, tabulate, mode):
+    rows, runs = make_sweep(mode)
+    study, files = write_study(runs)
+    result = tabulate(replace(study, methods=rows), files)
+    table = pd.read_csv(result.means)
+    spread = np.std([-1, 0, 4], ddof=1)
+    np.testing.assert_allclose(table["epe_px"], [40, 38, 41, 43])
+    np.testing.assert_allclose(table["epe_px_sd"], [np.nan, spread, spread, np.nan], rtol=1e-4)
+    np.testing.assert_allclose(table["finetuning.learning_rate"], [np.nan, 0.1, 0.001, np.nan])
+    assert list(table["n_seeds"]) == [1, 3, 3, 1]
+    interval = table.loc[1, ["epe_px_difference_low", "epe_px_difference_high"]]
+    expected = ttest_1samp([-1 + 1, -2 + 2, -6], 0).confidence_interval()
+    np.testing.assert_allclose(list(interval), expected, rtol=1e-4)
+
+    first = result.table.query("method == 'paper, learning_rate 0.1' and sequence == 'a'")
+    assert dict(zip(first["seed"], first["epe_px"], strict=True)) == {0: 8, 1: 9, 7: 13}
+    assert len(result.table) == 3 * len(runs)
+    assert parse_tables(result.md)[0][2] == ["paper", "0.1", "38.000 ± 2.646"]
+    assert r"38.000 $\pm$ 2.646" in result.tex and "3 seeds" in result.prose
+    assert ("GPU" in result.prose) == (mode == "exact")
+    with pytest.raises(InputError, match=r"^a: .*learning_rate 0.1 7 "):
+        read_means(replace(study, methods=rows), files[:9] + files[12:])

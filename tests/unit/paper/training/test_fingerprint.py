@@ -181,3 +181,16 @@ def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path
         "flowpose/paper/training/schedule.py",
         "flowpose/flow/networks/raft/correlation.py",
     } < ran
+
+
+@pytest.mark.parametrize(
+    ("model", "mode", "default"),
+    [("raft_large", "fast", 2.5e-4), ("my.py:build", "fast", 6e-5), ("raft_large", "exact", 1e-5)],
+)
+def test_a_written_default_is_the_same_training_and_another_seed_is_not(model, mode, default):
+    def name(**keys):
+        settings = FinetuningSettings(mode=mode, **keys)
+        return fingerprint(flow_settings=FlowSettings(model=model), settings=settings)
+
+    assert name() == name(learning_rate=default, seed=0) == name(learning_rate=None)
+    assert len({name(), name(learning_rate=2 * default), name(seed=1)}) == 3
