@@ -42,6 +42,7 @@ nav:
   - Reference:
       - Glossary: docs/reference/glossary.md
       - The config: config/README.md
+      - The keys of a config: docs/reference/config.md
       - Input files: docs/reference/inputs.md
       - Models of your own: docs/reference/models.md
       - Terms of your own: docs/reference/terms.md

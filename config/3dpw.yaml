@@ -3,7 +3,7 @@
 #     snakemake --cores 2 results/table.csv --configfile config/3dpw.yaml
 # No GPU is needed. This config has run only on synthetic files, and never on the real 3DPW. Its errors are measured at
 # the joints of the body model SMPL. Published tables use other joints, so the numbers cannot be compared.
-# docs/explanations/benchmarks.md says more about this experiment, and config/README.md explains all keys.
+# docs/explanations/benchmarks.md says more about this experiment, and docs/reference/config.md explains all keys.
 dataset: 3dpw
 # As for your own videos, MediaPipe finds the people, and a small crop follows the person through the video.
 crop: person

@@ -1,5 +1,5 @@
 # The demo, which `make table` and `flowpose study --demo` run: it compares the methods on 0.6 s of one man, filmed by two cameras.
-# docs/tutorials/demo.md walks through its results, and config/README.md explains all keys.
+# docs/tutorials/demo.md walks through its results, and docs/reference/config.md explains all keys.
 
 # The results go to results/demo.
 dataset: demo

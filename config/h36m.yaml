@@ -5,7 +5,7 @@
 # Before this long run, use the target `check` in place of results/table.csv. That only scores the initial estimates, to
 # test your files, and prints how much disk space the run will need.
 # Without a GPU, use h36m_fast.yaml. Without the licensed files, `make h36m-demo` runs this config on a miniature.
-# config/README.md explains all keys.
+# docs/reference/config.md explains all keys.
 dataset: h36m
 
 methods:

@@ -5,7 +5,7 @@
 # Before this long run, use the target `check` in place of results/table.csv. That only scores the initial estimates, to
 # test your files, and prints how much disk space the run will need.
 # The frames are cropped and the training is shorter, so this is not the authors' protocol. For that, use h36m.yaml.
-# A control is a method with one ingredient removed. config/README.md explains all keys.
+# A control is a method with one ingredient removed. docs/reference/config.md explains all keys.
 dataset: h36m-fast
 
 methods:

@@ -2,7 +2,7 @@
 #     make jhmdb
 # That command first extracts the clips to data/wild, from clones that it tells you how to get. It then runs:
 #     snakemake --cores 4 results/table.csv --configfile config/jhmdb.yaml
-# docs/explanations/benchmarks.md has the result. config/README.md explains all keys.
+# docs/explanations/benchmarks.md has the result. docs/reference/config.md explains all keys.
 dataset: jhmdb
 
 # The 34 clips of the development half that show the whole body.

@@ -3,7 +3,7 @@
 # `flowpose study sintel` sets it up in the current folder. In a clone, run
 #     snakemake --cores 2 --configfile config/sintel.yaml
 # To run the paper's method on these scenes, see sintel_paper.yaml.
-# config/README.md explains all keys, and docs/reference/results.md defines the errors.
+# docs/reference/config.md explains all keys, and docs/reference/results.md defines the errors.
 dataset: sintel
 
 # MediaPipe provides the poses. Each scene is trimmed to run from the first to the last frame in which MediaPipe finds

@@ -36,7 +36,7 @@ pose = flowpose.refine_pose(clip, flows)
 If other programs use the same cores, set [four environment
 variables](../how-to/cluster.md#a-busy-machine) first.
 
-The classes in `flowpose.settings` have the keys of [a config](../../config/README.md):
+The classes in `flowpose.settings` have the keys of [a config](config.md):
 `FrameSettings` (`frames`), `EstimateSettings` (`estimators`), `FlowSettings` (`flows`),
 `FinetuningSettings` (`finetunings`), and `PoseSettings`, `PaperSettings` and `FilterSettings`
 (`refinements`)."""

@@ -143,14 +143,14 @@ def describe_sequence() -> str:
 
 
 def describe_config() -> dict[str, str]:
-    """Make the generated parts of config/README.md."""
+    """Make the generated parts of docs/reference/config.md."""
     refinements = [
         f"#### For the algorithm `{name}`\n\n"
         + describe_parts(load_algorithms()[name].refinement, built_in)
         for name, built_in in REFINEMENTS.items()
     ]
     own_video = [[f"`{name}`", format_value(value)] for name, value in flatten(OWN_VIDEO_CONFIG)]
-    return {
+    parts = {
         "methods": describe_methods(),
         "estimators": make_table(_KEY_HEADING, list_keys(EstimateSettings)),
         "flows": describe_parts(FlowSettings, FLOWS),
@@ -160,6 +160,8 @@ def describe_config() -> dict[str, str]:
         "own video": make_table(["key", "default"], own_video),
         "sequence": describe_sequence(),
     }
+    # The links in the keys' descriptions start from the folder of the configs.
+    return {name: text.replace("](../", "](../../") for name, text in parts.items()}
 
 
 def describe_formats() -> str:
@@ -204,7 +206,7 @@ def make_notebook(page: str) -> str:
 def make_files() -> dict[Path, str]:
     """Make the text of all files that follow from the code, except the pictures."""
     parts = {
-        "config/README.md": describe_config(),
+        "docs/reference/config.md": describe_config(),
         "docs/reference/inputs.md": {"formats": describe_formats()},
         "docs/how-to/own-model.md": {
             "keys": make_table(_KEY_HEADING, list_keys(PoseModelSettings))

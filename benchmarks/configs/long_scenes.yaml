@@ -1,6 +1,6 @@
 # The paper's finetuning on long sequences: four rendered scenes of 80 pairs with exact ground truth.
 #     make results-long-scenes
-# benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
+# benchmarks/scenes/README.md describes the scenes, docs/reference/config.md all keys.
 dataset: long-scenes
 
 # The pose comes from MediaPipe.

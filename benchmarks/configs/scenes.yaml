@@ -1,7 +1,7 @@
 # Errors of the flow at every pixel, and of the pose: ten rendered scenes with exact ground truth.
 #     make scenes
 #     snakemake --cores 2 --configfile benchmarks/configs/scenes.yaml
-# benchmarks/scenes/README.md describes the scenes, config/README.md all keys.
+# benchmarks/scenes/README.md describes the scenes, docs/reference/config.md all keys.
 dataset: scenes
 
 # The paper's row takes most of the time.

@@ -87,6 +87,7 @@ def test_the_launcher_checks_a_config_before_snakemake_parses_it(tmp_path):
 
 
 def test_the_docs_state_the_limits():
-    text = (ROOT / "config/README.md").read_text().partition("## Limits")[2].partition("\n#")[0]
+    page = (ROOT / "docs/reference/config.md").read_text()
+    text = page.partition("## Limits")[2].partition("\n#")[0]
     for name, value in vars(limits).items():
         assert not name.startswith("MAX_") or f" {value:,} " in text, name

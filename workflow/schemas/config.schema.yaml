@@ -1058,6 +1058,17 @@ $defs:
           px of the original video. The paper''s authors use `30 px` in videos of 1000 px.'
         pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
         type: string
+      seed:
+        default: 0
+        description: 'The seed of the order of the pairs in fast mode, and of whatever your own network
+          draws from
+
+          the global generators of PyTorch, NumPy or Python when it is built or trained. A list gives
+
+          [one row with the mean and the standard deviation](../docs/reference/results.md#seeds).'
+        exclusiveMaximum: 4294967296
+        minimum: 0
+        type: integer
     type: object
   FlowSettings:
     additionalProperties: false
@@ -1475,9 +1486,9 @@ $defs:
 
           compared with its initial estimate. If several rows have the given name, the row with the same
 
-          estimator as this method is used. The run prints the difference, unless the row is [a
+          estimator and the same swept values as this method is used. The run prints the difference,
 
-          control](#controls-and-ablations).'
+          unless the row is [a control](../config/README.md#controls-and-ablations).'
     required:
     - algorithm
     type: object
@@ -1981,7 +1992,7 @@ description: 'The complete, validated config of the Snakemake workflow.
 
   defines named groups of settings (presets) that the methods can select, such as `flows.raft` for
 
-  RAFT. config/README.md explains every key.'
+  RAFT. docs/reference/config.md explains every key.'
 properties:
   fps:
     anyOf:

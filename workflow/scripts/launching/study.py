@@ -45,7 +45,7 @@ _EPILOG = f"""Further options are Snakemake's, such as --dry-run or --profile pr
 The first call writes the keys of --configfile and --config into {CONFIG}.
 In later calls, they hold only for that run, and a --configfile that names videos
 replaces the study's config. This file describes all keys:
-{HOME / "config/README.md"}"""
+{HOME / "docs/reference/config.md"}"""
 
 
 def main(arguments: list[str]) -> NoReturn:

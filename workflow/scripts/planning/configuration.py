@@ -312,7 +312,7 @@ class MethodEntry(Model):
     """The name of the row with which this method's errors are compared. By default, a method is
     compared with its initial estimate. If several rows have the given name, the row with the same
     estimator and the same swept values as this method is used. The run prints the difference,
-    unless the row is [a control](#controls-and-ablations).
+    unless the row is [a control](../config/README.md#controls-and-ablations).
     """
 
 
@@ -321,7 +321,7 @@ class Config(SequenceSettings):
 
     A config lists the input videos, their ground truth, and the methods to run on them. It also
     defines named groups of settings (presets) that the methods can select, such as `flows.raft` for
-    RAFT. config/README.md explains every key.
+    RAFT. docs/reference/config.md explains every key.
     """
 
     dataset: DatasetName

@@ -37,7 +37,7 @@ class Model(BaseModel):
     that says what was found and what is allowed.
 
     The docstring below a field describes that setting for users, in Markdown. `make docs` copies
-    the description into config/README.md and into the JSON schema.
+    the description into docs/reference/config.md and into the JSON schema.
     """
 
     # Without `defer_build`, every job would wait for the validators of all sections.

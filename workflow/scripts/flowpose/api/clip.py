@@ -137,7 +137,7 @@ class Clip(InitialEstimate):
                 `start`, `step` takes every n-th frame, `rate` takes about this many frames per
                 second, and `count` limits their number. `width` or `max_side` sets the size in
                 pixels. The default is about 30 frames per second, with a longer side of at most 320
-                pixels. Scaling down makes a dense flow less accurate (config/README.md).
+                pixels. Scaling down makes a dense flow less accurate (docs/reference/config.md).
             cuts: The frame numbers of the video's scene cuts, counted from 0. "auto" detects them,
                 and `[]` declares that there are none. A cut within the clip gives a warning.
             fps: The frame rate in Hz. A folder of images and an array of frames need this argument.
@@ -246,7 +246,7 @@ class Clip(InitialEstimate):
             crop: The region that the clip's frames show. None is the whole image, and "person" is a
                 crop that follows the person. A fixed region is x, y, width and height in pixels.
             max_side: Scale the frames down until their longer side has at most this many pixels,
-                which makes a dense flow faster, but less accurate (config/README.md).
+                which makes a dense flow faster, but less accurate (docs/reference/config.md).
             rotate: Rotate the frames clockwise by 90, 180 or 270 degrees. The joints and the
                 keypoints are not rotated, so they must already refer to the rotated frames.
             cuts: The frame numbers of the video's scene cuts, counted from 0. "auto" detects them,

@@ -1,6 +1,6 @@
 """Validation of the settings that users pass as arguments to the Python API.
 
-The arguments mirror the keys of the workflow's config (config/README.md). A group of settings, such
+The arguments mirror the keys of a config (docs/reference/config.md). A group of settings, such
 as `flow` or `refinement`, can be given in three forms: as the name of a built-in preset like
 "raft", as a dictionary like the one in a config file, or as an object of its settings class.
 """

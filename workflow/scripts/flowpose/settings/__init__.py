@@ -1,7 +1,7 @@
 """All settings of flowpose: the keys of a config file, and the arguments of the Python API.
 
 Each key is defined once, as a field of a pydantic model with its type, default and description.
-`make docs` generates the JSON schema and the tables in config/README.md from these models. The keys
+`make docs` generates the JSON schema and docs/reference/config.md from these models. The keys
 that only the Snakemake workflow has are in planning/configuration.py.
 
 The modules, in the order in which a video is processed:
