@@ -248,5 +248,5 @@ def test_the_photometric_error_of_a_pair_compares_its_own_frames():
     frames = np.uint8(np.array([10, 12, 17])[:, None, None, None] * np.ones((16, 16, 3)))
     flows, joints = np.zeros((2, 16, 16, 2), np.float32), np.zeros((3, 14, 2))
     case = FlowCase(flows, joints, joints, frames, np.ones((2, 16, 16), bool), UNSCALED)
-    errors = [case.compute_photometric_error(t) for t in range(2)]
+    errors = case.pair_errors["photometric"]
     assert errors == pytest.approx([2, 5], abs=1e-3)

@@ -42,7 +42,9 @@ def pixel_grid(shape: tuple[int, int]) -> Float[np.ndarray, "H W 2"]:
     return grid
 
 
-def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, "H W *c"]:
+def warp(
+    image: Shaped[np.ndarray, "_ _ *c"], flow: Flow, origin: tuple[int, int] = (0, 0)
+) -> Shaped[np.ndarray, "H W *c"]:
     """Warp the second image of a pair onto the first one by their optical flow (backward warping).
 
     Each pixel of the result is read from the position to which the flow moves that pixel.
@@ -51,27 +53,33 @@ def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, 
         image: The second image, or any array of its size, shape (H, W) or (H, W, c). A position
             outside the image gets the value of the nearest border pixel.
         flow: The flow from the first image to the second in pixels, shape (H, W, 2).
+        origin: The x and y in `image` of the flow's first pixel, if the flow covers only a box.
 
     Returns:
         The bilinearly interpolated image. With a correct flow, it looks like the first image.
     """
-    x, y = cv2.split(np.add(pixel_grid(flow.shape[:2]), flow, dtype=np.float32))
+    (left, top), (height, width) = origin, flow.shape[:2]
+    grid = pixel_grid(image.shape[:2])[top : top + height, left : left + width]
+    x, y = cv2.split(np.add(grid, flow, dtype=np.float32))
     return cv2.remap(image, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
-def photometric_error(image: Frame, next_image: Frame, flow: Flow) -> ErrorMap:
+def photometric_error(
+    image: Frame, next_image: Frame, flow: Flow, origin: tuple[int, int] = (0, 0)
+) -> ErrorMap:
     """Compute how much an image differs from the next image after warping that by the flow.
 
     Args:
         image: The first 8-bit RGB image, shape (H, W, 3).
         next_image: The second image, in the same form.
         flow: The flow from the first image to the second in pixels, shape (H, W, 2).
+        origin: The x and y in `next_image` at which `image` and `flow` start, if they are a box.
 
     Returns:
         The absolute difference at each pixel, averaged over the three colours, in grey levels from
         0 to 255, shape (H, W).
     """
-    difference = cv2.absdiff(image, warp(next_image, flow)).astype(np.float32)
+    difference = cv2.absdiff(image, warp(next_image, flow, origin)).astype(np.float32)
     return cv2.transform(difference, np.full((1, 3), 1 / 3))
 
 

@@ -12,19 +12,18 @@ metrics for one video.
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 
 import cv2
 import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose._utils.streams import LazyStream, Stream
-from flowpose.arrays import Flow, Flows, Frames, Joints2D, Mask, Points2D
+from flowpose.arrays import Flow, Flows, Frame, Frames, Joints2D, Mask, Points2D
 from flowpose.errors import check, format_count
 from flowpose.evaluation.metrics.metric import MetricList, MetricValues
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import sample_flow_at_joints
-from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.geometry.warping import flow_to_video, photometric_error
 from flowpose.guided.adaptation.limbs import draw_person_masks
@@ -77,16 +76,28 @@ class FlowCase:
     is_scored: Bool[np.ndarray, "pairs"] | bool = True
 
     @cached_property
-    def joint_errors(self) -> list[np.ndarray]:
-        """The distances between the optical flow at each joint and that joint's displacement.
+    def pair_errors(self) -> dict[str, np.ndarray]:
+        """The errors that have a row for each of the T-1 pairs of frames, by name.
 
-        The list has two arrays, in pixels of the original video. The first is for the estimated
-        joints, shape (T-1, 14). The second is for the ground-truth joints, shape (T-1, J).
+        "at_pose" and "at_truth" are the distances between the flow at each estimated or true joint
+        and that joint's displacement, in pixels of the original video. "reference" is the authors'
+        form of the latter, and "photometric" is the photometric error on the person.
         """
-        # One call for both sets of joints, so that each flow is read only once.
-        joints = np.hstack([self.pose_joints, self.true_joints])
-        errors = end_point_errors(self.flows, joints, self.crop.scale)
-        return np.hsplit(errors.values, [len(METRO_14.joints)])
+        # Reading takes most of the time, so each flow and each frame is read once for all errors.
+        read_frame = lru_cache(2)(self.frames.__getitem__)
+        scales = np.broadcast_to(self.crop.scale, (len(self.true_joints), 2))
+        rows = defaultdict(list)
+        for t in range(len(self.flows)):
+            flow, pair = self.flows[t], slice(t, t + 2)
+            for name, compute, joints in (
+                ("at_pose", end_point_errors, self.pose_joints),
+                ("at_truth", end_point_errors, self.true_joints),
+                ("reference", paper_end_point_errors, self.true_joints),
+            ):
+                rows[name].append(compute([flow], joints[pair], scales[pair]).values[0])
+            images = read_frame(t), read_frame(t + 1)
+            rows["photometric"].append(_compare_colours(*images, flow, self.persons[t]))
+        return {name: np.array(values) for name, values in rows.items()}
 
     @cached_property
     def pixel_errors(self) -> dict[str, np.ndarray]:
@@ -105,24 +116,6 @@ class FlowCase:
         true = self.true_flows[t]
         flow, true_flow = (flow_to_video(item, self.crop, t) for item in (self.flows[t], true.flow))
         return flow, GroundTruthFlow(true_flow, self.persons[t], true.occluded)
-
-    def compute_photometric_error(self, t: int) -> float:
-        """Compute the photometric error of the flow on the person, for one pair of frames.
-
-        Args:
-            t: The index of the pair, which consists of the frames t and t + 1.
-
-        Returns:
-            The mean absolute difference between frame t and frame t + 1 warped back by the flow, in
-            grey levels from 0 to 255. NaN if the person's mask is empty.
-        """
-        flow = self.flows[t]
-        # When the ground-truth flow itself is scored, it may be NaN in places.
-        person = self.persons[t] & is_finite(flow)
-        if not person.any():
-            return np.nan
-        errors = photometric_error(self.frames[t], self.frames[t + 1], np.nan_to_num(flow))
-        return float(errors[person].mean())
 
 
 @FLOW_METRICS.define("epe_person_px", "EPE on the person", "px", digits=3, span=None)
@@ -226,7 +219,7 @@ def _epe(case: FlowCase) -> np.ndarray:
     Only 2D joint labels are needed, and no ground-truth flow. The flow is sampled bilinearly. [This
     metric alone cannot show that a flow is better](#the-epe-at-the-joints).
     """
-    return case.joint_errors[1]
+    return case.pair_errors["at_truth"]
 
 
 @FLOW_METRICS.define("photometric_error", "Photometric error", "grey levels", digits=2, span=2)
@@ -236,8 +229,7 @@ def _photometric_error(case: FlowCase) -> np.ndarray:
     No ground truth is needed. The method `guided` prefers flow vectors with a low colour difference
     by design, so a low value does not prove that its flow is more accurate.
     """
-    pairs = range(len(case.flows))
-    return np.array([case.compute_photometric_error(t) for t in pairs])
+    return case.pair_errors["photometric"]
 
 
 @FLOW_METRICS.define("epe_reference", "EPE, authors' protocol", "px", digits=3, span=2)
@@ -247,7 +239,7 @@ def _paper_epe(case: FlowCase) -> np.ndarray:
     The flow is read at the pixel nearest to each joint. Joints on the same pixel count once. The
     sum of the errors in a frame is divided by 32, regardless of the number of joints.
     """
-    return paper_end_point_errors(case.flows, case.true_joints, case.crop.scale).values
+    return case.pair_errors["reference"]
 
 
 @FLOW_METRICS.define("pose_flow_px", "Flow–pose consistency", "px", digits=3, span=2)
@@ -256,7 +248,7 @@ def _distance_from_pose(case: FlowCase) -> np.ndarray:
 
     This measures how well a method's flow and pose agree. No ground truth is needed.
     """
-    return case.joint_errors[0]
+    return case.pair_errors["at_pose"]
 
 
 def score_flow(
@@ -365,6 +357,18 @@ def paper_end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)
             residuals = (displacement - flow[pixel] for pixel, displacement in true_flow.items())
             error_sums[t] = sum(np.hypot(*residual / scales[t + 1]) for residual in residuals)
     return MetricValues(error_sums / PAPER_N_JOINTS)
+
+
+def _compare_colours(image: Frame, next_image: Frame, flow: Flow, person: Mask) -> float:
+    """Compute the mean photometric error on the person in grey levels, or NaN without a person."""
+    x, y, width, height = cv2.boundingRect(person.astype(np.uint8))
+    box = np.s_[y : y + height, x : x + width]
+    # When the ground-truth flow itself is scored, it may be NaN in places.
+    person = person[box] & is_finite(flow[box])
+    if not person.any():
+        return np.nan
+    errors = photometric_error(image[box], next_image, np.nan_to_num(flow[box]), origin=(x, y))
+    return float(errors[person].mean())
 
 
 def summarise_pixel_errors(pairs: Iterable[tuple[Flow, GroundTruthFlow]]) -> dict[str, np.ndarray]:
