@@ -13,8 +13,9 @@ from toy import PAPER, ROOT, Project, copy_sources, new_project
 
 from flowpose.labels.datasets.h36m_names import ACTIVITIES
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.checks import describe_disk, estimate_flow_bytes
+from planning.budget import describe_budget
 from planning.cost import Extent, estimate_finetuning_job, estimate_flow_job
+from planning.jobs import plan_jobs
 
 # Human3.6M's test set has 59 sequences in VideoPose3D's labels, with 27,100 pairs. The
 # longest has about 1,200.
@@ -59,29 +60,32 @@ def without_gpu(monkeypatch):
 
 
 def read_disk(text: str) -> float:
-    """The bytes that `check` has stated."""
-    found = re.search(r"\d pairs.*? ([\d,.]+) ([MG]B)", text)
+    """The bytes of the frames and the flows that `check` has stated."""
+    found = re.findall(r"^(?:frames|\w+ flows).* ([\d,.]+) ([MG]B)$", text, re.MULTILINE)
     assert found, text
-    return float(found[1].replace(",", "")) * {"MB": 1e6, "GB": 1e9}[found[2]]
+    return sum(float(n.replace(",", "")) * {"MB": 1e6, "GB": 1e9}[unit] for n, unit in found)
 
 
-def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m, tmp_path):
+def test_the_disk_grows_with_the_frames_and_counts_shared_flows_once(h36m):
     """The second sequence is as long as the first, but its frames have a quarter of the area."""
-    video = str(h36m.folder / "long.mp4")
-    methods = [{"algorithm": "paper", "flow": "raft-exact", "cycles": [1, 2]}]
-    config = {"sequences": {"a": {"video": video}}, "methods": methods}
-    flow_bytes = estimate_flow_bytes(read_dataset(config | {"flow_step_px": 0}), "a")
-    # The initial flow, and those of both cycles.
-    assert flow_bytes == pytest.approx(3 * 6.2)
-    assert estimate_flow_bytes(read_dataset(config | {"flow_step_px": "1/16"}), "a") < 1
-    shared, frames = {"video": video, "flow_bytes": flow_bytes}, {"step": 5, "jpeg": True}
-    sequences = {n: shared | {"settings": {"frames": frames | {"width": n}}} for n in (1000, 500)}
-    sequences["bad"] = shared | {"video": __file__, "settings": {}}
-    text = describe_disk(sequences, str(tmp_path))
+    video, frames = str(h36m.folder / "long.mp4"), {"step": 5, "jpeg": True, "max_side": None}
+    sequences = {f"{n}": {"video": video, "frames": frames | {"width": n}} for n in (1000, 500)}
+    methods = [
+        {"algorithm": "paper", "flow": "raft-exact", "finetuning": "exact", "cycles": [1, 2]}
+    ]
+    config = {"sequences": sequences | {"bad": {"video": __file__}}, "methods": methods}
+
+    def describe(step_px):
+        dataset = read_dataset(config | {"crop": None, "flow_step_px": step_px})
+        return describe_budget(plan_jobs(dataset, None, has_gpu=True), 4, opens_all=True)
+
+    text = describe(0)
     assert "2,348 pairs" in text and re.search(r"\bbad\b", text)
-    assert read_disk(text) == pytest.approx(1.25 * LONGEST_PAIRS * 1_002_000 * 18.68, rel=0.01)
-    assert "temporary" not in text
-    assert re.search(r"temporary.* 9\.4 GB", describe_disk(sequences, ".", has_scratch=True))
+    # The frames as JPEG, the initial flow, and those of both cycles.
+    n_px = 1.25 * LONGEST_PAIRS * 1_002_000
+    assert read_disk(text) == pytest.approx(n_px * (0.08 + 3 * 6.2), rel=0.01)
+    assert read_disk(describe("1/16")) < n_px
+    assert re.search(r"temporary.* 9\.4 GB", text)
 
 
 def test_a_mean_video_asks_for_two_to_four_times_its_expected_gpu_hours():

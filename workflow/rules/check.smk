@@ -1,12 +1,13 @@
-# Checks to run before a long experiment: the disk space that it needs, and for Human3.6M the errors
-# of the initial estimates, which should match the published ones.
+# Checks to run before a long experiment: its cost, and for Human3.6M the errors of the initial
+# estimates, which should match the published ones.
 from planning import checks
+from planning.jobs import plan_jobs
 
 CHECKED = f"{DATASET}/check.{{estimator}}"
 
 
 rule check:
-    """Report the disk space that a run needs, and compare METRO's errors with published ones."""
+    """Report the time and the disk space of a study, and check METRO's errors."""
     input:
         tables=lambda w: expand(f"{CHECKED}.csv", estimator=checks.list_checked_estimators(dataset)),
         videos=lambda w: [given(item.video) for item in dataset.sequences.values()],
@@ -18,10 +19,10 @@ rule check:
     conda:
         ENVIRONMENT
     params:
-        needs_scratch=lambda w: checks.needs_scratch(dataset),
-        sequences=lambda w: checks.describe_videos(dataset),
+        plan=lambda w: plan_jobs(dataset, None, has_gpu=bool(RESOURCES.gpus_if(True))),
+        cores=lambda w: count_local_cores(),
     message:
-        announce("Checking the disk space and the inputs")
+        announce("Checking the inputs and the cost")
     script:
         "../scripts/stages/check.py"
 

@@ -126,6 +126,11 @@ def count_cores():
         return 1
 
 
+def count_local_cores():
+    """Return the number of cores that all jobs share, or None if the jobs run on a cluster."""
+    return count_cores() if workflow.local_exec and not workflow.remote_exec else None
+
+
 def threads_of_video(w):
     """Return a sequence's share of the cores."""
     return share_cores(count_cores(), dataset)
@@ -133,8 +138,7 @@ def threads_of_video(w):
 
 def threads_of_flow(w):
     """Return the threads of a job that runs or finetunes a flow preset."""
-    is_local = workflow.local_exec and not workflow.remote_exec
-    return RESOURCES.flow_threads(w, threads_of_video(w), count_cores() if is_local else None)
+    return RESOURCES.flow_threads(w, threads_of_video(w), count_local_cores())
 
 
 # --- The results of methods ---

@@ -17,7 +17,8 @@ from running.end_of_run import (
 from running.outdated import find_outdated, move_outdated
 from planning.stage_settings import format_settings
 from planning.changes import format_changes
-from planning.duration import describe_duration
+from planning.budget import describe_budget, describe_duration
+from planning.jobs import plan_jobs
 from planning.resources import has_gpu
 from running.start_of_run import NO_GPU_ON_CLUSTER, check_exact_finetunings, list_warnings
 
@@ -36,17 +37,16 @@ def print_changes():
     if IS_DRY_RUN:
         for line in dataset.describe_labels():
             print(line, file=sys.stderr)
-        print_duration()
+        print_cost(describe_budget, "\n")
 
 
-def print_duration():
-    """Say roughly how long a run of all methods takes, unless the user has called Snakemake."""
+def print_cost(describe, start=""):
+    """Say what a run of all methods will cost, unless the user has called Snakemake."""
     if is_calm() and "tables" in needed_settings:
         changed = [key for key, old_date in needed_settings.items() if old_date]
-        gpu = has_gpu(CONFIG.device, uses_conda=USES_CONDA)
-        cores = workflow.cores if workflow.local_exec or IS_DRY_RUN else None
-        if text := describe_duration(dataset, changed, cores=cores, gpu=gpu):
-            print(text, file=sys.stderr)
+        plan = plan_jobs(dataset, changed, has_gpu=has_gpu(CONFIG.device, uses_conda=USES_CONDA))
+        if text := describe(plan, count_local_cores()):
+            print(start + text, file=sys.stderr)
 
 
 def record_run():
@@ -118,7 +118,7 @@ onstart:
             ]
             with exit_on_input_error():
                 check_exact_finetunings(dataset, needed)
-    print_duration()
+    print_cost(describe_duration)
     if "code/tables/score" in needed_settings:
         record_run()
 

@@ -1,12 +1,8 @@
-"""What the figures of a study show, and how long the study takes."""
-
-import re
-from pathlib import Path
+"""What the figures of a study show."""
 
 import pytest
 from plans import plan, read_dataset, touch
 
-from planning.duration import describe_duration
 from planning.rows import choose_finetuned, choose_sequence, describe_cycles, list_targets
 
 PAPER = {"name": "fast", "algorithm": "paper", "flow": "raft-int8", "cycles": 3}
@@ -53,20 +49,3 @@ def test_a_curve_has_every_cycle_and_needs_no_further_training():
 
 def test_the_picture_shows_a_row_that_trains():
     assert choose_finetuned(read_dataset(STUDY).study)[1].label == "fast"
-
-
-def test_the_duration_counts_what_is_left_to_do():
-    def guess_minutes(n_frames, changed=(), cores=1):
-        for name in "ab":
-            touch(size := f"results/mine/{name}/.frames.size")
-            Path(size).write_text(f"640 640 {n_frames}")
-        text = describe_duration(dataset, changed, cores=cores, gpu=False)
-        return text and int(re.search(r"(\d+) min", text)[1])
-
-    dataset = read_dataset(STUDY)
-    both = guess_minutes(100)
-    assert guess_minutes(50) < both < guess_minutes(200)
-    assert guess_minutes(100, cores=2) == pytest.approx(both / 2, abs=1)
-    for name, left in ("a", pytest.approx(both / 2, abs=1)), ("b", ""):
-        touch(*(dataset.study.locate(row, "flow", name) for row in dataset.study.methods))
-        assert guess_minutes(100, ["tables"]) == left

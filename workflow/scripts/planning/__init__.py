@@ -12,8 +12,8 @@ A run uses the modules in this order:
    `message_texts`, and from `given_files`. `changes` tells a dry run what has changed.
 5. `rows` chooses what is scored, drawn and exported, and `checks` what the rule `check` reads.
    `user_texts` keeps the rows' names from becoming HTML in Snakemake's report.
-6. `resources` requests what the jobs need, by the estimates of `cost`. `duration` says how long
-   the whole run takes.
+6. `resources` requests what the jobs need, by the estimates of `cost`. `budget` says what the whole
+   run takes, from the list of `jobs` and their typical `job_costs`.
 
 `shards` plans the jobs of the rule `extract`, which processes a large collection of videos. An edit
 of this package does not by itself rerun any job. Snakemake's own environment may lack NumPy, h5py

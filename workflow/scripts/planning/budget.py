@@ -1,154 +1,150 @@
-"""A rough estimate of how long a study takes, to print before its first job.
+"""What a run will cost: a table for a dry run and the rule `check`, and a line for a real run."""
 
-`cost` has upper limits for a cluster's requests. The constants here are typical times instead: the
-seconds of one core of an AMD EPYC with AVX-512, from the jobs' logs in studies of real clips.
-"""
-
-from collections.abc import Collection, Iterator
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import cycle
 from pathlib import Path
-from statistics import mean
 
+from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.errors import format_count
-from flowpose.paper.cycles import changes_network
-from flowpose.paper.training.schedule import count_steps
-from flowpose.settings import FlowSettings
-from planning.cost import COSTS, Extent, guess_exact_finetuning, measure_frames, read_extent
-from planning.dataset import Dataset
-from planning.methods import Method
-from planning.sequence import VideoSequence
+from flowpose.io.storage.atomic import format_size, measure_free
+from planning.cost import Extent, measure_frames, read_extent
+from planning.job_costs import EXPORT, KINDS, Usage, estimate_usage
+from planning.jobs import Plan, Video
 
-# The start of a job, with the smaller jobs around it. Most of this is the import of PyTorch.
-_JOB_S = 7
-# The following times are for one pair of frames, or one step, at a million pixels.
-_DIS_S = 0.3
-# One iteration of RAFT in both directions. Its encoders take as long as some further iterations.
-_ITERATION_S, _ENCODER_ITERATIONS, _DEFAULT_ITERATIONS = 0.7, 8, 20
-_INT8_FRACTION = 0.5
-# The fast mode works only in a box around the person.
-_FAST_STEP_S, _CONTINUED_FLOW_S = 2.0, 1.2
-# The guided method's crops have a limited size, so this is for a pair of any size.
-_CROP_FLOW_S = 0.6
 # Opening a video takes time, so a few of them stand for a large data set.
-_MAX_MEASURED = 8
+_MAX_OPENED = 8
+# A crop around a person is usually a little narrower than high.
+_CROP_ASPECT = 0.8
+# Bytes per pixel: of RAFT's encoded frames in the cache, and of a finetuning's own flows.
+_ENCODING_BYTES, _SCRATCH_BYTES = 14, 8
+
+Measured = list[tuple[Video, Extent]]
 
 
-def describe_duration(
-    dataset: Dataset, changed: Collection[str], *, cores: int | None, gpu: bool
-) -> str:
-    """Say roughly how long the flows and the trainings take that a study has yet to compute.
+def describe_duration(plan: Plan, cores: int | None) -> str:
+    """Say in one sentence how long a run takes, or return "" if that is not known.
 
     Args:
-        dataset: The videos and the methods.
-        changed: The keys of the settings files that have changed since the last run.
+        plan: The jobs of the run.
         cores: The number of cores, or None on a cluster.
-        gpu: Whether the networks run on a GPU.
+    """
+    measured, _ = _measure(plan.videos, _MAX_OPENED)
+    return _describe_total(plan, _sum_rows(plan, measured), cores) if measured else ""
+
+
+def describe_budget(plan: Plan, cores: int | None, *, opens_all: bool = False) -> str:
+    """Make a table of the jobs, times, memory and disk space of a run, and say what it rests on.
+
+    Args:
+        plan: The jobs of the run.
+        cores: The number of cores, or None on a cluster.
+        opens_all: Whether to open each video whose frames have not been extracted, or only a few.
 
     Returns:
-        A sentence, or "" if nothing costly is left, or if no video can be opened yet.
+        The lines of text, or "" if the plan has no job for any video.
     """
-    # Only Snakemake knows what follows from a change, so all results are counted then.
-    repeats = any(map(_may_repeat_flows, changed))
-    pending = [item for item in dataset.sequences.values() if repeats or _is_pending(dataset, item)]
-    sample = pending[:: len(pending) // _MAX_MEASURED + 1]
-    times = []
-    for sequence in sample:
-        if extent := _measure(sequence, repeats):
-            work = _list_work(dataset, sequence, extent, gpu)
-            times.append(sum(work[path] for path in work if repeats or _is_new(path)))
-    if not times:
-        return ""
-    seconds, bound = mean(times) * len(pending), "up to about" if repeats else "roughly"
-    if gpu:
-        return f"This takes {bound} {format_duration(seconds)} on one GPU."
-    if cores is None:
-        return f"This takes {bound} {format_duration(seconds)}, divided among the cluster's cores."
-    return (
-        f"This takes {bound} {format_duration(seconds / cores)} on {format_count(cores, 'core')}."
-    )
-
-
-def _may_repeat_flows(key: str) -> bool:
-    """Tell whether a change of a settings file can outdate a flow or a training."""
-    late = (
-        "tables",
-        "cycles",
-        "custom",
-        "results/",
-        "code/tables/",
-        "code/figures/",
-        "code/exports/",
-    )
-    return not (key.startswith(late) or key.endswith(("method", "truth", "true_flow")))
-
-
-def _is_new(path: str) -> bool:
-    return not Path(path).exists()
-
-
-def _is_pending(dataset: Dataset, sequence: VideoSequence) -> bool:
-    """Tell whether the final flow of any method is missing in a sequence."""
-    methods = (method for method in dataset.study.runs if method.has("flow"))
-    return any(_is_new(dataset.study.locate(method, "flow", sequence.name)) for method in methods)
-
-
-def _measure(sequence: VideoSequence, may_have_changed: bool) -> Extent | None:
-    """Find the extent of a sequence's frames. The settings stand in for a future download."""
-    if not may_have_changed and (extent := read_extent(f"{sequence.folder}/frames.h5")):
-        return extent
-    frames = sequence.settings.frames
-    if _is_new(sequence.video) and frames.count and (side := frames.width or frames.max_side):
-        return Extent(frames.count, (side, side))
-    return measure_frames(sequence.video, sequence.settings)
-
-
-def _list_work(
-    dataset: Dataset, sequence: VideoSequence, extent: Extent, gpu: bool
-) -> dict[str, float]:
-    """Estimate the seconds of each flow and training of a sequence, by the path of its result."""
-    methods = (method for method in dataset.study.by_id.values() if method.has("flow"))
-    steps = (step for row in methods for step in _list_steps(dataset, row, sequence, extent, gpu))
-    # Methods share their files, and the first method that needs a file is the one that makes it.
-    return {path: _JOB_S + seconds for path, seconds in reversed(list(steps))}
-
-
-def _list_steps(
-    dataset: Dataset, method: Method, sequence: VideoSequence, extent: Extent, gpu: bool
-) -> Iterator[tuple[str, float]]:
-    """Yield the path and the seconds of a method's initial flow, last training and final flow."""
-    study, flow = dataset.study, dataset.config.flows[method.parts["flow"]]
-    mpx, path = extent.frame_px / 1e6, study.locate(method, "flow", sequence.name)
-    flow_s = extent.n_pairs * _guess_pair(flow, mpx, gpu)
-    yield study.locate(study.get_initial_estimate(method), "flow", sequence.name), flow_s
-    if method.has("crop_flow"):
-        yield path, extent.n_pairs * _CROP_FLOW_S
-    if not method.has("finetuning"):
-        return
-    training = dataset.config.finetunings[method.parts["finetuning"]]
-    n_steps = count_steps(training, extent.n_pairs)
-    if gpu:
-        training_s = n_steps * (COSTS["GPU training"].s + COSTS["GPU training"].s_per_mpx * mpx)
-    elif training.mode == "exact":
-        training_s = guess_exact_finetuning(training, extent)
-    else:
-        training_s, flow_s = n_steps * _FAST_STEP_S * mpx, extent.n_pairs * _CONTINUED_FLOW_S * mpx
-    if changes_network(training):
-        yield study.locate(method, "losses", sequence.name)[-1], training_s
-    yield path, flow_s
-
-
-def _guess_pair(flow: FlowSettings, mpx: float, gpu: bool) -> float:
-    """Estimate the seconds of the initial flow of one pair of frames."""
-    if not flow.is_network:
-        return _DIS_S * mpx
-    if gpu:
-        return COSTS["GPU network"].s + COSTS["GPU network"].s_per_mpx * mpx
-    iterations = _ENCODER_ITERATIONS + (flow.iterations or _DEFAULT_ITERATIONS)
-    return iterations * _ITERATION_S * mpx * (_INT8_FRACTION if flow.precision == "int8" else 1)
+    measured, unknown = _measure(plan.videos, len(plan.videos) if opens_all else _MAX_OPENED)
+    lines = [f"Not counted, as their videos cannot be read: {', '.join(unknown)}."] * bool(unknown)
+    if not measured:
+        return "\n".join(lines)
+    rows = _sum_rows(plan, measured)
+    n_pairs = sum(extent.n_pairs for _, extent in measured)
+    heading = f"{format_count(len(measured), 'video')} with {n_pairs:,} pairs of frames"
+    table = _format_table(heading, rows | {"total": [x for row in rows.values() for x in row]})
+    total, notes = _describe_total(plan, rows, cores), _list_notes(plan, measured)
+    return "\n".join([*table, "", total, *notes, *lines])
 
 
 def format_duration(seconds: float) -> str:
-    """Write a duration as "40 s", "25 min", "3.5 h" or "4.2 days"."""
-    for unit, unit_s, digits in ("days", 86400, 1), ("h", 3600, 1), ("min", 60, 0):
+    """Write a duration as "40 s", "25 min" or "3.5 h"."""
+    for unit, unit_s, digits in ("h", 3600, 1), ("min", 60, 0):
         if seconds >= 2 * unit_s:
-            return f"{seconds / unit_s:.{digits}f} {unit}"
+            return f"{seconds / unit_s:,.{digits}f} {unit}"
     return f"{seconds:.0f} s"
+
+
+def _measure(videos: Sequence[Video], max_opened: int) -> tuple[Measured, list[str]]:
+    """Find the extent of each video's frames, and list the videos that cannot be read."""
+    extents = {video.name: video.frames and read_extent(video.frames) for video in videos}
+    others = [video for video in videos if not extents[video.name]]
+    opened = {
+        video.name: _open(video) for video in others[:: math.ceil(len(others) / max_opened) or 1]
+    }
+    examples = cycle(list(filter(None, opened.values())) or [None])
+    extents |= {video.name: next(examples) for video in others} | opened
+    measured = [(video, extent) for video in videos if (extent := extents[video.name])]
+    return measured, [name for name, extent in opened.items() if not extent]
+
+
+def _open(video: Video) -> Extent | None:
+    """Predict the extent of a video's frames. The settings stand in for a future download."""
+    frames = video.settings.frames
+    if frames.count and (side := frames.width or frames.max_side) and not Path(video.path).exists():
+        return Extent(frames.count, (side, side))
+    extent = measure_frames(video.path, video.settings)
+    if (
+        extent
+        and video.settings.crop == "person"
+        and (side := max(extent.shape)) == frames.max_side
+    ):
+        return extent._replace(shape=(side, round(_CROP_ASPECT * side)))
+    return extent
+
+
+def _sum_rows(plan: Plan, measured: Measured) -> dict[str, list[Usage]]:
+    """Estimate the usage of each job, by the name of the job's row in the table."""
+    usages = defaultdict(list)
+    for video, extent in measured:
+        for job in video.jobs:
+            usages[KINDS[job.kind].row].append(estimate_usage(job, extent, plan))
+    rows = {kind.row: usages[kind.row] for kind in KINDS.values()}
+    rows["tables, figures, exports"] = [EXPORT] * plan.n_exports
+    return {name: row for name, row in rows.items() if row}
+
+
+def _format_table(heading: str, rows: dict[str, list[Usage]]) -> list[str]:
+    """Align a line for each row, with the sums of its jobs and their largest memory."""
+    lines = [[heading, "jobs", "GPU", "CPU", "memory", "disk"]]
+    for name, jobs in rows.items():
+        gpu_s, cpu_s, mb, n_bytes = zip(*jobs, strict=True)
+        times = (format_duration(sum(each)) if any(each) else "-" for each in (gpu_s, cpu_s))
+        disk = format_size(sum(n_bytes)) if sum(n_bytes) >= 1e6 else "-"
+        lines.append([name, f"{len(jobs):,}", *times, format_size(max(mb) * 1e6), disk])
+    first, *others = (max(map(len, column)) + 2 for column in zip(*lines, strict=True))
+    return [name.ljust(first) + "".join(map(str.rjust, cells, others)) for name, *cells in lines]
+
+
+def _describe_total(plan: Plan, rows: dict[str, list[Usage]], cores: int | None) -> str:
+    """Say how long the jobs take on the GPU or the cores, whichever is the limit."""
+    gpu_s, cpu_s, *_ = map(sum, zip(*(job for row in rows.values() for job in row), strict=True))
+    start = f"This takes {'up to about' if plan.is_bound else 'roughly'}"
+    if gpu_s and (cores is None or gpu_s > cpu_s / cores):
+        return f"{start} {format_duration(gpu_s)} on one GPU."
+    if cores is None:
+        return f"{start} {format_duration(cpu_s)}, divided among the cluster's cores."
+    return f"{start} {format_duration(cpu_s / cores)} on {format_count(cores, 'core')}."
+
+
+def _list_notes(plan: Plan, measured: Measured) -> Iterator[str]:
+    """Say what the table rests on, and which space on the disk the table leaves out."""
+    yield "All figures are estimates, for RAFT and for one core of an AMD EPYC."
+    if plan.has_gpu:
+        yield "The GPU's times are a guess for 10 TFLOP/s; `flowpose gpu-check` times your GPU."
+    yield "Flows take several times more space if the background moves, or if the crop is tight."
+    encoded_px, scratch_px = 0, 0
+    for video, extent in measured:
+        n_px = extent.n_frames * extent.frame_px
+        flows = [job.flow for job in video.jobs if job.flow and job.kind == "initial flow"]
+        encoded_px += n_px * sum(x.kind.is_optimised and x.inference == "fast" for x in flows)
+        trainings = (job.finetuning for job in video.jobs if job.kind == "finetuning")
+        if any(each and each.batch_norm == "train" for each in trainings):
+            scratch_px = max(scratch_px, n_px)
+    if encoded_px and not plan.has_gpu:
+        size = format_size(min(MAX_CACHE_BYTES, encoded_px * _ENCODING_BYTES))
+        yield f"The cache of encoded frames, which can be deleted, grows by {size}."
+    if scratch_px:
+        size = format_size(scratch_px * _SCRATCH_BYTES)
+        yield f"While it runs, each finetuning has a temporary file of up to {size}."
+    yield f"The disk of {plan.folder} has {format_size(measure_free(plan.folder))} free."

@@ -22,8 +22,8 @@ from flowpose.errors import InputError, format_count
 from flowpose.evaluation.tables.csv_tables import build_summary
 from flowpose.evaluation.tables.study import StudyDescription, read_means
 from flowpose.evaluation.tables.text_tables import format_main_table
+from planning.budget import format_duration
 from planning.cost import read_extent
-from planning.duration import format_duration
 from planning.given_files import exit_on_input_error
 from running.records import RUNS, Record, map_makers, read_records, trace_jobs
 

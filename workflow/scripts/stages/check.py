@@ -1,4 +1,4 @@
-"""Snakemake script: print the disk space that a run will need, and any problems with its inputs.
+"""Snakemake script: print any problems with a study's inputs, and what the study will cost.
 
 An earlier job has checked the input files of each video. This script prints that job's report, and
 fails if the report lists missing or invalid files.
@@ -9,12 +9,12 @@ from pathlib import Path
 from running.job import job
 
 from flowpose.evaluation.tables.check_table import show_check
-from planning.checks import describe_disk
+from planning.budget import describe_budget
 
 with job(snakemake):
-    params = snakemake.params
-    folder = snakemake.config["folder"]
-    disk = describe_disk(params.sequences, folder, has_scratch=params.needs_scratch)
-    print(f"\n{disk}\n", flush=True)
-    for table in map(Path, snakemake.input.tables):
-        show_check(table, table.with_suffix(".md"))
+    try:
+        for table in map(Path, snakemake.input.tables):
+            show_check(table, table.with_suffix(".md"))
+    finally:
+        budget = describe_budget(snakemake.params.plan, snakemake.params.cores, opens_all=True)
+        print(f"\nThe whole study, including any jobs that are done:\n\n{budget}\n", flush=True)
