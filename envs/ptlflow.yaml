@@ -19,6 +19,7 @@ dependencies:
       - h5py==3.16.0
       - numcodecs==0.18.0
       - isal==1.9.1
+      - zlib-ng==1.1.0
       - cdflib==1.3.16
       - c3d==0.6.0
       - pygltflib==1.16.5

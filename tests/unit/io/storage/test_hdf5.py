@@ -197,3 +197,21 @@ def test_compact_joints_lose_little_and_take_half(tmp_path, provenance, rng, sha
         np.testing.assert_array_equal(read(h5, "exact"), values)
         np.testing.assert_allclose(read(h5, "compact"), values, rtol=0, atol=error)
         assert h5["compact"].id.get_storage_size() < h5["exact"].id.get_storage_size() / 2
+
+
+@pytest.mark.parametrize("dtype", ["u1", "<i2", ">i2", "f4", "?"])
+@pytest.mark.parametrize(
+    "layout",
+    [
+        {"chunks": (1, 5, 7), "compression": "gzip", "shuffle": True, "fletcher32": True},
+        {"chunks": (2, 5, 7), "compression": "gzip", "shuffle": True, "fletcher32": True},
+        {"chunks": (1, 5, 7), "compression": "gzip"},
+        {},
+    ],
+)
+def test_a_stream_reads_what_hdf5_itself_has_written(tmp_path, rng, dtype, layout):
+    images = rng.integers(0, 200, (3, 5, 7)).astype(dtype)
+    with h5py.File(tmp_path / "a.h5", "w") as h5:
+        h5.create_dataset("images", data=images, **layout)
+    with h5py.File(tmp_path / "a.h5") as h5:
+        np.testing.assert_array_equal(list(read_stream(h5, "images")), images)

@@ -8,7 +8,6 @@ checksums. The file format is HDF5 1.8, which all common readers support.
 import json
 import signal
 import threading
-import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import MISSING, asdict, fields, replace
@@ -31,6 +30,7 @@ from flowpose.io.storage.versions import VERSION_ITEM, upgrade_attributes
 # Small rows share a chunk of about this size, because tiny chunks are slow and compress badly.
 _CHUNK_BYTES = 2**16
 _FILTERS = {"compression": "gzip", "shuffle": True, "fletcher32": True}
+_FILTER_IDS = [h5py.h5z.FILTER_SHUFFLE, h5py.h5z.FILTER_DEFLATE, h5py.h5z.FILTER_FLETCHER32]
 
 
 @contextmanager
@@ -205,16 +205,29 @@ class Chunk(NamedTuple):
 def compress(image: np.ndarray, *, smallest: bool = False) -> Chunk:
     """Compress an image for `append`, five times as fast as HDF5's own filters, in any thread.
 
-    With `smallest`, zlib is used, which takes twenty times as long. A flow in steps of 1/16 px then
+    With `smallest`, zlib-ng is used, which takes ten times as long. A flow in steps of 1/16 px then
     needs a third less space.
     """
     # Imported here, so that other jobs start faster.
     from isal import isal_zlib
     from numcodecs import Fletcher32, Shuffle
+    from zlib_ng import zlib_ng
 
     shuffled = Shuffle(image.itemsize).encode(np.ascontiguousarray(image))
-    deflated = zlib.compress(shuffled) if smallest else isal_zlib.compress(shuffled)
+    deflated = (zlib_ng if smallest else isal_zlib).compress(shuffled)
     return Chunk(bytes(Fletcher32().encode(deflated)), image.shape, image.dtype)
+
+
+def _decompress(chunk: Chunk) -> np.ndarray:
+    """Undo `compress`, twice as fast as HDF5's own filters, and check the checksum."""
+    from isal import isal_zlib
+    from numcodecs import Fletcher32
+
+    image = np.empty(chunk.shape, chunk.dtype)
+    shuffled = isal_zlib.decompress(Fletcher32().decode(chunk.content), bufsize=image.nbytes)
+    planes = np.frombuffer(shuffled, np.uint8).reshape(image.itemsize, -1)
+    np.stack(list(planes), axis=1, out=image.reshape(-1, 1).view(np.uint8))
+    return image
 
 
 @_postpone_interrupts()
@@ -399,12 +412,25 @@ def read_stream(h5: h5py.Group, name: str) -> Stream[np.ndarray]:
     """
     dataset = h5[name]
     path = h5.file.filename
+    shape, dtype = dataset.shape[1:], dataset.dtype
+    # Another program may have rewritten the file in another layout.
+    has_own_layout = dataset.chunks == (1, *shape) and _list_filters(dataset) == _FILTER_IDS
 
     def read_row(t: int) -> np.ndarray:
         with wrap_read_errors(path):
+            if has_own_layout:
+                skipped_filters, content = dataset.id.read_direct_chunk((t, *[0] * len(shape)))
+                if not skipped_filters:
+                    return _decompress(Chunk(content, shape, dtype))
             return dataset[t]
 
     return LazyStream(read_row, range(len(dataset)))
+
+
+def _list_filters(dataset: h5py.Dataset) -> list[int]:
+    """List the IDs of a dataset's filters in the order in which they were applied."""
+    properties = dataset.id.get_create_plist()
+    return [properties.get_filter(n)[0] for n in range(properties.get_nfilters())]
 
 
 def read_bytes_stream(h5: h5py.Group, name: str) -> Stream[bytes]:
