@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from running.job import job, read_settings
 
+from flowpose._utils.allocator import keep_freed_memory
 from flowpose.doubts import override_verdicts
 from flowpose.evaluation.metrics.sequence import write_scores
 from flowpose.evaluation.score import score
@@ -16,6 +17,7 @@ from flowpose.io.storage.truth_file import read_truth
 
 inputs, wildcards = snakemake.input, snakemake.wildcards
 has_flow = bool(inputs.get("flow"))
+keep_freed_memory()
 
 with (
     # The person's mask is drawn from one estimator for all rows, and is no part of a row's result.

@@ -1,3 +1,4 @@
+from collections import Counter
 from dataclasses import replace
 
 import numpy as np
@@ -7,6 +8,7 @@ from scoring import flow_metrics
 from studies import make_scores
 from video_files import all_frames
 
+from flowpose._utils.streams import LazyStream
 from flowpose.errors import InputError
 from flowpose.estimates.initial_pose import make_empty_estimates
 from flowpose.evaluation.metrics.flow import (
@@ -18,6 +20,7 @@ from flowpose.evaluation.metrics.flow import (
 )
 from flowpose.evaluation.metrics.sequence import read_scores, write_scores
 from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.warping import photometric_error
 from flowpose.io.storage import hdf5
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
@@ -250,3 +253,26 @@ def test_the_photometric_error_of_a_pair_compares_its_own_frames():
     case = FlowCase(flows, joints, joints, frames, np.ones((2, 16, 16), bool), UNSCALED)
     errors = case.pair_errors["photometric"]
     assert errors == pytest.approx([2, 5], abs=1e-3)
+
+
+def test_the_photometric_error_of_a_small_person_is_that_of_the_whole_warped_frame():
+    generator = np.random.default_rng(0)
+    frames = generator.integers(0, 256, (2, 40, 50, 3), np.uint8)
+    flow, person = generator.normal(0, 9, (40, 50, 2)).astype("f4"), np.zeros((40, 50), bool)
+    person[22:31, 35:] = generator.random((9, 15)) < 0.7
+    found = flow_metrics([flow], frames=frames, persons=[person])["photometric_error"].mean()
+    assert found == pytest.approx(photometric_error(*frames, flow)[person].mean(), rel=1e-6)
+
+
+def test_each_flow_and_each_frame_is_read_once():
+    reads = Counter()
+
+    def count(name, array, n):
+        return LazyStream(lambda t: reads.update([(name, t)]) or array, range(n))
+
+    flows = count("flow", np.zeros((16, 16, 2), "f4"), 4)
+    frames, joints = count("frame", np.zeros((16, 16, 3), np.uint8), 5), np.ones((5, 14, 2))
+    case = FlowCase(flows, joints, joints, frames, np.ones((4, 16, 16), bool), UNSCALED)
+    for metric in FLOW_METRICS:
+        metric.compute(case)
+    assert list(reads.values()) == [1] * 9

@@ -90,9 +90,12 @@ class Body:
         point_motion = _sample_limbs(self._joints[t + step]) - _sample_limbs(self._joints[t])
         px_per_m = float(self._px_per_m[t])
         points = _rasterize_limbs(self._keypoints[t], self._joints_3d[t, :, 2], shape, px_per_m)
-        mask = (points >= 0) & is_finite(point_motion)[points]
-        flow = np.zeros((*shape, 2), np.float32)
-        flow[mask] = point_motion[points[mask]]
+        # A person often covers few pixels, so only those are touched.
+        pixels = np.flatnonzero(points >= 0)
+        pixels = pixels[is_finite(point_motion)[points.take(pixels)]]
+        mask, flow = np.zeros(shape, bool), np.zeros((*shape, 2), np.float32)
+        mask.put(pixels, True)
+        flow.reshape(-1, 2)[pixels] = point_motion[points.take(pixels)]
         return RenderedLimbs(mask, flow, px_per_m)
 
 
@@ -156,7 +159,7 @@ def _rasterize_limbs(
         of the nearest of these points.
     """
     index_map = np.full(shape, -1, np.int16)
-    z_buffer = np.full(shape, np.inf)
+    z_buffer = np.zeros(shape)
     for limb, (start, end) in enumerate(_find_limb_ends(np.column_stack([joints, depth]))):
         if not np.isfinite([start, end]).all():
             continue
@@ -174,7 +177,8 @@ def _rasterize_limbs(
         distance = np.hypot(x - fraction * axis[0], y - fraction * axis[1])
 
         surface_depth = start[2] + fraction * (end[2] - start[2]) - _RADII_M[limb]
-        visible = (distance <= radius_px) & (surface_depth < z_buffer[box])
+        is_in_front = (index_map[box] < 0) | (surface_depth < z_buffer[box])
+        visible = (distance <= radius_px) & is_in_front
         point = _POINTS_PER_LIMB * limb + np.rint(fraction * (_POINTS_PER_LIMB - 1))
         index_map[box][visible] = point[visible]
         z_buffer[box][visible] = surface_depth[visible]
