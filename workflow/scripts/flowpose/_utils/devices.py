@@ -275,8 +275,10 @@ def default_torch_settings() -> Iterator[None]:
         stack.callback(torch.set_default_dtype, torch.get_default_dtype())
         torch.set_default_dtype(torch.float32)
         # The gradient of RAFT's lookup has no deterministic algorithm on a GPU.
-        stack.callback(torch.set_deterministic_debug_mode, torch.get_deterministic_debug_mode())
-        torch.set_deterministic_debug_mode("default")
+        # Setting the mode imports PyTorch's compiler, which takes seconds.
+        if debug_mode := torch.get_deterministic_debug_mode():
+            stack.callback(torch.set_deterministic_debug_mode, debug_mode)
+            torch.set_deterministic_debug_mode("default")
         mkldnn: Any = backends.mkldnn
         _clear_fp32_precisions(stack, backends, mkldnn.matmul, mkldnn.conv, mkldnn.rnn)
         yield

@@ -90,15 +90,15 @@ class PaperEnergy:
                 image to look up the flow, or a user's term returns an invalid residual.
             ModelError: The code of a user's term has raised an exception.
         """
-        terms = {
-            name: self._weights[name] * _smooth_l1(residual) / len(joints)
-            for name, residual in self.residuals(joints, camera, start).items()
-        }
-        # A user's term with the weight 0 has no residual, as its function is not called.
-        terms |= {name: torch.zeros(()) for name in self._weights if name not in terms}
+        residuals = self.residuals(joints, camera, start)
+        # The time goes into the number of operations, so all terms are weighted at once.
+        sums = torch.stack([_smooth_l1(residual) for residual in residuals.values()])
+        values = sums.new_tensor([self._weights[name] for name in residuals]) * sums / len(joints)
         # Not every device has float64.
-        dtype = torch.float64 if joints.is_cpu else torch.float32
-        return {name: term.to(joints.device, dtype) for name, term in terms.items()}
+        values = values.to(joints.device, torch.float64 if joints.is_cpu else torch.float32)
+        terms = dict(zip(residuals, values.unbind(), strict=True))
+        # A user's term with the weight 0 has no residual, as its function is not called.
+        return terms | {name: values.new_zeros(()) for name in self._weights if name not in terms}
 
     def residuals(self, joints: Tensor, camera: Tensor, start: int = 0) -> dict[str, Tensor]:
         """Compute the differences that the terms penalise, for the arguments of `__call__`.

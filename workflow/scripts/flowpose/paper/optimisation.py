@@ -9,11 +9,13 @@ sections 5 and 12).
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 import torch
 from jaxtyping import Float
 from torch import Tensor
+from torch.optim.adam import adam
 
 from flowpose.arrays import Flows, Progress
 from flowpose.errors import check
@@ -31,6 +33,9 @@ from flowpose.types.pose import PaperVariables, Pose, TermValues
 # Adam stops once the loss, rounded to _STOP_DECIMALS, has not changed for _STOP_PATIENCE steps.
 _STOP_DECIMALS = 4
 _STOP_PATIENCE = 10
+# PyTorch's defaults, as in the authors' code.
+_ADAM: dict[str, Any] = {"beta1": 0.9, "beta2": 0.999, "eps": 1e-8, "weight_decay": 0}
+_ADAM |= dict.fromkeys(["amsgrad", "maximize", "foreach"], False)
 
 
 def refine_joints_3d(
@@ -150,7 +155,9 @@ def _minimize(
         InputError: The loss is not finite.
     """
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
-    optimizer = torch.optim.Adam(variables, settings.learning_rate)
+    # The class `Adam` gives the same numbers, but imports PyTorch's compiler, which takes seconds.
+    means, squares = ([torch.zeros_like(each) for each in variables] for _ in range(2))
+    counts = [torch.tensor(0.0) for _ in variables]
     remedy = "lower refinement.learning_rate or refinement.weights"
     losses: list[float] = []
     for step in progress(range(1, settings.steps + 1)):
@@ -160,10 +167,12 @@ def _minimize(
         loss = torch.stack(list(terms.values())).sum()
         losses.append(loss.item())
         check(math.isfinite(losses[-1]), "pose", f"the energy is not finite at step {step}", remedy)
-        optimizer.zero_grad()
         # A user's term may have a network, whose weights need no gradients.
-        loss.backward(inputs=variables)
-        optimizer.step()
+        gradients = list(torch.autograd.grad(loss, variables, materialize_grads=True))
+        with torch.no_grad():
+            adam(
+                variables, gradients, means, squares, [], counts, lr=settings.learning_rate, **_ADAM
+            )
         if _has_converged(losses):
             break
     values = {name: (first_terms[name].item(), terms[name].item()) for name in terms}

@@ -124,7 +124,7 @@ class FlowSampler:
         self._side = 2 * self._margin + 2
         self._patches = np.empty((len(flows), n_points, self._side, self._side, 2), np.float32)
         # Far outside the image, so that the first call loads all patches.
-        self._top_left = np.full((len(flows), n_points, 2), -2 * self._side)
+        self._top_left = np.full((2, len(flows), n_points), -2 * self._side)
 
     def __call__(self, points: Points2D, start: int = 0) -> Points2D:
         """Interpolate each flow field bilinearly at the given points.
@@ -148,45 +148,52 @@ class FlowSampler:
             InputError: A negative integer coordinate is too large to wrap around, which also makes
                 the authors' code fail.
         """
-        xy = points.astype(np.float64)
-        floor = np.floor(xy)
-        is_integer = ((floor == xy) & (xy < self.size)).all(-1, keepdims=True)
-        is_unreadable = is_integer & (floor < -self.size)
-        problem = "a joint is so far outside the image that the method `paper` cannot read its flow"
-        check(not is_unreadable.any(), "pose", problem, "set `algorithm: guided` instead")
+        # NumPy is several times as fast if the long axis is the last one.
+        xy, size = np.array(points.reshape(-1, 2).T, np.float64, order="C"), self.size[:, None]
+        floor, last = np.floor(xy), size - 1
+        pixels = np.minimum(np.maximum(floor, -1), last)
+        is_integer = np.logical_and(*((floor == xy) & (xy < size)))
+        if has_integers := is_integer.any():
+            problem = (
+                "a joint is so far outside the image that the method `paper` cannot read its flow"
+            )
+            is_readable = (floor >= -size)[:, is_integer].all()
+            check(is_readable, "pose", problem, "set `algorithm: guided` instead")
+            pixels = np.where(is_integer, floor % size, pixels)
 
-        last = self.size - 1
-        pixels = np.where(is_integer, floor % self.size, floor.clip(-1, last)).astype(int)
-        top_left, top_right, bottom_left, bottom_right = self._read_corners(pixels, start)
-        left_weight, top_weight = np.split(np.clip(floor + 1, 0, last) - xy, 2, -1)
-        right_weight, bottom_weight = np.split(xy - np.clip(floor, 0, last), 2, -1)
-        interpolated = (
-            top_left * (left_weight * top_weight)
-            + top_right * (right_weight * top_weight)
-            + bottom_left * (left_weight * bottom_weight)
-            + bottom_right * (right_weight * bottom_weight)
+        corners = self._read_corners(pixels.astype(int).reshape(2, *points.shape[:2]), start)
+        left, top = np.minimum(np.maximum(floor + 1, 0), last) - xy
+        right, bottom = xy - np.minimum(np.maximum(floor, 0), last)
+        flow = (
+            corners[0] * (left * top)
+            + corners[1] * (right * top)
+            + corners[2] * (left * bottom)
+            + corners[3] * (right * bottom)
         )
-        return np.where(is_integer, top_left, interpolated).astype(points.dtype)
+        flow = np.where(is_integer, corners[0], flow) if has_integers else flow
+        return np.array(flow.T, points.dtype, order="C").reshape(points.shape)
 
-    def _read_corners(self, pixels: Int[np.ndarray, "n J 2"], start: int) -> list[Points2D]:
+    def _read_corners(
+        self, pixels: Int[np.ndarray, "2 n J"], start: int
+    ) -> Float[np.ndarray, "4 2 _"]:
         """Read the flow at the four pixels around each point, for a bilinear interpolation.
 
-        `pixels` has the x and y of each point's top left neighbour. The result lists the flow at
-        the top left, top right, bottom left and bottom right neighbours. If a point has left its
-        cached patch, the patches of that flow field are loaded again first.
+        `pixels` has the x and y of each point's top left neighbour. The result has the flow's x and
+        y at the top left, top right, bottom left and bottom right neighbours of all n * J points.
+        If a point has left its cached patch, the patches of that flow field are loaded again first.
         """
-        side, (n_pairs, n_points) = self._side, pixels.shape[:2]
-        in_patch = pixels - self._top_left[start : start + n_pairs]
-        has_left_patch = ((in_patch < 0) | (in_patch > side - 2)).any((1, 2))
-        for t in np.flatnonzero(has_left_patch).tolist():
-            self._load_patches(start + t, pixels[t])
-            in_patch[t] = self._margin
+        side, (n_pairs, n_points) = self._side, pixels.shape[1:]
+        in_patch = pixels - self._top_left[:, start : start + n_pairs]
+        has_left_patch = (in_patch < 0) | (in_patch > side - 2)
+        if has_left_patch.any():
+            for t in np.flatnonzero(has_left_patch.any((0, 2))).tolist():
+                self._load_patches(start + t, pixels[:, t].T)
+                in_patch[:, t] = self._margin
         # One flat index is faster than one for each axis.
-        pairs = np.arange(start, start + n_pairs)[:, None]
-        patch_starts = (pairs * n_points + np.arange(n_points)) * side**2
-        indices = patch_starts + in_patch @ [1, side]
-        values = self._patches.reshape(-1, 2)
-        return [values.take(indices + offset, axis=0) for offset in (0, 1, side, side + 1)]
+        patches = np.arange(start * n_points, (start + n_pairs) * n_points)
+        x, y = in_patch.reshape(2, -1)
+        offsets = 2 * np.array([0, 1, side, side + 1])[:, None, None] + [[0], [1]]
+        return self._patches.take(2 * ((patches * side + y) * side + x) + offsets)
 
     def _load_patches(self, t: int, centers: Int[np.ndarray, "J 2"]) -> None:
         """Cut square patches out of the t-th flow field, and keep them in memory for fast lookups.
@@ -194,7 +201,7 @@ class FlowSampler:
         `centers` has the pixel (x, y) at the centre of each patch. Where a patch reaches beyond the
         image, the border pixels are repeated.
         """
-        self._top_left[t] = centers - self._margin
-        xy = self._top_left[t, :, None] + np.arange(self._side)[:, None]
+        self._top_left[:, t] = (top_left := centers - self._margin).T
+        xy = top_left[:, None] + np.arange(self._side)[:, None]
         columns, rows = np.moveaxis(np.clip(xy, 0, self.size - 1), -1, 0)
         self._patches[t] = self._flows[t][rows[:, :, None], columns[:, None, :]]
