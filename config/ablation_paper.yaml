@@ -1,6 +1,6 @@
 # An ablation of the paper's method on Human3.6M: measures how much each term of the pose's energy and each setting of
 # the training matters. Give this file after h36m.yaml, whose methods it replaces:
-#     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml config/ablation_paper.yaml
+#     snakemake --cores 4 results/table.csv --configfile config/h36m.yaml config/ablation_paper.yaml
 # A single row can take as long as the whole experiment of h36m.yaml, so delete the rows that you do not need. We chose
 # the rows from the terms and settings in the authors' code. They may differ from the ablation in the paper.
 

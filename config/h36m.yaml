@@ -1,9 +1,9 @@
 # The paper's experiment: its method on the subjects S9 and S11 of Human3.6M, seen by the camera 60457274.
 # It needs a GPU, and the licensed files that docs/how-to/reproduce.md lists. It has not yet run on those files, or on a GPU.
 # `flowpose study h36m` sets it up in the current folder. In a clone, run
-#     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
+#     snakemake --cores 4 results/table.csv --configfile config/h36m.yaml
 # Before this long run, use the target `check` in place of results/table.csv. That only scores the initial estimates, to
-# test your files, and prints how much disk space the run will need.
+# test your files, and prints how much time and disk space the run will need.
 # Without a GPU, use h36m_fast.yaml. Without the licensed files, `make h36m-demo` runs this config on a miniature.
 # docs/reference/config.md explains all keys.
 dataset: h36m

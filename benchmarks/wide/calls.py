@@ -63,6 +63,13 @@ def bootstrap() -> None:
     flowpose.bootstrap(clip, flow=flow, finetuning={"max_steps": PAPER_STEPS})
 
 
+def load() -> None:
+    """Open the study of the paper's method, and read its table, a pose and all flows of a row."""
+    study = flowpose.load("results/paper")
+    result = study["clip"][study.table["method"].iloc[-1]]
+    np.array(result.flows), result.pose
+
+
 def extract() -> None:
     """Estimate the poses of a data set."""
     flowpose.steps.extract_videos(flowpose.steps.list_videos("clips"), "api/out", {"page": False})

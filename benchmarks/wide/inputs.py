@@ -43,9 +43,22 @@ _CONFIGS: dict[str, dict[str, Any]] = {
         "finetunings": {"fast": {"max_steps": PAPER_STEPS}},
         "methods": [_PAPER],
     },
+    # Whole frames, stored as in config/h36m.yaml.
+    "whole": {
+        "dataset": "whole",
+        "videos": "clip.mp4",
+        "truth": KEYPOINTS,
+        "crop": None,
+        "frames": {"first": 0, "step": 1, "max_side": None, "jpeg": True},
+        "flow_step_px": "1/16",
+        "methods": [{"algorithm": "initial", "flow": "dis"}],
+    },
     "extract": {"extract": {"videos": "clips", "out": "shards", "shards": 2, "page": False}},
     "plan": {"dataset": "plan", "videos": "many", "methods": [_PAPER], **_CROP},
 }
+# The paper's method with one further learning rate.
+_RATES = {"max_steps": PAPER_STEPS, "learning_rate": [2.5e-4, 1e-3]}
+_CONFIGS["sweep"] = _CONFIGS["paper"] | {"finetunings": {"fast": _RATES}}
 # As many jobs as the paper's method has for each sequence, with nothing to decide.
 _BARE_SNAKEFILE = """
 rule all:
@@ -54,7 +67,7 @@ rule job:
     output: "bare/{{n}}"
     shell: "touch {{output}}"
 """
-_JOBS_PER_SEQUENCE = 20
+_JOBS_PER_SEQUENCE = 17
 
 
 def write_inputs(folder: Path, video: Path, scale: int) -> None:

@@ -30,6 +30,11 @@ def _call(*words: str) -> Program:
     return [sys.executable, "-m", "benchmarks.wide.calls", *words]
 
 
+def _pair_work(function: str) -> Program:
+    module = "benchmarks.wide.pair_work"
+    return [sys.executable, "-m", module, function, "results/whole/clip", "mediapipe", "dis"]
+
+
 def _snakemake(*words: str) -> Program:
     return [sys.executable, "-m", "snakemake", "--cores", "1", *words]
 
@@ -53,6 +58,12 @@ _WORKFLOW_POSES = _workflow("video", "results/video/clip/pose.npz")
 _DECODING = "decoding", _call("decode")
 _LANDMARKS = "the landmark network", _call("run_landmark_network")
 _DIS = "DIS", _call("run_dis")
+_PAIR_WORK = {
+    "scoring them": "score",
+    "refining their pose": "refine",
+    "writing their flows": "write",
+    "loading their training steps": "load",
+}
 
 TASKS = [
     Task("poses", _command(*_POSES), _call("find_poses"), _WORKFLOW_POSES, _LANDMARKS),
@@ -85,6 +96,13 @@ TASKS = [
         _call("bootstrap"),
         _workflow("paper", "results/table.csv"),
         ("torchvision's RAFT, untrained", _call("run_raft")),
+    ),
+    Task("`flowpose.load`", None, _call("load"), None),
+    Task("a sweep's further value", None, None, _workflow("sweep", "results/paper/sweep.png")),
+    Task("a row of whole frames", None, None, _workflow("whole", "results/table.csv"), _DIS),
+    *(
+        Task(name, None, _pair_work(function), None, ("reading the flows", _pair_work("read")))
+        for name, function in _PAIR_WORK.items()
     ),
     Task(
         "data set",
