@@ -19,6 +19,7 @@ from flowpose.io.storage.hdf5 import (
     create,
     open_file,
     read,
+    read_stream,
     read_text_attribute,
 )
 from flowpose.io.storage.pose_file import (
