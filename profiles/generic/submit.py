@@ -18,9 +18,12 @@ options = [
     f"--mem={resources['mem_mb']}",
     f"--time={resources['runtime']}",
     f"--output={logs}/%j.log",
+    # A preempted job then uses up none of Snakemake's retries.
+    "--requeue",
 ]
 if resources["gpu"]:
-    options += [f"--gpus={resources['gpu']}", "--partition=gpu"]
+    model = f"{resources['gpu_model']}:" if "gpu_model" in resources else ""
+    options += [f"--gpus={model}{resources['gpu']}", "--partition=gpu"]
 answer = subprocess.check_output(["sbatch", "--parsable", *options, script], text=True)
 # The answer is "id" or "id;cluster".
 print(answer.strip().partition(";")[0])

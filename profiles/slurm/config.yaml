@@ -3,6 +3,8 @@ executor: slurm
 # Write your own partitions into this file. If your cluster requires an account, add
 # `slurm_account: NAME` to the default resources.
 slurm-partition-config: partitions.yaml
+# Snakemake waits for SLURM to start a preempted job again, which many clusters do only on request.
+slurm-requeue: true
 # Maximum number of jobs that are queued or running, and of cores per job.
 jobs: 100
 cores: 4

@@ -64,16 +64,23 @@ JobAcctGatherParams=OverMemoryKill
 KillWait=2
 SchedulerParameters=sched_interval=1,sched_min_interval=0,batch_sched_delay=0
 GresTypes=gpu
-NodeName=$host NodeAddr=127.0.0.1 CPUs=32 RealMemory=128000 Gres=gpu:4 State=UNKNOWN
+NodeName=$host NodeAddr=127.0.0.1 CPUs=32 RealMemory=128000 Gres=gpu:v100:3,gpu:a100-80gb:1 State=UNKNOWN
 PartitionName=cpu Nodes=$host Default=YES
 PartitionName=gpu Nodes=$host
+# A job in "urgent" that needs the whole node preempts all others. As on many clusters, SLURM
+# requeues a job only if it has asked for that, and never in the partition "cancel".
+PartitionName=urgent Nodes=$host PriorityTier=2
+PartitionName=cancel Nodes=$host PreemptMode=CANCEL
+PreemptType=preempt/partition_prio
+PreemptMode=REQUEUE
+JobRequeue=0
 END
 cat > "$gres" <<END
 AutoDetect=off
-NodeName=$host Name=gpu File=/dev/null
-NodeName=$host Name=gpu File=/dev/zero
-NodeName=$host Name=gpu File=/dev/full
-NodeName=$host Name=gpu File=/dev/random
+NodeName=$host Name=gpu Type=v100 File=/dev/null
+NodeName=$host Name=gpu Type=v100 File=/dev/zero
+NodeName=$host Name=gpu Type=v100 File=/dev/full
+NodeName=$host Name=gpu Type=a100-80gb File=/dev/random
 END
 trap 'echo "SLURM does not start: $(tail -n 3 "$state"/*.log)" >&2; "$here/down.sh" "$state"' ERR
 slurmctld -c

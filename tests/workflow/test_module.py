@@ -130,7 +130,7 @@ def test_rules_with_a_prefix_keep_their_time_limits_and_can_be_grouped(finished,
     project = deploy(folder, repr(str(SNAKEFILE)), CONFIG)
     run = project.snakemake("--dry-run", "--forceall", "--profile", "profiles/generic")
     limits = dict(re.findall(r"rule flowpose_(\w+):\n(?: .*\n)*? .*runtime=(\d+)", run.text))
-    expected = {"finetune": "11", "finetune_again": "11", "adapt_flow": "11", "score": "30"}
+    expected = {"finetune": "11", "finetune_again": "11", "adapt_flow": "11", "score": "3"}
     assert expected.items() <= limits.items(), run.text
     assert "Group job" not in run.text
     for rule in ("score", "gather_scores"):

@@ -38,6 +38,7 @@ RESULTS = f"results/toy/{SEQUENCE}"
 # Their wildcard `row` is empty, or has slashes. It must reach the node as it is.
 EXPORTS = [f"{RESULTS}/pose.csv", f"{RESULTS}/methods/paper/pose.csv"]
 GPUS = {"0", "1", "2", "3"}
+JOB_ID = r"(?:SLURM|external) jobid '?(\d+)"
 
 
 class Submitted:
@@ -91,6 +92,11 @@ def wait(condition: Callable[[], object], what: str) -> None:
     while not condition():
         assert time.monotonic() < end, f"waited in vain for {what}"
         time.sleep(0.1)
+
+
+def describe(job: str) -> dict[str, str]:
+    description = subprocess.check_output(["scontrol", "show", "job", job], text=True)
+    return dict(re.findall(r"(\w+)=(\S*)", description))
 
 
 def profile_for_clusters() -> dict:
@@ -153,7 +159,9 @@ def test_a_run_groups_its_short_jobs_and_gives_the_table_of_a_local_one(local, t
         done = run.end()
     assert done.ok, done.text
     assert_same_results(project, local)
-    assert len(re.findall(r"submitted.*/group_prepare_", done.text)) == 1
+    (prepare,) = map(describe, re.findall(r"jobid (\d+) .*/group_prepare_", done.text))
+    # The frames, and then the estimates beside the labels, with three minutes each.
+    assert prepare["TimeLimit"] == "00:06:00" and prepare["Requeue"] == "1"
     # All scores of the sequence.
     assert len(re.findall(r"submitted.*/group_measure_", done.text)) == 1
     # The settings and the tables are written on the login node.
@@ -218,21 +226,35 @@ def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
 
 
 @pytest.mark.release
-@pytest.mark.parametrize("profile", ["slurm", "generic"])
-def test_device_cuda_asks_for_a_gpu_although_this_machine_has_none(local, tmp_path, profile):
+@pytest.mark.parametrize(
+    ("profile", "resources", "gpus"),
+    [
+        ("slurm", [], "[0-3]"),
+        ("generic", [], "[0-3]"),
+        # Only the last GPU has this type.
+        (
+            "slurm",
+            ["gpu=0", "slurm_partition=gpu", "slurm_extra='--gpus-per-node=a100-80gb:1'"],
+            "3",
+        ),
+        ("generic", ["gpu_model=a100-80gb"], "3"),
+    ],
+)
+def test_device_cuda_asks_for_a_gpu_although_this_machine_has_none(
+    local, tmp_path, profile, resources, gpus
+):
     """The nodes have none either, so the job fails after SLURM has started it."""
     project = local.copy(tmp_path / "project")
     project.write_config(project.config | {"device": "cuda"})
     (project.folder / (flow := f"{RESULTS}/flows/small/flow_0.h5")).unlink()
-    with Submitted(
-        project.folder, "--retries", "0", *TOY, flow, profile=PROFILE.with_name(profile)
-    ) as run:
+    options = ["--set-resources", *(f"estimate_flow:{item}" for item in resources)]
+    options = [*(options if resources else []), "--retries", "0", *TOY, flow]
+    with Submitted(project.folder, *options, profile=PROFILE.with_name(profile)) as run:
         failed = run.end()
-    job = re.search(r"(?:SLURM|external) jobid '?(\d+)", failed.text)[1]
-    description = subprocess.check_output(["scontrol", "show", "job", job], text=True)
-    assert "MinMemoryNode=4000M" in description and "Partition=gpu" in description
+    job = describe(re.search(JOB_ID, failed.text)[1])
+    assert job["MinMemoryNode"] == "4000M" and job["Partition"] == "gpu"
     log = (project.folder / RESULTS / "logs/estimate_flow.small.log").read_text()
-    assert re.search(r"GPU [0-3]$", log, re.MULTILINE)
+    assert re.search(f"GPU {gpus}$", log, re.MULTILINE)
     assert not failed.ok and re.search(f"estimate_flow {SEQUENCE}.*GPU", failed.text)
 
 
@@ -275,3 +297,34 @@ def test_second_attempt_has_more_memory_and_time(hungry, pipeline):
     asked = [eval(default[key], {"attempt": 2}) for key in ("mem_mb", "runtime")]
     for file in ("memory", "time"):
         assert [int(n) for n in (hungry.folder / file).read_text().split()] == asked
+
+
+# This test is the last, because it would also preempt the jobs of `hungry`.
+@pytest.mark.release
+@pytest.mark.parametrize(
+    ("profile", "partition", "n_jobs"),
+    [("slurm", "cpu", 1), ("generic", "cpu", 1), ("generic", "cancel", 2)],
+)
+def test_a_preempted_finetuning_runs_again(
+    local, tmp_path, monkeypatch, profile, partition, n_jobs
+):
+    monkeypatch.setenv("SBATCH_PARTITION", partition)
+    project = local.copy(tmp_path / "project")
+    (weights,) = project.folder.glob(f"{RESULTS}/paper/*/weights_1.pt")
+    (log,) = project.folder.glob(f"{RESULTS}/logs/finetune.*.log")
+    weights.unlink()
+    log.unlink()
+    target = str(weights.relative_to(project.folder))
+    with Submitted(project.folder, *TOY, target, profile=PROFILE.with_name(profile)) as run:
+        wait(log.exists, "the finetuning")
+        job = re.search(JOB_ID, run.text)[1]
+        urgent = "--partition=urgent --cpus-per-task=32 --mem=10 --output=/dev/null --wrap=true"
+        subprocess.run(["sbatch", *urgent.split()], check=True, timeout=10)
+        state = "PENDING" if n_jobs == 1 else "PREEMPTED"
+        wait(lambda: describe(job)["JobState"] == state, "the preemption")
+        if n_jobs == 1:
+            # SLURM would hold a requeued job for two minutes.
+            subprocess.run(["scontrol", "update", f"JobId={job}", "StartTime=now"], check=True)
+        done = run.end()
+    assert done.ok and weights.exists(), done.text
+    assert len(set(re.findall(JOB_ID, done.text))) == n_jobs

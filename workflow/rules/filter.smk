@@ -25,6 +25,8 @@ rule filter_pose:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    resources:
+        runtime=short_minutes,
     message:
         announce("{sequence}: smoothing the pose ({refinement})")
     script:

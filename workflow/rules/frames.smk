@@ -21,6 +21,7 @@ rule extract_frames:
         ENVIRONMENT
     resources:
         mem_mb=per_attempt(READER_MB),
+        runtime=short_minutes,
     message:
         announce("{sequence}: extracting the frames")
     script:

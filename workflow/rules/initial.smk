@@ -55,6 +55,7 @@ rule assemble_estimates:
         ENVIRONMENT
     resources:
         mem_mb=per_attempt(READER_MB),
+        runtime=short_minutes,
     message:
         announce("{sequence}: assembling the initial pose from {estimator}")
     script:

@@ -3,7 +3,7 @@
 from flowpose.errors import check
 from flowpose.paper.cycles import changes_network, continues_flow, finetuning_reads_flow
 from planning.networks import locate_weights
-from planning.resources import name_flow, rank_sequences, share_cores
+from planning.resources import choose_short_minutes, name_flow, rank_sequences, share_cores
 from planning.rows import choose_examples, choose_finetuned, choose_sequence, describe_cycles
 from planning.rows import find_exported, list_linked, list_scored
 
@@ -123,6 +123,11 @@ def threads_of_video(w):
 def threads_of_flow(w):
     """Return the threads of a job that runs or finetunes a flow preset."""
     return RESOURCES.flow_threads(w, threads_of_video(w))
+
+
+def short_minutes(w, attempt):
+    """Return the time limit of a job that a cluster's profile groups with others."""
+    return attempt * choose_short_minutes(dataset[w.sequence].video)
 
 
 # --- The results of methods ---

@@ -25,6 +25,8 @@ rule score:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    resources:
+        runtime=short_minutes,
     message:
         announce("{sequence}: scoring {method}")
     script:
@@ -48,6 +50,8 @@ rule score_true_flow:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    resources:
+        runtime=short_minutes,
     message:
         announce("{sequence}: scoring the true flow")
     script:
@@ -65,6 +69,8 @@ rule gather_scores:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    resources:
+        runtime=short_minutes,
     message:
         announce("{sequence}: all methods are scored")
     shell:

@@ -18,6 +18,7 @@ rule assemble_truth:
         ENVIRONMENT
     resources:
         mem_mb=per_attempt(READER_MB),
+        runtime=short_minutes,
     message:
         announce("{sequence}: reading the ground truth")
     script:
@@ -39,6 +40,8 @@ rule assemble_true_flow:
     priority: INPUT_PRIORITY
     conda:
         ENVIRONMENT
+    resources:
+        runtime=short_minutes,
     message:
         announce("{sequence}: reading the true flow")
     script:

@@ -1,6 +1,8 @@
 """What the profiles say of rules, re-runs and memory, and what they ask of a cluster."""
 
+import json
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -9,6 +11,8 @@ from unittest.mock import Mock
 import pytest
 import yaml
 import yte
+
+from planning.resources import choose_short_minutes
 
 ROOT = Path(__file__).parents[3]
 SLURM, GENERIC, DEFAULT = (
@@ -29,6 +33,20 @@ def test_the_profiles_name_only_rules_that_exist_and_leave_the_resources_to_thes
     assert SLURM["set-threads"].keys() | SLURM["groups"].keys() <= RULES.keys()
     assert "set-resources" not in SLURM
     assert all("runtime=" in text for text in RULES.values() if "gpu=" in text)
+    assert all("runtime=short_minutes" in RULES[rule] for rule in SLURM["groups"])
+
+
+def test_a_grouped_job_gets_minutes_and_more_for_a_long_video(tmp_path):
+    """Twenty clips in a group have about twenty such jobs in a row."""
+    sizes_mb = {"clip": 15, "minutes": 150, "hour": 4000}
+    for name, size_mb in sizes_mb.items():
+        with (tmp_path / name).open("wb") as file:
+            file.truncate(size_mb * 10**6)
+    (tmp_path / "images").mkdir()
+    for n in range(1000):
+        (tmp_path / f"images/{n}.png").touch()
+    names = *sizes_mb, "images", "download"
+    assert [choose_short_minutes(tmp_path / name) for name in names] == [3, 10, 30, 4, 3]
 
 
 def test_the_profiles_differ_only_in_how_they_submit():
@@ -89,15 +107,42 @@ def test_local_jobs_share_the_memory_of_an_allocation(
     assert f"mem_mb={mb}" in profile["resources"]
 
 
+def run_generic(folder, script, command, answer, **resources):
+    """Run a script of the generic profile, with a command of SLURM that only gives an answer."""
+    (folder / command).write_text(f"#!/bin/sh\n{answer}\n")
+    (folder / command).chmod(0o755)
+    job = {"threads": 1, "resources": {"mem_mb": 600, "runtime": 30, "gpu": 0} | resources}
+    (folder / "job.sh").write_text(f"# properties = {json.dumps(job)}\n")
+    program = sys.executable if script.endswith(".py") else shutil.which("bash")
+    command = [program, ROOT / "profiles/generic" / script, "job.sh"]
+    environment = {"PATH": str(folder)}
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
+
+
 @pytest.mark.parametrize(
     ("answer", "printed"), [("echo 7", "7\n"), ("echo '7;big'", "7\n"), ("exit 1", "")]
 )
 def test_the_generic_profile_prints_only_the_id_of_a_job(tmp_path, answer, printed):
-    (tmp_path / "sbatch").write_text(f"#!/bin/sh\n{answer}\n")
-    (tmp_path / "sbatch").chmod(0o755)
-    properties = '{"threads": 1, "resources": {"mem_mb": 600, "runtime": 30, "gpu": 0}}'
-    (tmp_path / "job.sh").write_text(f"# properties = {properties}\n")
-    command = [sys.executable, ROOT / "profiles/generic/submit.py", "job.sh"]
-    environment = {"PATH": str(tmp_path)}
-    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
+    done = run_generic(tmp_path, "submit.py", "sbatch", answer)
     assert done.stdout == printed and (done.returncode == 0) == bool(printed)
+
+
+@pytest.mark.parametrize(
+    ("resources", "gpus"),
+    [
+        ({"gpu": 1}, ["1"]),
+        ({"gpu": 1, "gpu_model": "v100-32"}, ["v100-32:1"]),
+        ({"gpu_model": "v100-32"}, []),
+    ],
+)
+def test_the_generic_profile_asks_for_any_type_of_gpu_and_for_requeueing(tmp_path, resources, gpus):
+    options = run_generic(tmp_path, "submit.py", "sbatch", 'echo "$@"', **resources).stdout
+    assert re.findall(r"--gpus=(\S+)", options) == gpus and "--requeue" in options.split()
+
+
+@pytest.mark.parametrize(
+    ("state", "printed"),
+    [("PREEMPTED", "failed"), ("BOOT_FAIL", "failed"), ("REQUEUED", "running")],
+)
+def test_the_generic_profile_waits_only_for_a_job_that_will_run(tmp_path, state, printed):
+    assert run_generic(tmp_path, "status.sh", "squeue", f"echo {state}").stdout == f"{printed}\n"

@@ -35,6 +35,10 @@ USER_MODEL_MB = 3000
 # Some formats hold the labels or the estimates of all sequences, which a reader must load at once.
 READER_MB = 1000
 _MAX_THREADS = 4
+# The least and the most minutes of a job that reads a video or its results once, without a network.
+_MIN_SHORT_MINUTES, _MAX_SHORT_MINUTES = 3, 30
+# Such a job gets a further minute for this many frames. A video file is not opened to count them.
+_FRAMES_PER_MINUTE, _BYTES_PER_FRAME = 1000, 20_000
 # For frames whose extent was not noted: the longest video of Human3.6M's test set.
 _ASSUMED_EXTENT = Extent(1200, (1002, 1000))
 # What the PyTorch of envs/torch.yaml needs. It is built for CUDA 13.
@@ -46,6 +50,20 @@ def per_attempt(amount: int) -> Callable[[Named, int], int]:
     """Make a resource that is `amount` in a job's first attempt, twice that in the second, etc."""
     # Time limits are not in the profile, which would lose them if a module renames the rules.
     return lambda w, attempt: attempt * amount
+
+
+def choose_short_minutes(video: str) -> int:
+    """Choose the time limit of a job that the profiles for clusters put into a group.
+
+    Snakemake adds up the limits within a group, so a default of half an hour would become hours.
+    """
+    try:
+        size = (path := Path(video)).stat().st_size
+        n_frames = len(list(path.iterdir())) if path.is_dir() else size // _BYTES_PER_FRAME
+    except OSError:
+        # The video is yet to be downloaded, or its job will say what is wrong with it.
+        n_frames = 0
+    return min(_MIN_SHORT_MINUTES + n_frames // _FRAMES_PER_MINUTE, _MAX_SHORT_MINUTES)
 
 
 def share_cores(cores: int, dataset: Dataset) -> int:
