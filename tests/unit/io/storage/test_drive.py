@@ -80,6 +80,26 @@ def test_an_empty_listing_is_refused(drive, tmp_path):
     assert not manifest.exists()
 
 
+def test_an_empty_subfolder_is_listed_again_and_then_refused(drive, tmp_path, pauses, capsys):
+    drive.faults[LISTING + S11] = [NOTICE] * 5
+    with pytest.raises(FlowposeError, match=rf"subfolder is empty: S11 .*{REMEDY}"):
+        fetch(tmp_path, gdrive=ROOT)
+    assert [file.read_text() for file in fetch(tmp_path, gdrive=ROOT)] == [ONE, TWO]
+    assert pauses == [5, 15] * 2 and capsys.readouterr().out == ""
+
+
+def test_a_subfolder_may_have_only_folders_but_none_of_them_may_be_empty(drive, tmp_path):
+    """Both innermost folders have the same name."""
+    for name, outer, inner, file in ("S9", S9, "c" * 33, ONE), ("S11", S11, "d" * 33, TWO):
+        link = FOLDER.format(inner, "a b")
+        drive.files[LISTING + outer] = f"<title>{name}</title>{link}".encode()
+        drive.files[LISTING + inner] = f"<title>a b</title>{LINK.format(file, 'c.npz')}".encode()
+    assert [file.read_text() for file in fetch(tmp_path, gdrive=ROOT)] == [ONE, TWO]
+    drive.faults[LISTING + inner] = [NOTICE] * 3
+    with pytest.raises(FlowposeError, match=r"subfolder is empty: .*S11"):
+        fetch(tmp_path, gdrive=ROOT)
+
+
 def test_without_a_network_the_files_are_counted(no_network, tmp_path):
     (tmp_path / "a.npz").touch()
     with pytest.raises(FlowposeError, match=rf"has 1 file: .*unreachable.*{REMEDY}"):
@@ -88,13 +108,13 @@ def test_without_a_network_the_files_are_counted(no_network, tmp_path):
 
 def test_a_later_listing_may_add_a_part_but_not_lose_one(drive, tmp_path):
     manifest, download = tmp_path / "fetched/VERIFIED.sha256", {"gdrive": ROOT}
-    drive.faults[LISTING + S11] = [NOTICE]
+    drive.faults[LISTING + ROOT] = [only_s9 := page(f"<title>m</title>{FOLDER.format(S9, 'S9')}")]
     fetch_download(manifest, download)
     with pytest.raises(FlowposeError, match=f"no file .*delete {manifest}, and run"):
         extract_member(manifest, SECOND, tmp_path)
     manifest.unlink()
     fetch_download(manifest, download)
     assert extract_member(manifest, SECOND, tmp_path)[0].read_text() == TWO
-    drive.faults[LISTING + S11] = [NOTICE]
+    drive.faults[LISTING + ROOT] = [only_s9]
     with pytest.raises(FlowposeError, match="changed since the first download"):
         fetch_download(manifest, download)

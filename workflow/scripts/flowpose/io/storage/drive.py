@@ -1,9 +1,12 @@
 """Download a public folder from Google Drive, which refuses requests that follow too quickly."""
 
 import logging
+import re
 import sys
 import time
-from collections import deque
+from collections import Counter, deque
+from contextlib import redirect_stderr, redirect_stdout
+from io import StringIO
 from pathlib import Path
 
 import gdown
@@ -33,8 +36,8 @@ def fetch_drive_folder(folder: Path, folder_id: str, timeout_s: float) -> list[P
         The local path of each file that Drive lists.
 
     Raises:
-        FlowposeError: Drive lists no files, or still fails after several pauses. The files that
-            have arrived stay.
+        FlowposeError: After several pauses, Drive still fails, or lists no files in the folder or
+            in a subfolder. The files that have arrived stay.
     """
     ids = {folder / name: id_ for name, id_ in _list_files(folder, folder_id, timeout_s).items()}
     missing = deque(path for path in ids if not path.is_file())
@@ -58,17 +61,31 @@ def _list_files(folder: Path, folder_id: str, timeout_s: float) -> dict[str, str
     pauses = iter(_LISTING_PAUSES_S)
     while True:
         try:
-            files: list = gdown.download_folder(
-                id=folder_id, skip_download=True, quiet=True, use_cookies=False, timeout=timeout_s
-            )
-            # gdown takes any page without links, such as a notice, for an empty folder.
-            if not files:
-                raise DownloadError("the listing is empty")
-            return {file.path: file.id for file in files}
+            return _read_listing(folder_id, timeout_s)
         except (DownloadError, OSError) as error:
             count = format_count(len(list_files_below(folder)) if folder.is_dir() else 0, "file")
             state: Message = f"cannot list the folder, and {folder} has {count}"
             _pause_or_fail(next(pauses, None), folder_id, state, error)
+
+
+def _read_listing(folder_id: str, timeout_s: float) -> dict[str, str]:
+    """List a folder once, and raise a `DownloadError` if it or any subfolder has no file.
+
+    gdown takes any page without links, such as a notice, for an empty folder.
+    """
+    # gdown returns only the files. It names the subfolders only in what it prints.
+    with redirect_stdout(printed := StringIO()), redirect_stderr(StringIO()):
+        files: list = gdown.download_folder(
+            id=folder_id, skip_download=True, quiet=False, use_cookies=False, timeout=timeout_s
+        )
+    if not files:
+        raise DownloadError("the listing is empty")
+    names = re.findall(r"^Retrieving folder \S+ (.*)", printed.getvalue(), re.MULTILINE)
+    filled = {folder for file in files for folder in Path(file.path).parents[:-1]}
+    if len(names) > len(filled):
+        empty = Counter(names) - Counter(folder.name for folder in filled)
+        raise DownloadError(f"the listing of a subfolder is empty: {', '.join(empty)}")
+    return {file.path: file.id for file in files}
 
 
 def _download_file(path: Path, file_id: str, timeout_s: float) -> None:
