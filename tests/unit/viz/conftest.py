@@ -25,7 +25,7 @@ def install_chromium():
             pytest.fail(f"chromium cannot be installed: {done.stderr[-500:]}")
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="session")
 def browser():
     if "FLOWPOSE_BROWSER" not in os.environ:
         pytest.skip("left out, as it installs Chromium: make test-browser")

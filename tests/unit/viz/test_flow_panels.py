@@ -35,6 +35,15 @@ def test_a_preview_moves_with_its_thing_and_never_crosses_a_cut():
     assert (next(panels.colour(range(10, 12), (160, 120)))[0] == 200).all()
 
 
+def test_the_title_of_a_preview_counts_the_frames_of_the_video():
+    """Only every second frame of the video is processed."""
+    header = ImageArray(list(np.zeros((5, 120, 160, 3), np.uint8)), 30.0).probe()
+    header, flows = header.select(range(0, 5, 2)), {"flow": np.zeros((2, 120, 160, 2), np.float32)}
+    assert FlowPanels(header, flows).titles == ["flow"]
+    for step, nth in (2, "4th"), (6, "12th"), (11, "22nd"):
+        assert FlowPanels(header, flows, step).titles == [f"flow (preview of every {nth} frame)"]
+
+
 def test_the_last_frame_of_a_shot_gets_the_flow_before_it():
     """Its own pair crosses the cut."""
     header = ImageArray(list(np.zeros((5, 120, 160, 3), np.uint8)), 30.0).probe().with_cuts([3])

@@ -73,11 +73,20 @@ def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
     assert page.evaluate("video.currentTime") == pytest.approx(0.3, abs=0.01)
     assert re.fullmatch(r"frame 6 .*keypoints.*: legs", page.inner_text("#remark"))
     assert page.evaluate("errorCharts[0].marks") == [0.3]
-    assert float(chart_values(page, 4)[0]) == pytest.approx(EPE[3].mean())
+    assert float(chart_values(page, 4)[0].split()[1]) == pytest.approx(EPE[3].mean())
     page.select_option("#joint", "left wrist")
-    assert chart_values(page, 4) == ["3.110", "1.555"]
+    assert chart_values(page, 4) == ["before 3.110", "after 1.555"]
     curve = page.evaluate("errorCharts[4].lines[0].values.slice(0, -1)")
     np.testing.assert_allclose(curve, EPE[:, WRIST])
+
+    # Only a skeleton that is drawn has a key, and paper has it too.
+    keys = page.locator("#picture .key:visible")
+    assert keys.all_inner_texts() == ["ground truth"]
+    page.check("#show-before")
+    page.emulate_media(media="print")
+    assert keys.all_inner_texts() == ["initial estimate", "ground truth"]
+    read_colour = "key => getComputedStyle(key, '::before').borderTopColor"
+    assert [key.evaluate(read_colour) for key in keys.all()] == ["rgb(213, 94, 0)", "rgb(0, 0, 0)"]
 
 
 @pytest.mark.release
@@ -101,7 +110,7 @@ def test_without_a_truth_nothing_is_made_up(opened, walk):
         "Acceleration (m/s²)",
     ]
     click_on_frame(page, 2)
-    assert chart_values(page, 1) == ["–", "–"]
+    assert chart_values(page, 1) == ["before –", "after –"]
     assert "estimate" in page.inner_text("#remark")
     assert not any(word in page.inner_text("body") for word in ("NaN", "undefined", "null"))
 
@@ -122,7 +131,8 @@ def test_the_page_has_video_and_curves_at_the_same_time(browser, tmp_path, width
     assert page.inner_text("h1") == "<b>"
     assert not re.search(r"\bcertain", page.text_content("html"))
     assert re.search(r"\b0\.0\b.*\b4\.0 s", page.inner_text("#summary"))
-    assert is_hidden(page, "#evaluation")
+    assert is_hidden(page, "#evaluation") and is_hidden(page, "#key-truth")
+    assert is_hidden(page, "#zoom")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     knee = page.locator("#curves canvas").first
     knee.click(position={"x": 38 + (knee.bounding_box()["width"] - 52) / 4, "y": 50})

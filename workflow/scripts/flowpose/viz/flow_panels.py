@@ -48,12 +48,16 @@ class FlowPanels:
             The other frames then show an approximation, made from the nearest computed flow.
 
     Attributes:
-        titles: The title of each panel.
+        titles: The title of each panel, which also says if the flow is a preview.
         step: The value of the argument `step`.
     """
 
     def __init__(self, header: FramesHeader, versions: Mapping[str, Flows], step: int = 1) -> None:
-        self._header, self._versions, self.titles = header, list(versions.values()), list(versions)
+        self._header, self._versions = header, list(versions.values())
+        note = ""
+        if step > 1:
+            note = f" (preview of every {_format_ordinal(step * header.frame_range.step)} frame)"
+        self.titles = [title + note for title in versions]
         self.step, self._shots = step, header.shot
         self._magnitudes_px = _choose_magnitudes(
             header, lambda t: self._read(t)[0], _N_STORED_SAMPLES, step
@@ -182,6 +186,12 @@ def write_flow_video(path: File, flows: Flows, header: FramesHeader) -> None:
         for t, flow in enumerate(iter(flows)):
             image = _colour(flow, magnitudes_px[t])
             add_frame(cv2.resize(image, (width, height)), *time[t : t + 2])
+
+
+def _format_ordinal(number: int) -> str:
+    """Write a number as an ordinal, such as "2nd" or "12th"."""
+    digit = 0 if 11 <= number % 100 <= 13 else number % 10
+    return str(number) + {1: "st", 2: "nd", 3: "rd"}.get(digit, "th")
 
 
 def _choose_magnitudes(
