@@ -1,6 +1,7 @@
 """Feet, and undetected joints, from the detections to the exports and the overlay."""
 
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -139,10 +140,13 @@ def test_the_table_of_angles_has_a_row_for_each_time_and_the_marks(tmp_path):
     confidence = np.ones(joints.shape[:2])
     confidence[:60, INDEX["l_ankle"]] = 0.1
     person = changed(filmed(joints, time, confidence), estimated=np.arange(len(time)) != 100)
+    frames = 6 + 2 * np.arange(len(time))
+    person = changed(person, header=replace(person.header, index=frames))
     person.save(tmp_path / "angles.csv")
     table = pd.read_csv(tmp_path / "angles.csv", index_col="time_s")
     names = list(person.angles)
-    assert list(table) == names + [f"{name} uncertain" for name in names] + ["doubts"]
+    assert list(table) == ["frame", *names, *(f"{name} uncertain" for name in names), "doubts"]
+    assert table["frame"].tolist() == frames.tolist()
     np.testing.assert_allclose(table.index, time, atol=1e-6)
     np.testing.assert_allclose(table[names], person.angles, atol=0.006)
     assert table["right knee flexion"].iloc[30] == 90 and table[names].iloc[100].isna().all()

@@ -142,9 +142,10 @@ def write_pose_csv(path: File, person: Person) -> None:
 def write_angles(path: File, person: Person) -> None:
     """Write a person's joint angles in degrees as a CSV table, with one row per frame.
 
-    The first column is the time in s. After the angles, such as "left knee flexion", follows one
-    column for each, such as "left knee flexion uncertain", which is 1 where the angle has a large
-    expected error, and 0 elsewhere. The last column has the kinds of the person's doubts.
+    The first columns are the time in s, and the frame's number in the video. After the angles, such
+    as "left knee flexion", follows one column for each, such as "left knee flexion uncertain",
+    which is 1 where the angle has a large expected error, and 0 elsewhere. The last column has the
+    kinds of the person's doubts.
 
     Args:
         path: The CSV file to create or replace.
@@ -152,6 +153,7 @@ def write_angles(path: File, person: Person) -> None:
     """
     marks = person.uncertain.astype(int).add_suffix(" uncertain")
     table = person.angles.round(2).join(marks).rename(index=lambda time: round(time, 6))
+    table.insert(0, "frame", person.frames)
     write_text(path, table.assign(doubts=name_kinds(person.doubts)).to_csv(lineterminator="\n"))
 
 
