@@ -410,6 +410,9 @@ def test_a_wrong_setting_is_one_line_before_any_work(options, config, message):
         ("two.mkv -o mine.py", r"mine\.py: .*--out"),
         ("two.mkv --config study.yaml", "study.yaml: .*flowpose study --configfile study.yaml"),
         ("two.mkv --config odd.yaml", "odd.yaml: a: .*odd.yaml: b: .*max_side"),
+        ("two.mkv --config height=1.7 fps=9", "--config height=1.7: .*type --height 1.7"),
+        ("two.mkv --config flow.model=dis", r".*`flow: \{model: dis\}`.*--config my.yaml"),
+        ("two.mkv --configfile odd.yaml", "--configfile: .*type --config FILE"),
         ("two.mkv --method=paper", r"--method: .*flowpose study"),
     ],
 )

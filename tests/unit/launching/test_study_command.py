@@ -67,6 +67,13 @@ def test_the_first_call_writes_a_project_that_can_be_moved(study):
     assert dataset["walk"].settings.frames.rate == 10
 
 
+def test_a_later_call_refuses_a_file_as_config_but_takes_a_key_that_names_one(study):
+    study("clips")
+    with pytest.raises(InputError, match="type --configfile 'my keys.json'"):
+        study("--config", "my keys.json")
+    assert "--config note=see.yaml" in study("--config", "note=see.yaml")
+
+
 def test_keys_are_written_at_first_and_later_hold_for_one_run(study):
     Path("mine.yaml").write_text("frames: {step: 3, count: 9}\nheight: 1.7\n")
     options = "--configfile", "mine.yaml", "--config", "frames={count: 5}", "note=a: b: c"
@@ -160,6 +167,9 @@ def test_an_experiment_is_set_up_by_its_name(study, name):
         (None, "clips --truth lables/{sequence}.npz", "truth: .*did you mean labels"),
         (None, "clips --config frmes=3", "frmes: .*frames"),
         (None, "--config fps=3 clips", "clips: .*before --config"),
+        (None, "clips --config my.yaml", "type --configfile my.yaml"),
+        ("lr=1.yaml", "clips --config lr=1.yaml", "type --configfile lr=1.yaml"),
+        (None, "clips --configfile fps=3", "type --config fps=3"),
         (None, "clips --configfile no.yaml", "no.yaml: no such file"),
         (None, "clips --directory other", "--directory"),
         (None, "clips --demo", "--demo"),

@@ -11,8 +11,10 @@ import io
 import logging
 import os
 import re
+import shlex
 import signal
 import sys
+from functools import reduce
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any, get_args
@@ -26,6 +28,7 @@ from flowpose._utils.extras import require
 from flowpose._utils.shutdown import skip_last_collection
 from flowpose.errors import (
     FlowposeError,
+    InputError,
     SettingsError,
     check,
     describe_error,
@@ -44,6 +47,16 @@ _METHOD_OPTIONS = ("--method", "--algorithm", "--paper")
 _OTHER_METHOD = (
     "This command runs only the guided method. For the paper's method, see flowpose study --help"
 )
+
+
+class _ConfigFile(click.File):
+    """The file of `--config`. For `flowpose study`, as for Snakemake, that option takes keys."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        """Open the file, or say what to type in place of KEY=VALUE."""
+        if (match := re.fullmatch(r"([\w.-]+)=(.*)", str(value))) and not Path(value).exists():
+            raise InputError(f"--config {value}: {_advise_on_key(*match.groups())}")
+        return super().convert(value, param, ctx)
 
 
 @click.command(
@@ -76,7 +89,7 @@ _OTHER_METHOD = (
 @option("--max-side", type=int, metavar="PX", help="Working size of exported flow (default 1024).")
 @option("--bound", type=float, metavar="PX", help="Clip flow JPEGs at this value (default 20).")
 @option("--jobs", type=int, metavar="N", help="Process N videos, or N frame pairs, in parallel.")
-@option("--config", type=click.File("rb"), metavar="FILE", help="YAML file with further settings.")
+@option("--config", type=_ConfigFile("rb"), metavar="FILE", help="YAML file with further settings.")
 @option("--trust-inputs", is_flag=True, default=None, help="Use estimates that look wrong.")
 @option("--overwrite", is_flag=True, help="Compute everything again, and reuse no earlier result.")
 @click.version_option(flowpose.__version__)
@@ -204,9 +217,22 @@ def _describe_wrong_option(error: click.ClickException) -> str:
     """Word an error in the command line, with a remedy."""
     if isinstance(error, click.NoSuchOption) and error.option_name.startswith(_METHOD_OPTIONS):
         return f"{error.option_name}: no such option. {_OTHER_METHOD}"
+    if isinstance(error, click.NoSuchOption) and error.option_name.startswith("--configfile"):
+        return f"{error.option_name}: only flowpose study has this option (type --config FILE)"
     if isinstance(error, click.BadParameter) and error.param and error.param.name == "exports":
         return f"{error.format_message()} (name one at a time: --export bvh --export trc)"
     return f"{error.format_message()} (see flowpose --help)"
+
+
+def _advise_on_key(key: str, value: str) -> str:
+    """Word the error for `--config KEY=VALUE`, with the key's own option if it has one."""
+    flag = "--" + key.removeprefix("frames.").replace("_", "-")
+    if any(flag in item.opts and not getattr(item, "is_flag", False) for item in command.params):
+        remedy = f"type {flag} {shlex.quote(value)}"
+    else:
+        entry = reduce(lambda text, part: f"{{{part}: {text}}}", reversed(key.split(".")), value)
+        remedy = f"write `{entry[1:-1]}` into a file my.yaml, and type --config my.yaml"
+    return f"only flowpose study takes KEY=VALUE, and this command takes a file ({remedy})"
 
 
 def _advise_on_path(video: str, options: dict[str, Any]) -> str:

@@ -1,5 +1,7 @@
 """The command line of `flowpose study`, and the config that follows from it."""
 
+import re
+import shlex
 import signal
 import sys
 from argparse import SUPPRESS, ArgumentParser, Namespace, RawDescriptionHelpFormatter
@@ -33,6 +35,7 @@ EXPERIMENTS = {
 }
 _DEMO_FOLDER = Path("flowpose-demo")
 _COMPOSED = Path(".snakemake/flowpose/configs")
+_CONFIG_SUFFIXES = (".yaml", ".yml", ".json")
 _DESCRIPTION = f"""Run the paper's method, two others and two controls on videos, and compare them.
 
 The first call sets up the current folder as a Snakemake project, with the settings in
@@ -89,6 +92,7 @@ def _parse(arguments: list[str]) -> tuple[Namespace, list[str]]:
     given, options = parser.parse_known_args(arguments)
     remedy = "change to the study's folder instead"
     check(not given.elsewhere, "--directory, --snakefile", "not options of flowpose study", remedy)
+    _check_config_options(given)
     # Only the place tells the videos from the value of one of Snakemake's options.
     given.videos = options.pop(0) if options and not options[0].startswith("-") else None
     if options and not options[0].startswith("-"):
@@ -97,6 +101,20 @@ def _parse(arguments: list[str]) -> tuple[Namespace, list[str]]:
     problem = "the demo has its own videos and labels"
     check(not (given.demo and (given.videos or given.truth)), "--demo", problem, "leave out --demo")
     return given, options
+
+
+def _check_config_options(given: Namespace) -> None:
+    """Refuse a file as --config, which `flowpose VIDEO` would take, and keys as --configfile."""
+    for item in given.config:
+        is_key, where = "=" in item, f"--config {item}"
+        is_file = item.lower().endswith(_CONFIG_SUFFIXES) and (not is_key or Path(item).is_file())
+        remedy = f"type --configfile {shlex.quote(item)}"
+        check(not is_file, where, "for a study, this option takes KEY=VALUE, and no file", remedy)
+        check(is_key, where, "expected KEY=VALUE", "name the videos before --config")
+    for path in given.configfile:
+        is_key = re.match(r"[\w.-]+=", str(path)) and not path.exists()
+        remedy = f"type --config {shlex.quote(str(path))}"
+        check(not is_key, f"--configfile {path}", "this option takes a file", remedy)
 
 
 def _print_status(folder: Path) -> NoReturn:
@@ -172,8 +190,7 @@ def _list_changes(given: Namespace) -> list[dict[str, Any]]:
     """List the keys of each --configfile, and then those of each item of --config."""
     changes = list(map(_read, given.configfile))
     for item in given.config:
-        name, is_key, text = item.partition("=")
-        check(is_key, f"--config {item}", "expected KEY=VALUE", "name the videos before --config")
+        name, _, text = item.partition("=")
         try:
             changes.append({name: parse_value(text, f"--config {name}")})
         except yaml.YAMLError:
