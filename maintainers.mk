@@ -142,10 +142,9 @@ bench-busy: .venv/workflow
 bench-step: .venv/workflow
 	$(ONE_THREAD) -m benchmarks.bench_step
 
-# The disk, and the time besides RAFT, that the paper's experiment takes, compared with an earlier commit.
+# The disk space that the paper's experiment takes.
 # The first call also computes ten flows of the real recording at full size, in up to an hour.
 bench-scale: .venv/workflow results/h36m-full-size/table.csv
-	$(SNAKEMAKE) fetch
 	$(BIN)/python -m benchmarks.bench_scale
 
 results/h36m-full-size/table.csv: | .venv/workflow
