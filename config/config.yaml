@@ -5,7 +5,7 @@
 dataset: demo
 
 # A preset, that is, a named group of settings that the methods below select with `flow: quick-raft`. It runs the flow
-# network RAFT in 8-bit integers, which is about twice as fast on a CPU.
+# network RAFT in 8-bit integers, which is faster on a CPU.
 flows:
   quick-raft: {precision: int8}
 

@@ -1,8 +1,8 @@
 """Write the parts of the documents that follow from the code: `make docs`.
 
 These are the JSON schema, the tables of keys, formats and metrics, the API's reference, the
-notebook, and the pictures of the rules. A test fails if one of them is out of date.
-Graphviz is needed only if the rules have changed.
+notebook, the figures in the README's text, and the pictures of the rules. A test fails if one of
+them is out of date. Graphviz is needed only if the rules have changed.
 """
 
 import json
@@ -45,6 +45,7 @@ from planning.methods import Algorithm
 from tools import ROOT
 from tools.api_reference import describe_api
 from tools.pages import make_table, replace_part
+from tools.readme_figures import update_figures
 from tools.rule_graphs import PICTURES, draw_jobs
 
 _KEY_HEADING = ["key", "default", "meaning"]
@@ -214,6 +215,7 @@ def make_files() -> dict[Path, str]:
     }
     files = {ROOT / "workflow/schemas/config.schema.yaml": make_schema()}
     files[ROOT / "docs/reference/api.md"] = describe_api()
+    files[ROOT / "README.md"] = update_figures((ROOT / "README.md").read_text())
     files[ROOT / "docs/tutorials/example.ipynb"] = make_notebook(
         (ROOT / "docs/tutorials/example.md").read_text()
     )

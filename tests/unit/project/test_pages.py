@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from tools import pages
+from tools import pages, readme_figures
 
 
 @pytest.mark.parametrize(
@@ -31,3 +31,12 @@ def test_a_table_is_marked_if_a_source_differs_from_the_commit(
     assert "with edits" not in pages.name_origin("make results")
     file.write_text("new")
     assert ("with edits" in pages.name_origin("make results")) == is_source
+
+
+def test_a_figure_of_the_readme_follows_its_table(tmp_path, monkeypatch):
+    monkeypatch.setattr(readme_figures, "ROOT", tmp_path)
+    rows = [["RAFT", "2.0"], ["the paper's method, fast mode, 2 cycles", "1.5"], ["other", ""]]
+    table = pages.make_table(["", "EPE at the joints (px)"], rows)
+    (tmp_path / "README.md").write_text(f"<!-- make results-h36m: errors -->\n\n{table}\n\nmore")
+    text = "<!-- end -->\nby <!-- h36m paper -->{}<!-- --> % in 8 clips"
+    assert readme_figures.update_figures(text.format(8)) == text.format(25)

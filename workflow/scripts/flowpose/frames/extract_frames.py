@@ -64,9 +64,8 @@ def extract_frames(
 def _warn_of_cuts(video: VideoInput, header: FramesHeader) -> None:
     """Warn if the video is an edited one, with cuts from one scene to another.
 
-    There are two warnings. If a cut lies between two of the processed frames, the warning says that
-    the flow and the pose will be wrong there. If the processed frames all lie within one scene, the
-    warning says that the rest of the video is left out.
+    If a cut lies between two of the processed frames, the warning says that this pair is not used.
+    If the processed frames all lie within one scene, it says that the others are left out.
     """
     remedy = "choose a shot with frames.start and frames.end, or set cuts to [] if there is no cut"
     if header.is_cut.any():
