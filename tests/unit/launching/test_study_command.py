@@ -69,7 +69,7 @@ def test_the_first_call_writes_a_project_that_can_be_moved(study):
 
 def test_a_later_call_refuses_a_file_as_config_but_takes_a_key_that_names_one(study):
     study("clips")
-    with pytest.raises(InputError, match="type --configfile 'my keys.json'"):
+    with pytest.raises(InputError, match=r"type --configfile 'my keys\.json'"):
         study("--config", "my keys.json")
     assert "--config note=see.yaml" in study("--config", "note=see.yaml")
 

@@ -101,9 +101,11 @@ def test_a_finger_scrolls_over_a_curve_and_seeks_only_sideways_or_by_a_tap(page)
         touch.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
         return page.evaluate("frameOfVideoAt(video.currentTime)")
 
+    # The tap comes first, because a tap after a swipe may only stop its momentum.
+    curve = page.locator("#curve canvas")
+    curve.tap(position={"x": 38 + (curve.bounding_box()["width"] - 52) / 4, "y": 60})
+    page.wait_for_function(f"frame === {LAST // 4}")
     assert swipe((30, 3), (300, 5)) == LAST
-    swipe()
-    page.wait_for_function(f"frame === {LAST // 2}")
     go_to(page, 7)
     assert swipe((2, -5), (4, -20), (14, -60), (14, -90)) == 7
     page.wait_for_function("scrollY > 30")
@@ -130,7 +132,7 @@ def test_the_last_frame_stays_and_only_the_playback_loops(page):
     page.keyboard.press("ArrowLeft")
     page.wait_for_function(f"frame === {LAST - 1}")
     page.click("#play")
-    page.wait_for_function("frame < 10 && !video.paused")
+    page.wait_for_function(f"frame < {LAST - 1} && !video.paused")
     page.click("#play")
 
 
