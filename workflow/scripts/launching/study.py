@@ -112,7 +112,7 @@ def _check_config_options(given: Namespace) -> None:
         check(not is_file, where, "for a study, this option takes KEY=VALUE, and no file", remedy)
         check(is_key, where, "expected KEY=VALUE", "name the videos before --config")
     for path in given.configfile:
-        is_key = re.match(r"[\w.-]+=", str(path)) and not path.exists()
+        is_key = bool(re.match(r"[\w.-]+=", str(path))) and not path.exists()
         remedy = f"type --config {shlex.quote(str(path))}"
         check(not is_key, f"--configfile {path}", "this option takes a file", remedy)
 
