@@ -24,6 +24,8 @@ rule score:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    resources:
+        runtime=short_minutes,
     message:
         announce("{sequence}: scoring {method}")
     script:
@@ -47,6 +49,8 @@ rule score_true_flow:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    resources:
+        runtime=short_minutes,
     message:
         announce("{sequence}: scoring the true flow")
     script:
@@ -64,6 +68,8 @@ rule gather_scores:
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT
+    resources:
+        runtime=short_minutes,
     message:
         announce("{sequence}: all methods are scored")
     shell:
