@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-without-compiler test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
-.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-bias
+.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-bias results-seeds
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -192,6 +192,12 @@ endif
 
 results-jhmdb: jhmdb
 	$(WRITE_TABLES) jhmdb$(if $(filter test,$(HALF)),-test)
+
+results-seeds: .venv/workflow
+	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)" JHMDB JHMDB-study
+	$(SNAKEMAKE) table --configfile config/config.yaml benchmarks/configs/demo_seeds.yaml
+	$(SNAKEMAKE) table --configfile config/jhmdb.yaml benchmarks/configs/jhmdb_seeds.yaml
+	$(WRITE_TABLES) seeds
 
 results-demo: table
 	$(WRITE_TABLES) demo

@@ -29,6 +29,7 @@ from flowpose.settings import (
     EstimateSettings,
     FinetuningSettings,
     FlowSettings,
+    PaperWeights,
     PoseModelSettings,
     TermSettings,
 )
@@ -75,11 +76,23 @@ def make_schema() -> str:
         schema["$defs"] |= refinement.pop("$defs", {})
     by_name = schema["properties"]["refinements"]["patternProperties"]
     by_name |= {pattern: {"anyOf": refinements} for pattern in by_name}
+    presets = FlowSettings, FinetuningSettings, PaperWeights, TermSettings
+    for preset in (*refinements, *(schema["$defs"][model.__name__] for model in presets)):
+        preset["properties"] = {key: _allow_list(own) for key, own in preset["properties"].items()}
     # A config may be added to another one, which has the required keys.
     del schema["required"]
     header = "# `make docs` generates this file for editors. No run reads it.\n"
     dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
     return header + yaml.safe_dump(dialect | _drop_titles(schema), sort_keys=False, width=100)
+
+
+def _allow_list(key: dict[str, Any]) -> dict[str, Any]:
+    """Let the schema of a preset's key take a list of values, if they are numbers or widths."""
+    types = {option.get("type") for option in key.get("anyOf", [key])}
+    if not (types & {"number", "integer"} or "(px|%)" in key.get("pattern", "")):
+        return key
+    notes = {name: key.pop(name) for name in ("default", "description") if name in key}
+    return {"anyOf": [key, {"type": "array", "items": key, "minItems": 1}], **notes}
 
 
 def _drop_titles(schema: Any) -> Any:

@@ -159,6 +159,25 @@ def describe_jhmdb(dataset: str) -> Iterator[Part]:
     yield "errors", make_table(heading, rows)
 
 
+def describe_seeds() -> Iterator[Part]:
+    """The spread between the seeds of the paper's method, beside its gain."""
+    rows = []
+    for title, dataset in ("the demo", "demo-seeds"), ("JHMDB", "jhmdb-seeds"):
+        table = pd.read_csv(ROOT / "results" / dataset / "sequences.csv")
+        others = table[table.seed.isna()].pivot(index="sequence", columns="method", values="epe_px")
+        seeds = table[table.seed.notna()].pivot(index="sequence", columns="seed", values="epe_px")
+        mean = f"{title}, mean of {len(seeds)}"
+        others.loc[mean], seeds.loc[mean] = others.mean(), seeds.mean()
+        for name, errors in seeds.iterrows():
+            before, untrained = others.loc[name, ["initial estimate", _UNTRAINED]]
+            gains = f"{errors.mean() - before:+.3f}", f"{errors.mean() - untrained:+.3f}"
+            label = f"**{name}**" if name == mean else name
+            rows.append([label, f"{before:.3f}", *gains, f"{errors.std():.3f}"])
+    heading = ["EPE at the joints (px)", "RAFT", "the paper's method minus RAFT"]
+    heading += ["minus its control", f"standard deviation of {seeds.shape[1]} seeds"]
+    yield "spread", make_table(heading, rows)
+
+
 def describe_sintel() -> Iterator[Part]:
     """The flow in those scenes of MPI-Sintel that are there."""
     table = read_table("sintel-small").dropna(subset="epe_everywhere_px")
@@ -368,6 +387,7 @@ EXPERIMENTS = {
     "demo": describe_demo,
     "jhmdb": partial(describe_jhmdb, "jhmdb"),
     "jhmdb-test": partial(describe_jhmdb, "jhmdb-test"),
+    "seeds": describe_seeds,
     "clips": describe_clips,
     "h36m": describe_h36m,
     "h36m-modes": describe_h36m_modes,

@@ -999,18 +999,32 @@ $defs:
         - exact
         type: string
       epochs:
+        anyOf:
+        - minimum: 1
+          type: integer
+        - type: array
+          items:
+            minimum: 1
+            type: integer
+          minItems: 1
         default: 3
         description: 'Number of passes over all pairs of consecutive frames, with one optimiser step for
           each pair.
 
           In exact mode, the default is 8.'
-        minimum: 1
-        type: integer
       max_steps:
         anyOf:
-        - minimum: 0
-          type: integer
-        - type: 'null'
+        - anyOf:
+          - minimum: 0
+            type: integer
+          - type: 'null'
+        - type: array
+          items:
+            anyOf:
+            - minimum: 0
+              type: integer
+            - type: 'null'
+          minItems: 1
         default: 120
         description: 'Maximum number of optimiser steps, however long the video is. `null` means no limit,
           and is
@@ -1018,9 +1032,17 @@ $defs:
           the default in exact mode. 0 is a control experiment without training.'
       learning_rate:
         anyOf:
-        - exclusiveMinimum: 0
-          type: number
-        - type: 'null'
+        - anyOf:
+          - exclusiveMinimum: 0
+            type: number
+          - type: 'null'
+        - type: array
+          items:
+            anyOf:
+            - exclusiveMinimum: 0
+              type: number
+            - type: 'null'
+          minItems: 1
         default: null
         description: 'The peak learning rate of the optimiser Adam. In fast mode, the default is `2.5e-4`
           for RAFT,
@@ -1051,14 +1073,30 @@ $defs:
         - l2
         type: string
       limb_width:
+        anyOf:
+        - pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
+          type: string
+        - type: array
+          items:
+            pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
+            type: string
+          minItems: 1
         default: 3 %
         description: 'Width of the limbs that are drawn into the target flow, in % of the frame''s longer
           side or in
 
           px of the original video. The paper''s authors use `30 px` in videos of 1000 px.'
-        pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
-        type: string
       seed:
+        anyOf:
+        - exclusiveMaximum: 4294967296
+          minimum: 0
+          type: integer
+        - type: array
+          items:
+            exclusiveMaximum: 4294967296
+            minimum: 0
+            type: integer
+          minItems: 1
         default: 0
         description: 'The seed of the order of the pairs in fast mode, and of whatever your own network
           draws from
@@ -1066,9 +1104,6 @@ $defs:
           the global generators of PyTorch, NumPy or Python when it is built or trained. A list gives
 
           [one row with the mean and the standard deviation](../docs/reference/results.md#seeds).'
-        exclusiveMaximum: 4294967296
-        minimum: 0
-        type: integer
     type: object
   FlowSettings:
     additionalProperties: false
@@ -1117,9 +1152,17 @@ $defs:
         type: array
       iterations:
         anyOf:
-        - minimum: 1
-          type: integer
-        - type: 'null'
+        - anyOf:
+          - minimum: 1
+            type: integer
+          - type: 'null'
+        - type: array
+          items:
+            anyOf:
+            - minimum: 1
+              type: integer
+            - type: 'null'
+          minItems: 1
         default: 20
         description: 'Number of RAFT''s update iterations for each pair of frames. Other networks use
           their own
@@ -1159,10 +1202,19 @@ $defs:
         type: string
       crop_area_px:
         anyOf:
-        - maximum: 268435456
-          minimum: 1
-          type: integer
-        - type: 'null'
+        - anyOf:
+          - maximum: 268435456
+            minimum: 1
+            type: integer
+          - type: 'null'
+        - type: array
+          items:
+            anyOf:
+            - maximum: 268435456
+              minimum: 1
+              type: integer
+            - type: 'null'
+          minItems: 1
         default: null
         description: 'Only for the guided method''s `crop_flow`: the area in pixels to which [the crop
           around the
@@ -1921,37 +1973,73 @@ $defs:
       The terms and the default weights are those of the paper.'
     properties:
       prior:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
         default: 400.0
         description: 'Weight of the distance from the initial pose, in [the paper''s
 
           energy](../docs/explanations/paper.md#step-4-refine-the-pose).'
-        minimum: 0
-        type: number
       temporal:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
         default: 300.0
         description: Weight of the penalty on joint motion between frames.
-        minimum: 0
-        type: number
       bones:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
         default: 10000.0
         description: Weight of the penalty on changes in bone length.
-        minimum: 0
-        type: number
       camera:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
         default: 0.1
         description: Weight of the penalty on camera motion between frames.
-        minimum: 0
-        type: number
       keypoints:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
         default: 0.01
         description: Weight of the reprojection error to the 2D keypoints.
-        minimum: 0
-        type: number
       flow:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
         default: 0.01
         description: Weight of the gap between the joints' 2D motion and the flow.
-        minimum: 0
-        type: number
     type: object
   TermSettings:
     additionalProperties: false
@@ -1970,9 +2058,15 @@ $defs:
         pattern: ^[^{}]+\.py:\w+$
         type: string
       weight:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
         description: Weight of the term in the energy; 0 switches it off.
-        minimum: 0
-        type: number
       files:
         default: []
         description: Files or folders that the function reads; if one changes, the pose is refined again.
@@ -2413,15 +2507,27 @@ properties:
             defaults are the values of the paper''s authors.'
           properties:
             steps:
+              anyOf:
+              - minimum: 1
+                type: integer
+              - type: array
+                items:
+                  minimum: 1
+                  type: integer
+                minItems: 1
               default: 1500
               description: Maximum number of optimiser (Adam) steps for the pose.
-              minimum: 1
-              type: integer
             learning_rate:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.001
               description: Adam's learning rate for the pose.
-              exclusiveMinimum: 0
-              type: number
             weights:
               $ref: '#/$defs/PaperWeights'
             terms:
@@ -2444,6 +2550,14 @@ properties:
             and sparse optical flow, and switch individual processing steps on or off.'
           properties:
             sigma_prior_m:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.05
               description: 'Expected distance in m of a joint from its initial estimate. Like every sigma,
                 it divides one
@@ -2452,56 +2566,110 @@ properties:
                 for
 
                 an `error_mm` of 60, or of 110 for MediaPipe''s and lifted poses, and is scaled in proportion.'
-              exclusiveMinimum: 0
-              type: number
             sigma_keypoint_m:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.03
               description: Expected distance of a projected joint from its keypoint.
-              exclusiveMinimum: 0
-              type: number
             sigma_flow_m:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.03
               description: Expected gap between a joint's 2D motion and the flow.
-              exclusiveMinimum: 0
-              type: number
             sigma_flow_per_speed:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.2
               description: 'This fraction of a joint''s speed is added to `sigma_flow_m`, because the
                 flow of a fast joint
 
                 is less accurate.'
-              exclusiveMinimum: 0
-              type: number
             sigma_bone_m:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.01
               description: Expected rate of change of a bone's length.
-              exclusiveMinimum: 0
-              type: number
             sigma_trunk_m:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.05
               description: Expected rate of change of the hip-shoulder distance, as the back can bend.
-              exclusiveMinimum: 0
-              type: number
             sigma_acceleration_m:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.05
               description: "Expected acceleration of a slow joint relative to the root, in m per (0.1\
                 \ s)\xB2."
-              exclusiveMinimum: 0
-              type: number
             sigma_acceleration_per_speed:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.3
               description: 'This fraction of a joint''s speed is added to `sigma_acceleration_m`, so that
                 a fast joint is
 
                 smoothed less.'
-              exclusiveMinimum: 0
-              type: number
             sigma_root_xy_m:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.1
               description: Expected root acceleration parallel to the image plane.
-              exclusiveMinimum: 0
-              type: number
             sigma_root_z_m:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 0.004
               description: 'Expected root acceleration in depth. The default is small, because errors
                 in the person''s
@@ -2510,16 +2678,20 @@ properties:
                 this
 
                 sigma is raised automatically, at most to `sigma_root_xy_m`.'
-              exclusiveMinimum: 0
-              type: number
             sigma_rotation_deg:
+              anyOf:
+              - exclusiveMinimum: 0
+                type: number
+              - type: array
+                items:
+                  exclusiveMinimum: 0
+                  type: number
+                minItems: 1
               default: 24.0
               description: 'Expected error in degrees of the whole body''s orientation in the initial
                 pose. The value
 
                 holds for an estimator whose `error_mm` is 60, and grows with `error_mm`.'
-              exclusiveMinimum: 0
-              type: number
             flow:
               default: dense
               description: 'The flow to which the refinement fits the pose. `dense` is the method''s initial

@@ -28,11 +28,13 @@ CONFIGS = {
 ADDED_TO = {
     "ablation.yaml": "config.yaml",
     "ablation_paper.yaml": "h36m.yaml",
+    "demo_seeds.yaml": "config.yaml",
     "h36m_demo.yaml": "h36m.yaml",
     "h36m_full_size.yaml": "h36m.yaml",
     "h36m_lifter.yaml": "h36m.yaml",
     "h36m_sample_fast.yaml": "h36m_fast.yaml",
     "h36m_windows_exact.yaml": "h36m_windows.yaml",
+    "jhmdb_seeds.yaml": "jhmdb.yaml",
     "sintel_paper.yaml": "sintel.yaml",
 }
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
@@ -62,6 +64,13 @@ def schema():
     content = yaml.safe_load((ROOT / "workflow/schemas/config.schema.yaml").read_text())
     jsonschema.Draft202012Validator.check_schema(content)
     return jsonschema.Draft202012Validator(content)
+
+
+def test_the_schema_takes_a_list_only_in_place_of_a_number_or_a_width(schema):
+    assert schema.is_valid({"finetunings": {"a": {"max_steps": [1, None], "limb_width": ["2 px"]}}})
+    assert schema.is_valid({"refinements": {"a": {"weights": {"flow": [0, 1]}}}})
+    assert not schema.is_valid({"finetunings": {"a": {"loss": ["l1"]}}})
+    assert not schema.is_valid({"flows": {"a": {"iterations": [0]}}})
 
 
 @pytest.mark.parametrize("name", sorted(CONFIGS))
