@@ -56,7 +56,9 @@ def format_changes(lines: Iterable[str]) -> str:
 def _as_config(key: str, values: dict[str, Any]) -> dict[str, Any]:
     """Arrange a settings file's values as in the config, without those that follow from others."""
     match key.split("/"):
-        case ["flows" | "finetunings" | "refinements" as section, name]:
+        case ["finetunings", name]:
+            return {"finetunings": {name: {"seed": 0} | values}}
+        case ["flows" | "refinements" as section, name]:
             return {section: {name: values}}
         case ["custom"]:
             return {"custom": values}

@@ -160,6 +160,8 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             digest = digest_value(dataset.describe_tables())
             # With these values, a dry run can say what has changed.
             methods = {row.name: {"algorithm": row.algorithm, **row.parts} for row in study.methods}
+            for row in filter(lambda row: row.seeds, study.methods):
+                methods[row.name]["seeds"] = list(row.seeds)
             keys = config.model_dump(mode="json", include={"exclude", "metrics", "note"})
             return Content({"digest": digest, "methods": methods, **keys})
         case [*_, "method"]:

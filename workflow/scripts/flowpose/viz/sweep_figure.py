@@ -33,7 +33,7 @@ from flowpose.evaluation.tables.study import (
 from flowpose.viz.palette import BLACK, BLUE, COLOURS, GREEN, GREY, ORANGE, PURPLE
 from flowpose.viz.panels import create_figure
 
-_WIDTH_INCHES, _PANEL_INCHES, _LINE_INCHES = 7.0, 1.9, 0.15
+_WIDTH_INCHES, _PANEL_INCHES, _LINE_INCHES = 7.0, 2.15, 0.15
 _MAX_COLUMNS = 4
 # The characters of a line of the legend, and of all ticks below a panel that is as wide as a page.
 _LEGEND_WIDTH, _TICKS_WIDTH = 120, 80
@@ -97,7 +97,7 @@ def draw_sweep(study: StudyDescription, means: pd.DataFrame, *paths: File) -> No
                 _draw_panel(panel, metric, means, key, places, list(zip(own, styles, strict=True)))
             for panel in panels[len(metrics) :]:
                 panel.set_axis_off()
-            _draw_legend(area, panels, own, styles, len(means.index.unique("sequence")))
+            _draw_legend(area, panels, own, styles, _count_sequences(means, metrics))
 
 
 def list_series(study: StudyDescription, key: str) -> list[Series]:
@@ -162,7 +162,7 @@ def _set_axis(axes: Axes, key: str, values: Sequence[Any], width: int) -> dict[A
         values: Numbers, widths with their units, or "null".
         width: The number of characters that fit below the panel.
     """
-    label, numbers = key.replace(".", ": ", 1).replace("_", " "), list(values)
+    label, numbers = key.replace(".", ":\n", 1).replace("_", " "), list(values)
     units = {str(value).lstrip("0123456789. ") for value in values}
     if units in ({"px"}, {"%"}):
         (unit,) = units
@@ -178,7 +178,7 @@ def _set_axis(axes: Axes, key: str, values: Sequence[Any], width: int) -> dict[A
     gap = np.diff(np.sort(places)).min() / np.ptp(places)
     is_crowded = max(map(len, texts)) > gap * width * 0.8
     axes.set_xticks(places, texts, rotation=90 if is_crowded else 0)
-    axes.set_xlabel(textwrap.fill(label, width + 6))
+    axes.set_xlabel("\n".join(textwrap.fill(line, width) for line in label.splitlines()))
     axes.margins(x=0.1, y=0.1)
     return dict(zip(values, places, strict=True))
 
@@ -222,7 +222,13 @@ def _draw_panel(
                 axes.plot([place] * len(row.seeds), seeds[row.name], color=colour, **_SEEDS)
             if errors["partial"][row.name]:
                 axes.annotate(PARTIAL, (place, error), (3, 3), textcoords="offset points")
-    axes.set_ylabel(textwrap.fill(metric.heading, 26))
+    axes.set_ylabel(textwrap.fill(metric.heading, 28))
+
+
+def _count_sequences(means: pd.DataFrame, metrics: Sequence[Metric]) -> str:
+    """Say how many sequences the plotted means have, such as "up to 4 sequences"."""
+    counts = means[[metric.name for metric in metrics]].groupby("method").count().to_numpy()
+    return "up to " * (len(set(counts.flat) - {0}) > 1) + format_count(counts.max(), "sequence")
 
 
 def _draw_legend(
@@ -230,7 +236,7 @@ def _draw_legend(
     panels: Sequence[Axes],
     series: Sequence[Series],
     styles: Sequence[dict[str, Any]],
-    n_sequences: int,
+    sequences: str,
 ) -> None:
     """Name the lines below a setting's panels, and explain the bars and the crosses."""
     handles = [
@@ -239,7 +245,7 @@ def _draw_legend(
     ]
     if any(row.seeds[1:] for item in series if item.is_swept for row in item.rows):
         handles.append(Line2D([], [], label="one seed", color=BLACK, **_SEEDS))
-    note = f"Means of up to {n_sequences} sequences" if n_sequences > 1 else "One sequence"
+    note = f"Means of {sequences}"
     if any(panel.containers for panel in panels):
         note += ". Bars: 95 % confidence interval of the paired difference from the baseline."
     else:
