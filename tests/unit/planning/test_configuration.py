@@ -81,6 +81,7 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(
     monkeypatch.chdir(tmp_path)
     mini_3dpw.write_pickle(tmp_path / "data/3dpw/sequenceFiles/test/walk.pkl", {})
     # Those of JHMDB are in a table that `make jhmdb` writes.
+    touch("data/wild/JHMDB-study/pullup-1.npz")
     if isinstance(table := load(name).get("sequences"), str):
         names = ["kept", *load(name)["exclude"]]
         touch(table, *(Path(table).with_name(f"{each}.npz") for each in names))

@@ -18,6 +18,7 @@ from studies import (
     parse_tables,
 )
 
+from flowpose.doubts import Doubt
 from flowpose.errors import InputError
 from flowpose.evaluation.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores, write_scores
 from flowpose.evaluation.tables.csv_tables import (
@@ -580,3 +581,15 @@ def test_seeds_are_one_row_and_an_interval_counts_the_sequences(write_study, tab
     assert ("GPU" in result.prose) == (mode == "exact")
     with pytest.raises(InputError, match=r"^a: .*learning_rate 0.1 7 "):
         read_means(replace(study, methods=rows), files[:9] + files[12:])
+
+
+def test_a_doubt_about_one_seed_marks_that_seed_and_its_row(write_study, tabulate, provenance):
+    rows, runs = make_sweep()
+    study, files = write_study(runs)
+    doubtful = replace(provenance, doubts=[Doubt("loss", "the loss has risen")])
+    write_scores(files[6], read_scores(files[6]), doubtful)
+    result = tabulate(replace(study, methods=rows), files)
+    assert result.table.query("doubts == 'loss'")[["seed", "sequence"]].values.tolist() == [
+        [1, "a"]
+    ]
+    assert list(result.summary["doubts"]) == ["", "loss", "", ""]

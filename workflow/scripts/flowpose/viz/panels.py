@@ -55,7 +55,7 @@ def create_figure(
     paths: Sequence[File],
     title: str,
     size_inches: tuple[float, float],
-    style: Mapping[str, Any] | None = None,
+    style: Mapping[Any, Any] | None = None,
 ) -> Iterator[Figure]:
     """Create a Matplotlib figure in flowpose's style, and save it when the `with` block ends.
 

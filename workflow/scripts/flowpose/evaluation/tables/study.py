@@ -388,8 +388,7 @@ def _average_seeds(runs: Sequence[Scores]) -> Scores:
         deviations = [run.metrics[name].values - own.values for run in runs]
         metrics[name] = MetricValues(own.values + np.mean(deviations, axis=0))
     doubts = tuple(dict.fromkeys(doubt for run in runs for doubt in run.doubts))
-    precision = " and ".join(sorted({run.precision for run in runs}))
-    return replace(first, metrics=metrics, doubts=doubts, precision=precision)
+    return replace(first, metrics=metrics, doubts=doubts)
 
 
 def _compare_rows(
@@ -446,13 +445,16 @@ def split_seeds(means: pd.DataFrame) -> pd.DataFrame:
 
     Returns:
         The table with a further column `seed`, which is empty for a method without a list of seeds.
-        The differences and the doubts remain those of all seeds together.
+        The differences remain those of all seeds together.
     """
-    rows = [
-        row | own | {"seed": seed, "doubts": row["doubts"]}
-        for row in means.reset_index().to_dict("records")
-        for seed, own in (row["by_seed"] or {None: {}}).items()
-    ]
+    rows = []
+    for row in means.reset_index().to_dict("records"):
+        # No single file of scores has this doubt.
+        versions = tuple(doubt for doubt in row["doubts"] if doubt.kind == "versions")
+        rows += [
+            row | own | {"seed": seed, "doubts": own["doubts"] + versions}
+            for seed, own in row["by_seed"].items()
+        ] or [row | {"seed": None}]
     return pd.DataFrame(rows).astype({"seed": "Int64"}).set_index(["method", "sequence"]).copy()
 
 
