@@ -48,8 +48,8 @@ _BARS: dict[str, dict[str, Any]] = {
     "control or ablation": {"facecolor": WHITE, "edgecolor": COLOURS["after"], "hatch": "//"},
 }
 _DOTS: dict[str, Any] = {"marker": "o", "linestyle": "", "color": "0.3", "markerfacecolor": WHITE}
-# The number of characters that fit above a picture, and below a chart.
-_TITLE_WIDTH, _LABEL_WIDTH = 20, 32
+# The number of characters that fit above a picture, below a chart, and beside a bar.
+_TITLE_WIDTH, _LABEL_WIDTH, _NAME_WIDTH = 20, 32, 56
 
 
 def draw_methods(
@@ -78,7 +78,10 @@ def draw_methods(
     title = f"{study.dataset}: {sequence} at {example.time:.2f} s"
     kinds = {name: _classify(study, name) for name in means.index.unique("method")}
     has_losses = any(np.isfinite(loss).any() for loss in losses)
-    heights = 1.6 + 16 / max(3, len(example.methods)), max(4.5, 0.3 * len(kinds))
+    # The names of a sweep's rows would leave no room for the bars.
+    names = [textwrap.fill(name, _NAME_WIDTH) for name in kinds]
+    n_lines = len(names) * max(name.count("\n") + 1 for name in names)
+    heights = 1.6 + 16 / max(3, len(example.methods)), max(4.5, 0.3 * n_lines)
     with create_figure(paths, title, (16, sum(heights))) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False, height_ratios=heights).flat
         _draw_example(upper, example)
@@ -87,7 +90,7 @@ def draw_methods(
             _draw_means(panel, candidates, means, kinds)
         if any(PARTIAL in text.get_text() for panel in panels for text in panel.texts):
             lower.supxlabel(ABOUT_PARTIAL_MEANS, fontsize=11, color="0.3")
-        panels[0].set_yticks(range(len(kinds)), kinds)
+        panels[0].set_yticks(range(len(kinds)), names)
         if has_losses:
             draw_losses(panels[-1], losses)
             _name_trained(panels[-1], trained)
