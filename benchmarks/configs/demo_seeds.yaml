@@ -3,5 +3,5 @@ dataset: demo-seeds
 finetunings:
   fast: {seed: [0, 1, 2, 3, 4]}
 methods:
-  - {name: "the paper's method, fast mode", algorithm: paper, flow: quick-raft}
-  - {name: "control: fast mode without training", algorithm: paper, flow: quick-raft, finetuning: no-steps}
+  - {name: "the paper's method, fast mode", algorithm: paper, flow: quick-raft, cycles: 1}
+  - {name: "control: fast mode without training", algorithm: paper, flow: quick-raft, finetuning: no-steps, cycles: 1}

@@ -15,5 +15,5 @@ note: null
 finetunings:
   fast: {seed: [0, 1, 2, 3, 4]}
 methods:
-  - {name: "the paper's method, fast mode", algorithm: paper, flow: raft-int8}
-  - {name: "control: fast mode without training", algorithm: paper, flow: raft-int8, finetuning: no-steps}
+  - {name: "the paper's method, fast mode", algorithm: paper, flow: raft-int8, cycles: 1}
+  - {name: "control: fast mode without training", algorithm: paper, flow: raft-int8, finetuning: no-steps, cycles: 1}
