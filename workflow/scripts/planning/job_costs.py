@@ -50,10 +50,10 @@ KINDS = {
     "frames": Kind("frames, labels, initial poses", 1, 0, 0.05),
     "labels": Kind("frames, labels, initial poses", 1),
     "initial pose": Kind("frames, labels, initial poses", 1, 0, 0.03),
-    "initial flow": Kind("initial flows", 2, 0, 0.05),
+    "initial flow": Kind("initial flows", 8, 0, 0.05),
     "finetuning": Kind("finetunings", 7),
     "finetuned flow": Kind("finetuned flows", 6, 0, 0.05),
-    "guided flow": Kind("other flows", 3, 0.3),
+    "guided flow": Kind("other flows", 5, 0.3),
     "other flow": Kind("other flows", 1, 0, 0.08),
     "paper's pose": Kind("refinements of the pose", 7, 0.01, 0.03),
     "other pose": Kind("refinements of the pose", 1.2, 0.01),
@@ -67,11 +67,11 @@ _DIS_S = 0.3
 _ITERATION_S, _ENCODER_ITERATIONS, _DEFAULT_ITERATIONS = 0.7, 8, 20
 _INT8_FRACTION = 0.5
 # The fast mode works only in a box around the person.
-_FAST_STEP_S, _CONTINUED_FLOW_S = 2.0, 1.2
+_FAST_STEP_S, _CONTINUED_FLOW_S = 3.0, 1.5
 # A core loads the frames and the target of a GPU's step.
 _LOADING_S = 0.02
 # The guided method's crops have a limited size.
-_CROP_MPX = 0.05
+_CROP_MPX = 0.15
 # The memory of a job that no row of `COSTS` describes.
 _SMALL_JOB_MB = 600
 
