@@ -8,6 +8,7 @@ dependencies:
       - torch==2.16.0
       - torchvision==0.29.2
       - openvino==2026.5.1
+      - safetensors==0.8.0
       - numpy==2.5.5
       - scipy==1.18.1
       - opencv-python-headless==5.1.0.95

@@ -38,7 +38,7 @@ REQUIRED = requirements(ENVS / "requirements-pose.in") | requirements(ENVS / "re
 
 @pytest.mark.parametrize(
     ("file", "without"),
-    [("torch.yaml", set()), ("base.yaml", {"openvino", "torch", "torchvision"})],
+    [("torch.yaml", set()), ("base.yaml", {"openvino", "safetensors", "torch", "torchvision"})],
 )
 def test_conda_environments_have_what_scripts_need(file, without):
     *_, pip = yaml.safe_load((ENVS / file).read_text())["dependencies"]

@@ -284,7 +284,7 @@ def test_extra_state_is_saved_and_loaded(tmp_path):
     saved, loaded, path = WithGain(3, 2, 1), WithGain(3, 2, 1), tmp_path / "weights.pt"
     saved.gain = 2
     CustomNetwork(saved).save(path)
-    set_weights(loaded, read_checkpoint(path, "mine")[0], path, "mine")
+    set_weights(loaded, read_checkpoint(path, "mine"), path, "mine")
     assert loaded.gain == 2
 
 

@@ -9,7 +9,7 @@ import pytest
 import torch
 
 from flowpose.errors import InputError
-from flowpose.flow.networks.weight_files import load_tensors, read_checkpoint
+from flowpose.flow.networks.checkpoint_files import load_tensors
 
 
 def save(content, folder, protocol=2):
@@ -25,8 +25,8 @@ def test_tensors_keep_their_values_types_and_shapes(tmp_path, protocol):
     state |= {"turned": values.T, "part": values[1::2, 3:], "empty": torch.zeros(0, 2)}
     state |= {"half": values.half(), "mask": values > 5, "parameter": torch.nn.Parameter(values)}
     content = {"model": state, "options": argparse.Namespace(lr=1), "loss": np.float64(2)}
-    loaded, whole = read_checkpoint(save(content | {"epoch": 7}, tmp_path, protocol), "RAFT")
-    torch.testing.assert_close(loaded, state, rtol=0, atol=0)
+    whole = load_tensors(save(content | {"epoch": 7}, tmp_path, protocol))
+    torch.testing.assert_close(whole["model"], state, rtol=0, atol=0)
     assert whole["epoch"] == 7
 
 

@@ -94,7 +94,7 @@ def test_a_missing_checkpoint_is_named(tmp_path):
     ("content", "problem"),
     [
         (b"", "empty"),
-        (b"no checkpoint", r"\bcode\b"),
+        (b"no checkpoint", "torch.save"),
         (b"PK\x03\x04 no checkpoint", "BadZipFile"),
     ],
 )
@@ -104,7 +104,7 @@ def test_a_file_of_something_else_is_named(tmp_path, content, problem):
         load_raft(tmp_path / "raft.pth", "raft_large")
 
 
-@pytest.mark.parametrize("content", [[1, 2], {"state": {"a": torch.zeros(1)}}])
+@pytest.mark.parametrize("content", [[1, 2], {"state": [torch.zeros(1)]}])
 def test_a_checkpoint_of_no_tensors_is_named(saved, content):
     with pytest.raises(InputError, match=r"raft.pth: .*dictionary"):
         load_raft(saved(content), "raft_large")

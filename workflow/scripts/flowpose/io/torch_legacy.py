@@ -5,12 +5,15 @@ So does the memory of each tensor in an ordinary pickle, such as METRO's.
 
 The format has five pickles: a magic number, a version, facts about the system, the saved object,
 and a list of the storages' keys. Each storage follows, as its count in 8 bytes and its numbers.
+The later format is a zip archive of the saved object's pickle and of each storage's numbers. It is
+read here, too, for the files that PyTorch refuses because of an object beside the tensors.
 """
 
 import io
 import math
 import pickle
-from collections.abc import Mapping
+import zipfile
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from operator import index
 from pickle import UnpicklingError
@@ -38,6 +41,8 @@ _BFLOAT16 = _DTYPES["torch.BFloat16Storage"]
 _MAX_EXPANSION = 1000
 _INCOMPLETE = "the file lacks the values of a tensor"
 
+_Skip = Callable[[str], type]
+
 
 @dataclass(frozen=True)
 class Storage:
@@ -46,13 +51,19 @@ class Storage:
     numbers: Shaped[np.ndarray, " N"]
 
 
-def load_legacy(content: bytes, allowed: Mapping[str, Any]) -> Any:
+def is_legacy(content: bytes) -> bool:
+    """Tell whether a file begins like one in the format before version 1.6."""
+    return _MAGIC_NUMBER.to_bytes(10, "little") in content[:32]
+
+
+def load_legacy(content: bytes, allowed: Mapping[str, Any], skip: _Skip | None = None) -> Any:
     """Load the saved object, without running code from the file.
 
     Args:
         content: The bytes that `torch.save` has written.
         allowed: Harmless replacements for the functions and classes that the file may call, by
             their full names. The attributes that the file has for an object are ignored.
+        skip: A function that makes a harmless replacement for any other name. None refuses those.
 
     Returns:
         The saved object. PyTorch's storages become a `Storage`, and bfloat16 becomes float32.
@@ -62,7 +73,7 @@ def load_legacy(content: bytes, allowed: Mapping[str, Any]) -> Any:
             Other damage can raise any exception.
     """
     stream = io.BytesIO(content)
-    unpickler = _Unpickler(stream, allowed, len(content))
+    unpickler = _Unpickler(stream, allowed, skip, len(content))
     if unpickler.load() != _MAGIC_NUMBER:
         raise UnpicklingError("torch.save has not written this file")
     _, _, saved, keys = (unpickler.load() for _ in range(4))
@@ -73,12 +84,29 @@ def load_legacy(content: bytes, allowed: Mapping[str, Any]) -> Any:
         count = int.from_bytes(stream.read(8), "little")
         if count != len(storage.numbers):
             raise UnpicklingError(_INCOMPLETE)
-        numbers = np.frombuffer(stream.read(count * dtype.itemsize), dtype, count)
-        if dtype == _BFLOAT16:
-            # NumPy has no bfloat16, which is the upper half of a float32.
-            numbers = (numbers.astype("u4") << 16).view("f4")
-        storage.numbers[:] = numbers
+        _fill(storage, stream.read(count * dtype.itemsize), dtype)
     return saved
+
+
+def load_zipped(content: bytes, allowed: Mapping[str, Any], skip: _Skip) -> Any:
+    """Load the saved object from the zip archive of a later version, as `load_legacy` does."""
+    with zipfile.ZipFile(io.BytesIO(content)) as archive:
+        folder = archive.namelist()[0].partition("/")[0]
+        stream = io.BytesIO(archive.read(f"{folder}/data.pkl"))
+        unpickler = _Unpickler(stream, allowed, skip, len(content))
+        saved = unpickler.load()
+        for key, (storage, dtype) in unpickler.storages.items():
+            _fill(storage, archive.read(f"{folder}/data/{key}"), dtype)
+    return saved
+
+
+def _fill(storage: Storage, content: bytes, dtype: np.dtype) -> None:
+    """Give a storage its numbers, which have this type in the file."""
+    numbers = np.frombuffer(content, dtype, len(storage.numbers))
+    if dtype == _BFLOAT16:
+        # NumPy has no bfloat16, which is the upper half of a float32.
+        numbers = (numbers.astype("u4") << 16).view("f4")
+    storage.numbers[:] = numbers
 
 
 def view_tensor(
@@ -113,9 +141,11 @@ class _Unpickler(pickle._Unpickler):
     stack: list
     memo: dict
 
-    def __init__(self, stream: io.BytesIO, allowed: Mapping[str, Any], n_bytes: int) -> None:
+    def __init__(
+        self, stream: io.BytesIO, allowed: Mapping[str, Any], skip: _Skip | None, n_bytes: int
+    ) -> None:
         super().__init__(stream, encoding="latin1")
-        self._allowed = {**_DTYPES, **allowed}
+        self._allowed, self._skip = {**_DTYPES, **allowed}, skip
         self._unclaimed_bytes = n_bytes
         # Each storage by its key, with the type that its numbers have in the file.
         self.storages: dict[str, tuple[Storage, np.dtype]] = {}
@@ -126,15 +156,17 @@ class _Unpickler(pickle._Unpickler):
         return super().load()
 
     def find_class(self, module: str, name: str) -> Any:
-        """Look up the replacement for a function or class, or refuse it in PyTorch's words."""
-        if (full_name := f"{module}.{name}") not in self._allowed:
+        """Look up the replacement for a function or class, or refuse it."""
+        if (full_name := f"{module}.{name}") in self._allowed:
+            return self._allowed[full_name]
+        if not self._skip:
             raise UnpicklingError(f"GLOBAL {full_name} is not allowed")
-        return self._allowed[full_name]
+        return self._skip(full_name)
 
     def persistent_load(self, description: Any) -> Storage:
         """Return the storage that the pickle describes, if the file is large enough to hold it."""
-        _, kind, key, _, count, view = description
-        if kind not in _DTYPES.values() or view is not None:
+        _, kind, key, _, count, *views = description
+        if kind not in _DTYPES.values() or any(views):
             raise UnpicklingError("refused: a tensor has an unknown kind of memory")
         if key not in self.storages:
             dtype = np.dtype(kind)

@@ -17,7 +17,7 @@ The kinds of networks:
 
 Shared code:
 
-* `weight_files` reads and checks checkpoints.
+* `checkpoint_files` loads a checkpoint, and `weight_files` finds a network's weights in it.
 * `padding` and `tensors` convert images and flows to the form that a network takes.
 * `disk_cache` caches RAFT's encoder outputs on disk.
 """

@@ -75,7 +75,7 @@ class CustomNetwork(Network):
         problem = f"expected the function to return a torch.nn.Module, found {type(model).__name__}"
         check(isinstance(model, nn.Module), where, problem)
         if weights:
-            set_weights(model, read_checkpoint(weights, name)[0], weights, name)
+            set_weights(model, read_checkpoint(weights, name), weights, name)
         return model
 
     @classmethod

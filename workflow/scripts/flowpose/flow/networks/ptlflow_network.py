@@ -12,6 +12,7 @@ from torch import nn
 from torch.nn.functional import avg_pool2d
 
 from flowpose.arrays import File
+from flowpose.flow.networks.checkpoint_files import check_loaded
 from flowpose.flow.networks.custom_network import CustomNetwork, Images
 from flowpose.flow.networks.padding import CELL_PX
 from flowpose.flow.networks.ptlflow_models import build_model, download_checkpoint, run_model
@@ -52,10 +53,12 @@ class PtlflowNetwork(CustomNetwork):
         if is_checkpoint_name(weights):
             weights = download_checkpoint(model_name, str(weights))
         model = build_model(model_name)
-        state, content = read_checkpoint(weights, name)
+        content = read_checkpoint(weights, name)
         # Hyperparameters come first, because MatchFlow builds a new encoder for its `train_size`.
-        for key in content.get("hyper_parameters", {}).keys() & _HYPERPARAMETERS:
-            setattr(model, key, content["hyper_parameters"][key])
+        saved = content.get("hyper_parameters", {}) if isinstance(content, dict) else {}
+        for key in saved.keys() & _HYPERPARAMETERS:
+            check_loaded(saved[key], weights)
+            setattr(model, key, saved[key])
         # MemFlow reads `train_avg_length` only here.
         if hasattr(model, "clear_memory"):
             model.clear_memory()
@@ -63,7 +66,7 @@ class PtlflowNetwork(CustomNetwork):
         for layer in model.modules():
             if hasattr(layer, "cache_weights"):
                 layer.cache_weights = False
-        set_weights(model, state, weights, name)
+        set_weights(model, content, weights, name)
         return model
 
     def takes(self, option: str) -> bool:

@@ -1,18 +1,14 @@
-"""Safe loading, checking and copying of the weights of a PyTorch network.
+"""Find a PyTorch network's weights in a checkpoint, and check, copy and download weights.
 
-Checkpoints are loaded without executing any code that they contain. A file that is damaged or
-belongs to another network raises an error that says what to do.
+A file that belongs to another network raises an error that says what to do.
 """
 
-import io
 import re
-import zipfile
-from collections import OrderedDict
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 from copy import deepcopy
+from dataclasses import dataclass
 from itertools import takewhile
 from pathlib import Path
-from pickle import UnpicklingError
 from typing import Any
 
 import torch
@@ -20,137 +16,78 @@ from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
 from flowpose.arrays import File
-from flowpose.errors import FlowposeError, InputError, Message, check, wrap_parse_errors
-from flowpose.io.torch_legacy import load_legacy, view_tensor
+from flowpose.errors import InputError, Message, check
+from flowpose.flow.networks.checkpoint_files import check_loaded, load_tensors, walk
 
-# Training scripts often save the weights under one of these keys, beside the optimizer's state.
-_STATE_KEYS = ("state_dict", "model", "model_state_dict")
-# The flag that marks an entry of a zip archive as a folder.
-_IS_FOLDER = 0x10
-# Training scripts save their options and scores beside the weights, as objects of these types.
-_SKIPPED_TYPES = (
-    "argparse.Namespace",
-    "types.SimpleNamespace",
-    "pathlib.PosixPath",
-    "pathlib.WindowsPath",
-    "pathlib._local.PosixPath",
-    "pathlib._local.WindowsPath",
-    "numpy.dtype",
-    "numpy.core.multiarray.scalar",
-    "numpy._core.multiarray.scalar",
-)
+# Weights in one of these places of a checkpoint win over those in a later one, and over all others.
+_USUAL_KEYS = ((), ("state_dict",), ("model",), ("model_state_dict",))
+
+# Translates a name in a checkpoint to the network's, or to None if the tensor is redundant.
+Renaming = Callable[[str], str | None]
 
 
-class _Skipped:
-    """An empty object that is loaded in place of one whose type is in `_SKIPPED_TYPES`."""
+@dataclass(frozen=True)
+class WeightSet:
+    """A tensor for each of a network's, from one place of a checkpoint.
 
-    def __init__(self, *_: object) -> None:
-        """Ignore the arguments that the file has for the original type."""
+    Attributes:
+        keys: The keys that lead to the dictionary with the tensors.
+        prefix: What wrapping modules have put before the tensors' names, such as "module.".
+        state: The tensors, by the network's names.
+        surplus: The names of learned tensors among these, for which the network has no place.
+    """
 
-    def __setstate__(self, _: object) -> None:
-        """Ignore the attributes that the file has for the original type."""
-
-
-# What a checkpoint of PyTorch before 1.6 may call, and the safe replacements.
-_LEGACY_GLOBALS = {
-    "collections.OrderedDict": OrderedDict,
-    "torch._utils._rebuild_tensor_v2": lambda *args: torch.from_numpy(view_tensor(*args)),
-    "torch._utils._rebuild_parameter": lambda tensor, *_: tensor,
-    # This is how a pickle holds bytes.
-    "_codecs.encode": lambda text, _: text.encode("latin1"),
-    **dict.fromkeys(_SKIPPED_TYPES, _Skipped),
-}
+    keys: tuple[str, ...]
+    prefix: str
+    state: dict[str, Any]
+    surplus: list[str]
 
 
-def load_tensors(path: File) -> Any:
-    """Load a PyTorch file onto the CPU, after verifying its checksums.
-
-    Only tensors and plain Python values are loaded, so no code in the file is executed. A training
-    script's options, such as an `argparse.Namespace`, become empty placeholders.
+def read_checkpoint(path: File, name: str) -> Any:
+    """Read a checkpoint file for `set_weights`, without executing code from it.
 
     Args:
-        path: A file that `torch.save` has written.
-
-    Returns:
-        The saved object, usually a dictionary.
-
-    Raises:
-        InputError: The file is damaged, or cannot be loaded without executing code.
-        FlowposeError: The operating system cannot read the file. The content may be intact.
-    """
-    # The file is read once, before any parsing, so that a disk error is never mistaken for damage.
-    try:
-        content = Path(path).read_bytes()
-    except OSError as error:
-        remedy = "check the disk and the permissions, and run it again"
-        raise FlowposeError(f"{path}: cannot be read: {error.strerror} ({remedy})") from error
-    if_damaged = "delete the file, and create or download it again"
-    damage = _find_damage(content)
-    check(not damage, path, f"damaged: {damage}", if_damaged)
-    remedy = f"set flow.weights to a file with a state_dict; if it is damaged, {if_damaged}"
-    expected = "a checkpoint that loads without running code"
-    placeholders = torch.serialization.safe_globals([(_Skipped, name) for name in _SKIPPED_TYPES])
-    with wrap_parse_errors(path, expected, remedy), placeholders:
-        try:
-            if not content.startswith(b"PK"):
-                return load_legacy(content, _LEGACY_GLOBALS)
-            return torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
-        except UnpicklingError as error:
-            if called := re.search(r"GLOBAL (\S+)", str(error)):
-                remedy = "save the network's state_dict alone, in the program that wrote the file"
-                check(False, path, f"not {expected}: it calls {called[1]}", remedy)
-            raise
-
-
-def _find_damage(content: bytes) -> Message | None:
-    """Check the bytes of a PyTorch file for damage, and return None if none is found.
-
-    Otherwise the result is a text for an error message, such as the name of the corrupt entry in
-    the zip archive. Files in PyTorch's older format have no checksums, so they pass unless they are
-    empty.
-    """
-    if not content.startswith(b"PK"):
-        return None if content else "the file is empty"
-    try:
-        with zipfile.ZipFile(io.BytesIO(content)) as archive:
-            # No checksum covers the folder flag. If it is set, PyTorch skips the tensor's values.
-            for item in archive.infolist():
-                if item.external_attr & _IS_FOLDER and item.file_size:
-                    return item.filename
-            return archive.testzip()
-    except Exception as error:  # zipfile raises many types for damaged files
-        return repr(error)
-
-
-def read_checkpoint(path: File, name: str) -> tuple[dict[str, Tensor], dict[str, Any]]:
-    """Read the weights of a network from a checkpoint file, without executing code from it.
-
-    Args:
-        path: A file that holds a `state_dict`, either alone or in a dictionary under the key
-            "state_dict", "model" or "model_state_dict".
+        path: A file of `torch.save` or of safetensors.
         name: The name of the network, for error messages.
 
     Returns:
-        The `state_dict`, and the whole content of the file.
+        The whole content of the file, as from `load_tensors`.
 
     Raises:
-        InputError: The file is missing or damaged, has no weights, or cannot be loaded without
-            executing code.
+        InputError: The file is missing or damaged, has another format, or has no weights that load
+            without executing code.
         FlowposeError: The operating system cannot read the file.
     """
     remedy = f"set flow.weights to a file with the state_dict of {name}"
     check(Path(path).is_file(), path, "no such file", remedy)
     content = load_tensors(path)
-    candidates = [content, *map(content.get, _STATE_KEYS)] if isinstance(content, dict) else []
-    for state in candidates:
-        if isinstance(state, dict) and state and all(map(_is_weight, state, state.values())):
-            return state, content
-    raise InputError(f"{path}: not a checkpoint: it has no dictionary of tensors ({remedy})")
+    if not any(_list_states(content, str)):
+        # The file may have the whole module in place of its weights.
+        check_loaded(content, path)
+        raise InputError(f"{path}: not a checkpoint: it has no dictionary of tensors ({remedy})")
+    return content
+
+
+def _list_states(content: object, rename: Renaming) -> Iterator[tuple[tuple[str, ...], dict]]:
+    """Yield the keys of each dictionary of a checkpoint that has weights, and those weights."""
+    for keys, item in walk(content):
+        state = {
+            new_name: value
+            for name, value in (item.items() if isinstance(item, dict) else ())
+            if _is_weight(name, value) and (new_name := rename(_drop_compilation(name)))
+        }
+        if state:
+            yield keys, state
 
 
 def _is_weight(name: object, value: object) -> bool:
     """Tell whether an item can be part of a `state_dict`: a tensor, or a module's extra state."""
     return isinstance(name, str) and (torch.is_tensor(value) or name.endswith("_extra_state"))
+
+
+def _drop_compilation(name: str) -> str:
+    """Remove the marks of `torch.compile`, which may wrap any layer, from a tensor's name."""
+    return name.replace("_orig_mod.", "")
 
 
 def unwrap_names(names: Iterable[str]) -> list[str]:
@@ -169,40 +106,109 @@ def unwrap_names(names: Iterable[str]) -> list[str]:
         >>> unwrap_names(["model.encoder._orig_mod.weight", "model.head.weight"])
         ['encoder.weight', 'head.weight']
     """
-    paths = [[part for part in name.split(".") if part != "_orig_mod"] for name in names]
+    paths = [_drop_compilation(name).split(".") for name in names]
     levels = zip(*(path[:-1] for path in paths), strict=False)
     shared = list(takewhile(lambda parts: len(set(parts)) == 1, levels))
     return [".".join(path[len(shared) :]) for path in paths]
 
 
-def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: str) -> None:
-    """Load a `state_dict` into a module, after checking that all names and shapes match.
+def find_weights(model: nn.Module, content: object, rename: Renaming = str) -> list[WeightSet]:
+    """List the places of a checkpoint that have all of a module's tensors, by names and shapes.
+
+    `set_weights` describes the arguments.
+    """
+    own_state, found = model.state_dict(), []
+    names = dict(zip(own_state, unwrap_names(own_state), strict=True))
+    first, short = next(iter(names.items()), ("", ""))
+    own_wrappers = _drop_compilation(first).removesuffix(short).split(".")[:-1]
+    for keys, state in _list_states(content, rename):
+        for prefix in (key.removesuffix(short) for key in state if f".{key}".endswith(f".{short}")):
+            if any(
+                prefix + name not in state or _shape(state[prefix + name]) != _shape(own_state[own])
+                for own, name in names.items()
+            ):
+                continue
+            # What seems a wrapper of the module may be its only part, of which the file has more.
+            scope = f".{prefix}"
+            for wrapper in reversed(own_wrappers):
+                scope = scope.removesuffix(f"{wrapper}.")
+            others = state.keys() - {prefix + name for name in names.values()}
+            surplus = [n for n in others if f".{n}".startswith(scope) and _is_learned(state[n])]
+            tensors = {own: state[prefix + name] for own, name in names.items()}
+            found.append(WeightSet(keys, prefix, tensors, sorted(surplus)))
+    return found
+
+
+def _shape(value: object) -> tuple[int, ...]:
+    return tuple(getattr(value, "shape", ()))
+
+
+def _is_learned(value: Any) -> bool:
+    """Tell a layer's tensor from a counter or a random generator's state, which are integral."""
+    return torch.is_tensor(value) and value.is_floating_point() and bool(value.frac().any())
+
+
+def _are_equal(first: Any, second: Any) -> bool:
+    """Compare two tensors, or two extra states of a module."""
+    if torch.is_tensor(first) and torch.is_tensor(second):
+        return torch.equal(first, second)
+    return repr(first) == repr(second)
+
+
+def _choose_weights(found: list[WeightSet], path: File, name: str) -> WeightSet:
+    """Choose among the complete sets of weights in a checkpoint, unless that would be a guess."""
+    usual = ([item for item in found if item.keys == keys] for keys in _USUAL_KEYS)
+    first, *others = sets = next(filter(None, usual), found)
+    if not all(_are_equal(x, item.state[key]) for item in others for key, x in first.state.items()):
+        places = ", ".join(".".join([*item.keys, f"{item.prefix}*"]) for item in sets)
+        problem = f"the file has several sets of weights of {name}, which differ: {places}"
+        check(False, path, problem, "save the state_dict that you want in a file of its own")
+    return first
+
+
+def _describe_mismatch(model: nn.Module, content: object, rename: Renaming) -> Message:
+    """Say how the dictionary of a checkpoint that is most like a module's differs from it."""
+    states = [model.state_dict(), *(state for _, state in _list_states(content, rename))]
+    expected, *candidates = (
+        set(zip(unwrap_names(state), map(_shape, state.values()), strict=True)) for state in states
+    )
+    found = max(candidates, key=lambda item: (len(item & expected), len(item)))
+    example, _ = min(expected - found or found - expected)
+    return (
+        f"the file matches {len(found & expected)} of the network's {len(expected)} tensors and "
+        f"has {len(found)} in all; {example} differs"
+    )
+
+
+def set_weights(
+    model: nn.Module, content: object, path: File, name: str, rename: Renaming = str
+) -> None:
+    """Find a module's weights in the content of a checkpoint, and load them into the module.
 
     Args:
         model: The module whose weights are overwritten.
-        state: The tensors by name. Their names may differ from the module's by `unwrap_names`.
+        content: A `state_dict`, or anything that has one in it. The names of the tensors may have
+            another prefix than the module's.
         path: The file that the weights come from, for error messages.
         name: The name of the network, for error messages.
+        rename: The translation of the file's names of tensors. The default keeps them.
 
     Raises:
-        InputError: A tensor is missing or unexpected, has a wrong shape, or is not finite.
+        InputError: A tensor is missing, has a wrong shape, or is not finite. Or the file has
+            further layers, or several sets of weights that differ.
     """
-    own_state = model.state_dict()
-    if state.keys() != own_state.keys():
-        own_names = dict(zip(unwrap_names(own_state), own_state, strict=True))
-        names = map(own_names.get, unwrap_names(state), state)
-        state = dict(zip(names, state.values(), strict=True))
-    found, expected = (
-        {(key, getattr(value, "shape", ())) for key, value in item.items()}
-        for item in (state, own_state)
-    )
-    if found != expected:
-        example, _ = min(expected - found or found - expected)
-        problem = (
-            f"not a checkpoint of {name}: the file matches {len(found & expected)} of the "
-            f"network's {len(expected)} tensors and has {len(found)} in all; {example} differs"
-        )
-        check(False, path, problem, "change flow.weights or flow.model")
+    remedy = "change flow.weights or flow.model"
+    if not (found := find_weights(model, content, rename)):
+        problem = _describe_mismatch(model, content, rename)
+        check(False, path, f"not a checkpoint of {name}: {problem}", remedy)
+    chosen = _choose_weights(found, path, name)
+    # A larger network may have all of this one's tensors, but would give another flow.
+    problem = f"not a checkpoint of {name}, which lacks the file's {', '.join(chosen.surplus[:3])}"
+    check(not chosen.surplus, path, problem, remedy)
+    check_loaded(chosen.state, path)
+    # The module's own dictionary also states the versions of its layers.
+    state = model.state_dict()
+    state.update(chosen.state)
     model.load_state_dict(state)
     remedy = "the file is damaged or from a training run that diverged; use another checkpoint"
     check(has_finite_weights(model), path, "some weights are not finite", remedy)

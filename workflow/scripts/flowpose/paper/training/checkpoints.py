@@ -17,7 +17,7 @@ from torch import Tensor, nn
 
 from flowpose.arrays import File, Progress
 from flowpose.errors import FlowposeError, InputError, wrap_parse_errors
-from flowpose.flow.networks.weight_files import load_tensors
+from flowpose.flow.networks.checkpoint_files import load_tensors
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.versions import VERSION_ITEM, check_version

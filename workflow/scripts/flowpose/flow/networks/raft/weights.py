@@ -16,29 +16,29 @@ from flowpose.errors import InputError, check
 from flowpose.flow.networks.fast_weights import is_marked, mark
 from flowpose.flow.networks.weight_files import (
     download_weights,
+    find_weights,
     read_checkpoint,
     set_weights,
-    unwrap_names,
 )
 
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 
-# Names in princeton-vl's checkpoints -> names in torchvision's.
+# Names in princeton-vl's checkpoints -> names in torchvision's. A wrapper's prefix may come first.
 _RENAMES = [
-    (r"^fnet\.", "feature_encoder."),
-    (r"^cnet\.", "context_encoder."),
-    (r"^(\w+_encoder)\.(conv|norm)1\.", r"\1.convnormrelu.\2."),
-    (r"^(\w+_encoder)\.conv2\.", r"\1.conv."),
+    (r"\bfnet\.", "feature_encoder."),
+    (r"\bcnet\.", "context_encoder."),
+    (r"\b(\w+_encoder)\.(conv|norm)1\.", r"\1.convnormrelu.\2."),
+    (r"\b(\w+_encoder)\.conv2\.", r"\1.conv."),
     (r"(layer\d\.\d)\.(conv|norm)(\d)\.", r"\1.convnormrelu\3.\2."),
     (r"convnormrelu(\d?)\.conv\.", r"convnormrelu\1.0."),
     (r"convnormrelu(\d?)\.norm\.", r"convnormrelu\1.1."),
-    (r"^update_block\.encoder\.convc(\d)\.", r"update_block.motion_encoder.convcorr\1.0."),
-    (r"^update_block\.encoder\.convf(\d)\.", r"update_block.motion_encoder.convflow\1.0."),
-    (r"^update_block\.encoder\.conv\.", r"update_block.motion_encoder.conv.0."),
+    (r"\bupdate_block\.encoder\.convc(\d)\.", r"update_block.motion_encoder.convcorr\1.0."),
+    (r"\bupdate_block\.encoder\.convf(\d)\.", r"update_block.motion_encoder.convflow\1.0."),
+    (r"\bupdate_block\.encoder\.conv\.", r"update_block.motion_encoder.conv.0."),
     (r"\.gru\.conv([zrq])(\d?)\.", r".recurrent_block.convgru\2.conv\1."),
     (r"convgru\.", "convgru1."),
-    (r"^update_block\.mask\.0\.", "mask_predictor.convrelu.0."),
-    (r"^update_block\.mask\.2\.", "mask_predictor.conv."),
+    (r"\bupdate_block\.mask\.0\.", "mask_predictor.convrelu.0."),
+    (r"\bupdate_block\.mask\.2\.", "mask_predictor.conv."),
 ]
 
 
@@ -57,20 +57,17 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
             weights of another network.
     """
     check(model in _BUILDERS, f"model: {model}", f"must be {' or '.join(_BUILDERS)}")
-    state, _ = read_checkpoint(path, model)
-    state = dict(zip(unwrap_names(state), state.values(), strict=True))
-    if any(key.startswith("fnet.") for key in state):
-        state = {name: value for key, value in state.items() if (name := _convert_key(key))}
+    content = read_checkpoint(path, model)
     # The random initial weights must not change the caller's random numbers.
     with torch.random.fork_rng(devices=[]):
         raft = _BUILDERS[model]()
         (other,) = _BUILDERS.keys() - {model}
-        is_wrong = state.keys() != raft.state_dict().keys()
-        if is_wrong and state.keys() == _BUILDERS[other]().state_dict().keys():
+        is_wrong = not find_weights(raft, content, _convert_key)
+        if is_wrong and find_weights(_BUILDERS[other](), content, _convert_key):
             remedy = f"set flow.model to {other}, or change flow.weights"
             problem = f"expected weights of {model}, found those of {other}"
             raise InputError(f"{path}: {problem} ({remedy})")
-    set_weights(raft, state, path, model)
+    set_weights(raft, content, path, model, _convert_key)
     if is_marked(path):
         mark(raft)
     return raft.eval()
