@@ -256,8 +256,34 @@ def test_a_truncated_file_is_named(folder):
 def test_an_image_without_flow_is_refused(tmp_path):
     for n in range(2):
         files.write_mask(tmp_path / f"{n}.png", np.ones((HEIGHT, WIDTH), bool))
-    with pytest.raises(InputError, match=r"0.png: .*KITTI"):
-        next(read_true_flow(tmp_path).iter_pairs(header([0, 1, 2])))
+    with pytest.raises(InputError, match=r"pictures \(.png\).*KITTI"):
+        read_true_flow(tmp_path)
+
+
+@pytest.mark.parametrize("suffix", WRITERS)
+def test_pictures_beside_the_flows_are_ignored(folder, suffix):
+    root = folder([np.full((HEIGHT, WIDTH, 2), t) for t in (1, 2)], suffix) / "flow"
+    for t, mode in enumerate(["RGB", "RGBA", "I;16"]):
+        Image.new(mode, (WIDTH, HEIGHT)).save(root / f"frame_{t:04}_picture.png")
+    pairs = read_true_flow(root).iter_pairs(header([0, 1, 2]))
+    assert [flow.mean() for flow, *_ in pairs] == [1, 2]
+
+
+def test_a_damaged_png_is_not_taken_for_a_picture(folder):
+    root = folder([np.zeros((HEIGHT, WIDTH, 2))] * 2, ".png") / "flow"
+    (root / "frame_0001.png").write_bytes(b"\x89PNG")
+    with pytest.raises(InputError, match=r"frame_0001.png: .*damaged"):
+        list(read_true_flow(root).iter_pairs(header([0, 1, 2])))
+
+
+@pytest.mark.parametrize("suffix", [".pfm", ".flo5", ".flo"])
+def test_another_format_is_named_and_not_called_damaged(tmp_path, suffix):
+    for n in range(2):
+        (tmp_path / f"{n}{suffix}").write_bytes(b"\x89HDF" if suffix == ".flo5" else b"PF\n")
+        Image.new("RGB", (WIDTH, HEIGHT)).save(tmp_path / f"{n}.png")
+    with pytest.raises(InputError, match=r"\.(pfm|flo5).*KITTI") as error:
+        list(read_true_flow(tmp_path).iter_pairs(header([0, 1, 2])))
+    assert "again" not in str(error.value)
 
 
 def test_folders_without_files_or_with_two_formats_are_refused(tmp_path, folder, flows):

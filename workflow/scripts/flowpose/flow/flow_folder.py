@@ -4,6 +4,7 @@ The functions crop and scale the files like the selected frames of a video. They
 ground-truth flow and for flow that another program has estimated.
 """
 
+import re
 import struct
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -19,6 +20,7 @@ from flowpose.flow.file_matching import select_first_frame_files, select_pair_fi
 from flowpose.frames.video.file_names import list_files
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.warping import flow_to_frames
+from flowpose.io.file_kinds import name_kind
 from flowpose.io.frame_order import sort_frames
 
 # The header of Middlebury's .flo format: magic bytes, width and height.
@@ -29,6 +31,11 @@ _FLO_INVALID_PX = 1e9
 # In KITTI's format, flow = (value - 2^15) / 64.
 _KITTI_ZERO = 2**15
 _KITTI_STEP_PX = 1 / 64
+# The header of a PNG ends with the bits of a channel, and the type of the colours.
+_PNG_HEADER = re.compile(rb"\x89PNG.{20}(..)", re.DOTALL)
+_RGB_OF_16_BITS = bytes([16, 2])
+_CONVERT: Message = "save the flows as Middlebury's .flo, or as KITTI's PNG of 16 bits"
+_CHECK_PATH: Message = "check the path of the folder"
 
 
 @dataclass(frozen=True)
@@ -97,11 +104,10 @@ def read_true_flow(
     Raises:
         InputError: A folder has no such files, or the flows are in both formats.
     """
-    masks: Message = "mask files (.png)"
     return FlowFiles(
         list_flows(folder),
-        persons=_list_files(persons, (".png",), masks) if persons else None,
-        occlusions=_list_files(occlusions, (".png",), masks) if occlusions else None,
+        persons=_list_masks(persons) if persons else None,
+        occlusions=_list_masks(occlusions) if occlusions else None,
     )
 
 
@@ -110,15 +116,30 @@ def list_flows(folder: Folder) -> list[Path]:
 
     Args:
         folder: A folder of `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+            Other files are ignored, such as pictures of the flows.
 
     Raises:
         InputError: The folder has no flow files, or has files of both formats.
     """
-    description: Message = "flow files (.flo or .png)"
-    flows = _list_files(folder, (".flo", ".png"), description)
+    files = list_files(folder)
+    flows = [path for path in files if _may_be_flow(path)]
+    if not flows and (found := sorted({path.suffix.lower() for path in files} - {""})):
+        kinds = ", ".join("pictures (.png)" if kind == ".png" else kind for kind in found)
+        problem = f"no flow files in this folder, only kinds that flowpose does not read: {kinds}"
+        check(False, folder, problem, _CONVERT)
+    check(flows, folder, "no flow files (.flo or .png) in this folder", _CHECK_PATH)
     suffixes = {path.suffix.lower() for path in flows}
-    check(len(suffixes) == 1, folder, "it has both .flo and .png files", "keep only one format")
-    return flows
+    check(len(suffixes) == 1, folder, "it has both .flo and KITTI's .png files", "keep only one")
+    return sort_frames(flows)
+
+
+def _may_be_flow(path: Path) -> bool:
+    """Tell a flow file from a picture. A damaged PNG counts as a flow, so that it is reported."""
+    if path.suffix.lower() != ".png":
+        return path.suffix.lower() == ".flo"
+    with path.open("rb") as stream:
+        header = _PNG_HEADER.match(stream.read(32))
+    return not header or header[1] == _RGB_OF_16_BITS
 
 
 def read_flow(path: Path) -> Flow:
@@ -133,13 +154,10 @@ def read_flow(path: Path) -> Flow:
     return _read_flo(path) if path.suffix.lower() == ".flo" else _read_kitti(path)
 
 
-def _list_files(folder: File, suffixes: Sequence[str], description: str) -> list[Path]:
-    """List the files in a folder that have one of these suffixes, in the order of the frames.
-
-    If there are none, an InputError is raised, in which `description` says what was expected.
-    """
-    paths = [path for path in list_files(folder) if path.suffix.lower() in suffixes]
-    check(paths, folder, f"no {description} in this folder", "check the path of the folder")
+def _list_masks(folder: Folder) -> list[Path]:
+    """List the masks in a folder in the order of the frames. Without any, raise an InputError."""
+    paths = [path for path in list_files(folder) if path.suffix.lower() == ".png"]
+    check(paths, folder, "no mask files (.png) in this folder", _CHECK_PATH)
     return sort_frames(paths)
 
 
@@ -205,8 +223,11 @@ def _read_flo(path: Path) -> Flow:
     magic, width, height = _FLO_HEADER.unpack(content[:header_size].ljust(header_size, b"\0"))
     # Each pixel has two float32.
     is_complete = min(width, height) > 0 and len(content) == header_size + 8 * width * height
-    problem = "not a flow file in Middlebury's format, or truncated"
-    check(magic == _FLO_MAGIC and is_complete, path, problem, "write or copy the file again")
+    if content and magic != _FLO_MAGIC:
+        problem = f"not a flow file in Middlebury's format: the file is {name_kind(content)}"
+        check(False, path, problem, _CONVERT)
+    problem = "truncated, or longer than its header in Middlebury's format says"
+    check(is_complete, path, problem, "write or copy the file again")
     flow = np.frombuffer(content, "<f4", offset=header_size).reshape(height, width, 2)
     valid = (np.abs(flow) < _FLO_INVALID_PX).all(-1, keepdims=True)
     return np.where(valid, flow, np.float32(np.nan))
@@ -216,8 +237,7 @@ def _read_kitti(path: Path) -> Flow:
     """Load a 16-bit KITTI `.png` file as flow in pixels (H, W, 2), with NaN at invalid pixels."""
     image = _read_image(path)
     problem = "not a flow file in KITTI's format, a PNG of three channels of 16 bits"
-    remedy = "give the flow values as KITTI PNG or .flo files, not as colour images"
-    check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem, remedy)
+    check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem, _CONVERT)
     # The PNG's channels are u, v and valid. OpenCV returns them in reverse order.
     valid, v, u = np.moveaxis(image.astype(np.float32), -1, 0)
     flow = (np.stack([u, v], -1) - _KITTI_ZERO) * np.float32(_KITTI_STEP_PX)
