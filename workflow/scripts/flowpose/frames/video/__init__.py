@@ -8,7 +8,7 @@ In the order in which a video passes through them:
 * `decoding`: open a video, and read selected frames as images. `image_folder` and `image_array`
   offer the same interface for images, `image_file` reads one image, and `rotation` applies the
   setting `rotate`.
-* `conversion` and `hdr`: convert a decoded frame to RGB.
+* `conversion` and `hdr`: convert a decoded frame to RGB. `bit_depth` scales images to 8 bits.
 * `proxy`: keep small copies of the frames of a large video.
 * `source`: decode frames again later, for a model or for drawing.
 """

@@ -10,6 +10,7 @@ from av.video.reformatter import Interpolation, VideoReformatter
 from jaxtyping import UInt8
 
 from flowpose.arrays import RgbImage, Size
+from flowpose.frames.video.bit_depth import DeepImage, apply_gain
 from flowpose.frames.video.hdr import is_hdr, tone_map
 from flowpose.frames.video.rotation import rotate_size
 
@@ -19,9 +20,11 @@ class RgbConverter:
 
     Args:
         is_large: Whether the video is large. Averaging over areas then scales it fastest.
+        gain: The factor that scales a video of 16 bits to 8, if it does not use all of its bits.
     """
 
-    def __init__(self, *, is_large: bool) -> None:
+    def __init__(self, *, is_large: bool, gain: float | None = None) -> None:
+        self._gain = gain
         method = Interpolation.AREA if is_large else Interpolation.BILINEAR
         self._scale = partial(VideoReformatter().reformat, interpolation=method, threads=1)
         self._converter = VideoReformatter()
@@ -34,6 +37,14 @@ class RgbConverter:
             size: The width and height of the upright image in pixels. None keeps the frame's size.
         """
         scaled = frame
+        if self._gain:
+            # Before the scaling, which would spread a stuck pixel's huge value to its neighbours.
+            image = apply_gain(read_all_bits(frame), self._gain)
+            if size:
+                image = cv2.resize(
+                    image, rotate_size(size, frame.rotation), None, 0, 0, cv2.INTER_AREA
+                )
+            return _orient(image, frame)
         if size:
             # FFmpeg reads some formats that it cannot write, such as a palette or a Bayer pattern.
             pixels = frame.format.name if frame.format.is_planar else "bgr24"
@@ -53,6 +64,18 @@ class RgbConverter:
         if is_hdr(frame.color_trc):
             rgb = tone_map(rgb, frame.color_trc, frame.color_primaries)
         return _orient(rgb, frame)
+
+
+def may_have_unused_bits(frame: av.VideoFrame) -> bool:
+    """Tell whether a video has 16 bits, in which a camera may have stored fewer."""
+    # The components of a Bayer pattern share its bits.
+    bits = frame.format.bits_per_pixel if frame.format.is_bayer else frame.format.components[0].bits
+    return bits == 16 and not is_hdr(frame.color_trc)
+
+
+def read_all_bits(frame: av.VideoFrame) -> DeepImage:
+    """Convert a frame to RGB of 16 bits, without rotating it."""
+    return frame.to_ndarray(format="rgb48le")
 
 
 def _orient(rgb: RgbImage, frame: av.VideoFrame) -> UInt8[np.ndarray, "_h _w 3"]:

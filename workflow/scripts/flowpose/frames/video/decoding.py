@@ -20,7 +20,8 @@ import av
 from flowpose.arrays import File, RgbImage, Size
 from flowpose.doubts import report_doubt
 from flowpose.errors import InputError, advise_key, check
-from flowpose.frames.video.conversion import RgbConverter
+from flowpose.frames.video.bit_depth import choose_samples, find_gain
+from flowpose.frames.video.conversion import RgbConverter, may_have_unused_bits, read_all_bits
 from flowpose.frames.video.decoder import Decoder, open_decoder
 from flowpose.frames.video.file_names import fingerprint_video
 from flowpose.frames.video.image_array import ImageArray, VideoInput
@@ -56,12 +57,14 @@ class _FileCache:
 
     Attributes:
         size: The width and height in pixels, after the rotation in the file's metadata.
+        gain: The factor that scales the frames to 8 bits, if FFmpeg's would leave them dark.
         headers: The results of `Video.probe`, by the frame rate and the rotation.
         is_end_checked: Whether the last frame in the `headers` is known to be decodable.
         proxy: Small copies of the frames, if the video is large.
     """
 
     size: Size | None = None
+    gain: float | None = None
     headers: dict[tuple[float | None, int], FramesHeader] = field(default_factory=dict)
     is_end_checked: bool = False
     proxy: Proxy = field(default_factory=Proxy)
@@ -97,6 +100,8 @@ class Video:
         self._unused: Decoder | None = None
         if self._cache.size is None:
             self._unused = self._open()
+            if may_have_unused_bits(self._unused.first):
+                self._cache.gain = _measure_gain(path, threads)
             self._cache.size = _measure(self._unused.first)
         self.size = rotate_size(self._cache.size, rotate)
         self._proxy_size = choose_proxy_size(self._cache.size)
@@ -153,17 +158,15 @@ class Video:
         decoder, self._unused = self._unused or self._open(), None
         return decoder
 
+    def _make_converter(self) -> RgbConverter:
+        return RgbConverter(is_large=bool(self._proxy_size), gain=self._cache.gain)
+
     def _decode(self, numbers: set[int], size: Size | None) -> Iterator[tuple[int, RgbImage, bool]]:
         """Yield the number and the image of these frames, and whether each frame is damaged."""
         if not numbers:
             return
-        decoder, converter = self._take_decoder(), RgbConverter(is_large=bool(self._proxy_size))
-        index = find_index(decoder)
-        if index and index.is_from_packets:
-            frames = _find_by_timestamp(decoder, index, numbers)
-        else:
-            frames = _find_by_counting(decoder, index.key_frames if index else (), numbers)
-        for number, frame in frames:
+        decoder, converter = self._take_decoder(), self._make_converter()
+        for number, frame in _find_frames(decoder, numbers):
             actual = rotate_size(_measure(frame), self._rotate)
             template = "frame {} is {} x {} px, but the first is {} x {}"
             problem = template.format(number, *actual, *self.size)
@@ -189,7 +192,7 @@ class Video:
 
     def _read_header(self, *, check_end: bool) -> FramesHeader:
         """Read the timestamps and the properties of the video from the file."""
-        decoder, converter = self._take_decoder(), RgbConverter(is_large=bool(self._proxy_size))
+        decoder, converter = self._take_decoder(), self._make_converter()
 
         def keep(number: int, frame: av.VideoFrame) -> None:
             # Whoever has the end checked goes on to search for cuts.
@@ -282,6 +285,24 @@ def probe_video(
 def _measure(frame: av.VideoFrame) -> Size:
     """Return the width and height of a frame in pixels, after the rotation in its metadata."""
     return rotate_size((frame.width, frame.height), frame.rotation)
+
+
+def _measure_gain(path: File, threads: int) -> float | None:
+    """Find the factor that scales a video of 16 bits to 8, or None if it uses all of its bits."""
+    with open_decoder(path, threads) as decoder:
+        n_frames = len(read_index(decoder, lambda *_: None).timestamps)
+    with open_decoder(path, threads) as decoder, decoder.converting():
+        samples = _find_frames(decoder, set(choose_samples(n_frames)))
+        gain = find_gain(read_all_bits(frame) for _, frame in samples)
+    return gain if gain > 1 / 256 else None
+
+
+def _find_frames(decoder: Decoder, numbers: set[int]) -> _NumberedFrames:
+    """Decode the frames with these numbers, in the fastest way that the video allows."""
+    index = find_index(decoder)
+    if index and index.is_from_packets:
+        return _find_by_timestamp(decoder, index, numbers)
+    return _find_by_counting(decoder, index.key_frames if index else (), numbers)
 
 
 def _find_by_timestamp(decoder: Decoder, index: Index, numbers: set[int]) -> _NumberedFrames:

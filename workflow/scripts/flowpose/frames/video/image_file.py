@@ -6,39 +6,24 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from jaxtyping import Shaped
 from PIL import Image, ImageOps
 
 from flowpose.arrays import RgbImage
 from flowpose.errors import DecodingError, check
+from flowpose.frames.video.bit_depth import DeepImage, apply_gain, choose_samples, find_gain
 from flowpose.io.storage.atomic import check_readable
 from flowpose.limits import check_frame_size
 
-# The range of a video's values is measured in this many evenly spaced images.
-_N_SAMPLES = 16
 
-
-def find_gain(files: Sequence[Path]) -> float | None:
-    """Find the factor that scales the values of a video's images to 8 bits.
-
-    Cameras store 10, 12 or 14 bits in files of 16, which do not say so. So the brightest value
-    decides. All images get the same factor, because a flicker would disturb the optical flow.
-
-    Returns:
-        The factor, such as 1 / 16 for 12 bits, or None if the first image has 8 bits.
+def measure_images(files: Sequence[Path]) -> float | None:
+    """Find the factor that scales a video's images to 8 bits, or None if the first has 8 bits.
 
     Raises:
         InputError: An image is damaged.
     """
-    first = _read_all_bits(files[0])
-    if first.dtype == np.uint8:
+    if _read_all_bits(files[0]).dtype == np.uint8:
         return None
-    numbers = np.unique(np.linspace(0, len(files) - 1, _N_SAMPLES).astype(int))
-    brightest = max(float(_read_all_bits(files[n]).max()) for n in numbers)
-    if first.dtype.kind == "f" and brightest < 2:
-        return 255.0
-    n_bits = max(8, int(brightest).bit_length())
-    return 2.0 ** (8 - n_bits - n_bits % 2)
+    return find_gain(_read_all_bits(files[n]) for n in choose_samples(len(files)))
 
 
 def read_image(path: Path, gain: float | None) -> RgbImage:
@@ -46,16 +31,14 @@ def read_image(path: Path, gain: float | None) -> RgbImage:
 
     Args:
         path: The file.
-        gain: The result of `find_gain` for the video's images.
+        gain: The result of `measure_images` for the video's images.
 
     Raises:
         InputError: The image is damaged, or has more bits than the video's first image.
     """
     if gain:
         values = _read_all_bits(path)
-        if values.dtype == np.uint8:
-            return values
-        return np.asarray((values * np.float32(gain)).clip(0, 255), np.uint8)
+        return values if values.dtype == np.uint8 else apply_gain(values, gain)
     with _open_image(path) as image:
         problem = f"the image has more than 8 bits (mode {image.mode}), unlike the first image"
         remedy = "save all images of a folder with the same number of bits"
@@ -63,7 +46,7 @@ def read_image(path: Path, gain: float | None) -> RgbImage:
         return np.asarray(ImageOps.exif_transpose(image).convert("RGB"))
 
 
-def _read_all_bits(path: Path) -> Shaped[np.ndarray, "h w 3"]:
+def _read_all_bits(path: Path) -> DeepImage:
     """Load an image as RGB in the file's own type. Pillow would keep only 8 bits of a colour."""
     with _open_image(path):
         # On Windows, cv2.imread cannot open a path with letters outside ASCII.

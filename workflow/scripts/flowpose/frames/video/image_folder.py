@@ -13,7 +13,7 @@ from PIL import ExifTags, Image
 from flowpose.arrays import File, RgbImage, Size
 from flowpose.errors import check
 from flowpose.frames.video.file_names import IMAGE_SUFFIXES, fingerprint_video, list_images
-from flowpose.frames.video.image_file import find_gain, read_image
+from flowpose.frames.video.image_file import measure_images, read_image
 from flowpose.frames.video.rotation import rotate_image
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.io.frame_order import find_break, find_gap
@@ -115,5 +115,5 @@ def _list_images(folder: Path, names: frozenset[str]) -> list[Path]:
 
 @lru_cache(maxsize=4)
 def _find_gain(files: tuple[Path, ...], fingerprint: str) -> float | None:
-    """Cache the result of `find_gain`. As a key, `fingerprint` notices replaced images."""
-    return find_gain(files)
+    """Cache the result of `measure_images`. As a key, `fingerprint` notices replaced images."""
+    return measure_images(files)
