@@ -19,6 +19,7 @@ from flowpose.evaluation.metrics.pose import score_pose
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.geometry.vectors import is_finite, is_root_relative
 from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE
+from flowpose.labels.head import match_head
 from flowpose.labels.truth_check import can_check_axes, check_relative_axes
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
@@ -62,7 +63,7 @@ def score(
         InputError: The pose, the flows and the ground truth differ in their number of frames, the
             pose lacks joints, or the ground truth has the wrong scale or axes.
     """
-    header = initial.header
+    header, truth = initial.header, match_head(truth, initial.pose)
     scores = score_pose(pose, initial.pose, truth, initial.keypoints, header.crop, header.shot)
     _check_end(initial.pose, truth)
     warn_of_shift(

@@ -21,6 +21,7 @@ from flowpose.io.joints.conventions import check_first_image, check_row_count, i
 from flowpose.io.joints.plausibility import check_size
 from flowpose.io.joints.timeline import Timeline
 from flowpose.labels.datasets.joint_labels import read_no_labels
+from flowpose.labels.head import find_head_top
 from flowpose.labels.truth_check import check_truth
 from flowpose.types.ground_truth import GroundTruth, Labels
 
@@ -97,11 +98,13 @@ def assemble_truth(
     remedy = "use the dataset's original video; to process smaller frames, set frames.width"
     check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
     labels_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
-    joints_3d = convert_joints(resample(labels.joints_3d), labels.skeleton_3d, METRO_14)
+    labels_3d, top = resample(labels.joints_3d), find_head_top(labels.skeleton_3d.joints)
+    joints_3d = convert_joints(labels_3d, labels.skeleton_3d, METRO_14)
     check_size(joints_3d, labels.source)
     joints_2d = header.crop.to_frame(resample(labels_2d))
     names_2d = labels.skeleton_2d.joints
-    truth = GroundTruth(joints_3d, joints_2d, names_2d, header.time)
+    head_top = None if top is None else labels_3d[:, top]
+    truth = GroundTruth(joints_3d, joints_2d, names_2d, header.time, head_top)
     check_truth(truth, header, frames, labels.source)
     return truth
 

@@ -58,12 +58,15 @@ class GroundTruth:
         joints_2d: The joints of any skeleton in pixels of the frames, shape (T, K, 2).
         names_2d: The names of the K joints of `joints_2d`.
         time: The time of each frame in seconds after the first frame of the video, shape (T,).
+        head_top: The top of the head in the axes of `joints_3d`, shape (T, 3). None if the labels
+            have no joint of that name.
     """
 
     joints_3d: Joints3D
     joints_2d: Float[np.ndarray, "T K 2"]
     names_2d: tuple[str, ...]
     time: Times
+    head_top: Float[np.ndarray, "T 3"] | None = None
 
     def in_first_camera(self, rotation: Float[np.ndarray, "T 3 3"] | None) -> Joints3D:
         """Rotate the true 3D joints from each frame's camera axes to those of the first frame.

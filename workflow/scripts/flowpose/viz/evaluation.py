@@ -17,6 +17,7 @@ from flowpose.geometry.joint_angles import joint_angles, name_angles, unwrap_deg
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.truth_file import read_truth
+from flowpose.labels.head import match_head
 from flowpose.people.person import Person
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
@@ -128,8 +129,8 @@ def read_evaluation(pose: File, truth: File, scores: Sequence[File]) -> Evaluati
     """Read the ground truth and the errors of a method in one video from their HDF5 files.
 
     Args:
-        pose: The file of the method's final pose, from which only the list of corrections (such as
-            left/right swaps) is used.
+        pose: The file of the method's final pose, which has the list of corrections, such as
+            left/right swaps.
         truth: The file of the ground-truth joints.
         scores: The two files with the metric values of the initial estimate and of the method, in
             this order. If the method does not refine the pose, pass the same file twice.
@@ -141,4 +142,5 @@ def read_evaluation(pose: File, truth: File, scores: Sequence[File]) -> Evaluati
         InputError: A file is missing or damaged.
     """
     results = [read_scores(path) for path in dict.fromkeys(scores)]
-    return Evaluation(read_truth(truth), results, read_pose(pose).repairs)
+    final = read_pose(pose)
+    return Evaluation(match_head(read_truth(truth), final), results, final.repairs)

@@ -14,6 +14,7 @@ from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.pose_file import read_pose
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
+from flowpose.labels.head import match_head
 from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings
 from flowpose.types.bad_frames import choose_starting_pose
@@ -109,7 +110,8 @@ def read_example(
         name: read_pose(file).in_camera_axes().in_moving_camera()
         for name, (file, _) in methods.items()
     }
-    t = choose_pair(next(iter(poses.values())), true, header)
+    true = match_head(true, initial := next(iter(poses.values())))
+    t = choose_pair(initial, true, header)
     scale, estimates, field = header.scales[t + 1], {}, None
     for name, (_, flow_file) in methods.items():
         flow = _convert_flow(read_pairs(flow_file, [t])[t], header, t)

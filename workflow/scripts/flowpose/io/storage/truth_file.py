@@ -24,6 +24,7 @@ def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
         for name, joints in (("joints_3d", METRO_14.joints), ("joints_2d", truth.names_2d)):
             hdf5.add_joints(h5, name, getattr(truth, name), joints)
             hdf5.add_joints(h5, f"valid_{name}", is_finite(getattr(truth, name)), joints)
+        hdf5.add(h5, "head_top", truth.head_top, axes="frame xyz", unit="m")
         hdf5.add(h5, "time", truth.time, axes="frame", unit="s")
 
 
