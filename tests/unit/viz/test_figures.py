@@ -17,7 +17,7 @@ from flowpose.viz.cycles_figure import Curve, draw_cycles
 from flowpose.viz.example import Estimate, Example, choose_pair
 from flowpose.viz.methods_figure import draw_methods
 from flowpose.viz.palette import COLOURS
-from flowpose.viz.panels import _save_figure, draw_losses
+from flowpose.viz.panels import _save_figure, create_figure, draw_losses
 
 
 def legend(panel):
@@ -33,6 +33,14 @@ def test_the_same_figure_gives_the_same_file(tmp_path):
         assert (tmp_path / f"a.{kind}").read_bytes() == (tmp_path / f"b.{kind}").read_bytes()
 
 
+def test_a_name_is_no_tex(tmp_path):
+    name = r"ours $\bm{x}$"
+    with create_figure([tmp_path / "a.png"], name, (3, 1)) as figure:
+        plain = figure.text(0, 0, name, size=18)
+    (title,) = (text for text in figure.texts if text is not plain)
+    assert title.get_window_extent().width == plain.get_window_extent().width > 100
+
+
 @pytest.mark.parametrize("metric", ["epe_px", "pose_flow_px"])
 def test_the_figure_of_the_cycles_has_its_panels_and_each_curve(walk, monkeypatch, metric):
     means = {"raft": 5, "fast.1": 4.5, "fast.2": 4, "control.1": 5.5, "control.2": 6}
@@ -40,7 +48,7 @@ def test_the_figure_of_the_cycles_has_its_panels_and_each_curve(walk, monkeypatc
     errors = pd.DataFrame(np.nan, index, ["epe_px", "epe_person_px", "pose_flow_px"])
     errors[metric] = [x + step for x in means.values() for step in (-1.0, 1.0)]
     names = "fast", "control"
-    curves = [Curve(name, ["raft", f"{name}.1", f"{name}.2"], name == "control") for name in names]
+    curves = [Curve(f"_{x}", ["raft", f"{x}.1", f"{x}.2"], x == "control") for x in names]
     before, after = (
         Estimate(10 + 5 * walk[0, :, :2], walk[0], np.full((24, 32, 2), [x, 0.0])) for x in (1, 5)
     )
@@ -56,9 +64,10 @@ def test_the_figure_of_the_cycles_has_its_panels_and_each_curve(walk, monkeypatc
     np.testing.assert_allclose(greens, [0.9, 0, 0.5], atol=0.01)
     assert (change.images[0].get_array() == 4).all()
     assert {line.get_label(): line.get_xydata().tolist() for line in plot.lines} == {
-        "fast": [[0, 5], [1, 4.5], [2, 4]],
-        "control": [[0, 5], [1, 5.5], [2, 6]],
+        "_fast": [[0, 5], [1, 4.5], [2, 4]],
+        "_control": [[0, 5], [1, 5.5], [2, 6]],
     }
+    assert legend(plot) == ["_fast", "_control"]
     assert [line.get_linestyle() for line in plot.lines] == ["-", "--"]
     assert ("no labels" in plot.get_title(loc="left")) == (metric != "epe_px")
 

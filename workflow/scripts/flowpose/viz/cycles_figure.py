@@ -120,4 +120,5 @@ def _draw_curves(axes: Axes, curves: Sequence[Curve], errors: pd.DataFrame) -> N
         title += "\n(no labels, so no true error)"
     axes.set(title=title, xlabel="cycle", ylabel=metric.unit)
     axes.xaxis.set_major_locator(MaxNLocator(integer=True))
-    axes.legend(loc="upper center", bbox_to_anchor=(0.5, -0.14))
+    # Without the handles, Matplotlib would leave out a name that begins with an underscore.
+    axes.legend(handles=axes.lines, loc="upper center", bbox_to_anchor=(0.5, -0.14))

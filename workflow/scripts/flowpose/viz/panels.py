@@ -15,6 +15,7 @@ from jaxtyping import Float
 from matplotlib import rc_context
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
+from matplotlib.text import Text
 from matplotlib.ticker import MaxNLocator
 
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
@@ -42,6 +43,10 @@ _STYLE: dict[Any, Any] = {
     "axes.spines.top": False,
     "axes.spines.right": False,
     "legend.frameon": False,
+    # The name of a method is no TeX, whatever the user's matplotlibrc says.
+    "text.parse_math": False,
+    "text.usetex": False,
+    "axes.formatter.use_mathtext": False,
     "figure.constrained_layout.h_pad": 0.1,
     "figure.constrained_layout.w_pad": 0.1,
     # Embed TrueType fonts, so that the text in a PDF can be searched and edited.
@@ -67,6 +72,9 @@ def create_figure(
         figure = Figure(size_inches, dpi=100, layout="constrained")
         figure.suptitle(title, x=0.008, ha="left", fontsize=18, wrap=True)
         yield figure
+        # To wrap a text, Matplotlib parses it as TeX despite the style, unless it is escaped.
+        for text in filter(Text.get_wrap, figure.findobj(Text)):
+            text.set(text=text.get_text().replace("$", r"\$"), parse_math=True)
         _save_figure(figure, *paths)
 
 
