@@ -1,6 +1,7 @@
 """One person among several in another tool's keypoints."""
 
 import re
+import sys
 from dataclasses import replace
 from itertools import product
 
@@ -176,3 +177,22 @@ def test_somebody_who_moves_outranks_a_larger_person_who_rests(place):
         np.sin(np.arange(90) / 5), [60, -60] * 4
     )
     assert follow(dancer, place(FRAMES, 1000, px_per_m=260))[1] == {1}
+
+
+@pytest.mark.parametrize("has_ids", [False, True])
+def test_the_work_grows_in_proportion_to_the_people(place, has_ids):
+    def count_calls(n_people):
+        figures = (place(range(10), 50 * n + 30, px_per_m=20) for n in range(n_people))
+        frames, points, _ = map(np.concatenate, zip(*figures, strict=True))
+        ids = {"ids": list(np.arange(len(frames)) // 10 + 5)} if has_ids else {}
+        calls = []
+        # Unlike a time, this does not depend on the machine's load.
+        sys.setprofile(lambda *_: calls.append(None))
+        try:
+            people = from_arrays("a.json", video(10, (1600, 900)), frames, joints_2d=points, **ids)
+        finally:
+            sys.setprofile(None)
+        assert people.count == n_people
+        return len(calls)
+
+    assert count_calls(30) < 15 * count_calls(3)

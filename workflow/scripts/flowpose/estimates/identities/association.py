@@ -9,8 +9,9 @@ overlap. Distances are in box sizes, that is, in units of the longer side of the
 from collections.abc import Mapping, Sequence
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Bool, Float
 
+from flowpose.arrays import Values
 from flowpose.geometry.boxes import BoundingBox, box_centre, box_size, shift_box
 from flowpose.geometry.vectors import norm
 
@@ -79,20 +80,36 @@ def match_boxes(tracks: Mapping[int, BoxTrack], boxes: Sequence[BoundingBox]) ->
         A mapping from the index of each matched box to the ID of its track. Unmatched boxes are
         left out.
     """
-    pairs = []
-    for track_id, track in tracks.items():
-        uncertainty = _GATE_PER_S * track.lost_s
-        for n, box in enumerate(boxes):
-            smaller, larger = sorted([box_size(box), box_size(track.box)])
-            distance = norm((box - track.box).reshape(2, 2)).mean() / larger
-            if larger < MAX_SIZE_RATIO * smaller and distance < _GATE + uncertainty:
-                # The penalty keeps the track of an occluded person from taking the occluder's box.
-                pairs.append((distance + uncertainty, n, track_id))
-    matches: dict[int, int] = {}
-    for _, n, track_id in sorted(pairs):
-        if n not in matches and track_id not in matches.values():
+    ids, detected = np.array(list(tracks), int), np.reshape(boxes, (-1, 4))
+    predicted = np.reshape([track.box for track in tracks.values()], (-1, 4))
+    uncertainty = _GATE_PER_S * np.array([track.lost_s for track in tracks.values()])
+    # A crowd has thousands of pairs in each frame. The left edges alone rule out most of them.
+    reach = 2 * (_GATE + uncertainty) * MAX_SIZE_RATIO * box_size(predicted)
+    rows, columns = np.nonzero(np.abs(detected[:, 0] - predicted[:, :1]) <= reach[:, None])
+    old, new, uncertainty = predicted[rows], detected[columns], uncertainty[rows]
+    smaller, larger = np.sort([box_size(old), box_size(new)], axis=0)
+    distance = norm((new - old).reshape(-1, 2, 2)).mean(1) / larger
+    is_near = (larger < MAX_SIZE_RATIO * smaller) & (distance < _GATE + uncertainty)
+    # The penalty keeps the track of an occluded person from taking the occluder's box.
+    pairs = (values[is_near].tolist() for values in (distance + uncertainty, columns, ids[rows]))
+    matches, taken = dict[int, int](), set[int]()
+    for _, n, track_id in sorted(zip(*pairs, strict=True)):
+        if n not in matches and track_id not in taken:
             matches[n] = track_id
+            taken.add(track_id)
     return matches
+
+
+def find_overlaps(keypoints: Float[np.ndarray, "n K 2"], sizes: Values) -> Bool[np.ndarray, "n n"]:
+    """Tell quickly which poses of a frame could be duplicates: those with nearly touching boxes.
+
+    Args:
+        keypoints: The keypoints in px, of which each pose has at least one. Others are NaN.
+        sizes: Each person's size in px. `is_duplicate` gets that of the column's pose.
+    """
+    low, high = np.nanmin(keypoints, 1), np.nanmax(keypoints, 1)
+    gaps = np.maximum(*(low[:, None, axis] - high[:, axis] for axis in (0, 1)))
+    return np.asarray(np.maximum(gaps, gaps.T) < _DUPLICATE_DISTANCE * sizes)
 
 
 def is_duplicate(

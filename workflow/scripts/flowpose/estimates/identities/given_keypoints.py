@@ -8,13 +8,18 @@ people first.
 
 from collections import defaultdict
 from dataclasses import replace
-from itertools import count
+from itertools import compress, count
 
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Indices, Values
-from flowpose.estimates.identities.association import BoxTrack, is_duplicate, match_boxes
+from flowpose.estimates.identities.association import (
+    BoxTrack,
+    find_overlaps,
+    is_duplicate,
+    match_boxes,
+)
 from flowpose.estimates.identities.linking import SAME_PLACE, compare_positions, link_tracklets
 from flowpose.estimates.identities.prominence import (
     MIN_MOTION,
@@ -164,7 +169,7 @@ def _associate(shot: People, ids: list[str]) -> list[Indices]:
             track.predict(elapsed_s)
         tracks = {i: track for i, track in tracks.items() if track.lost_s <= max_lost_s}
         given = {row: keys[ids[row]] for row in rows if ids[row]}
-        free = {i: track for i, track in tracks.items() if i not in given.values()}
+        free = {i: tracks[i] for i in tracks.keys() - given.values()}
         unmatched = [row for row in rows if given.get(row) not in tracks]
         matches = {unmatched[n]: i for n, i in match_boxes(free, list(boxes[unmatched])).items()}
         for row in rows:
@@ -193,15 +198,17 @@ def _drop_duplicates(
     if its keypoints nearly coincide with another detection's. When choosing which one to keep,
     having an ID counts first, and the number of keypoints second.
     """
-    kept: list[int] = []
-    for row in sorted(rows.tolist(), key=lambda n: (not ids[n], -is_finite(keypoints[n]).sum())):
+    ranked = sorted(rows.tolist(), key=lambda n: (not ids[n], -is_finite(keypoints[n]).sum()))
+    overlaps = find_overlaps(keypoints[ranked], sizes[ranked])
+    is_kept, kept_ids = np.zeros(len(ranked), bool), set[str]()
+    for n, row in enumerate(ranked):
         if ids[row]:
-            is_known = any(ids[k] == ids[row] for k in kept)
+            is_kept[n] = ids[row] not in kept_ids
+            kept_ids.add(ids[row])
         else:
-            is_known = any(is_duplicate(keypoints[row], keypoints[k], sizes[k]) for k in kept)
-        if not is_known:
-            kept.append(row)
-    return kept
+            near = (ranked[k] for k in np.flatnonzero(overlaps[n] & is_kept))
+            is_kept[n] = not any(is_duplicate(keypoints[row], keypoints[k], sizes[k]) for k in near)
+    return list(compress(ranked, is_kept))
 
 
 def _make_tracklet(track_id: int, track: People, camera: CameraMotion | None = None) -> Tracklet:

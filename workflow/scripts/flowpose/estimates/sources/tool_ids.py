@@ -6,8 +6,9 @@ placeholder, or just the person's position in the list of their frame.
 
 import logging
 import re
-from collections.abc import Sequence
-from itertools import combinations, pairwise, product
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
 import numpy as np
 from jaxtyping import Shaped
@@ -87,7 +88,7 @@ def drop_false_ids(shot: People) -> ToolIds | None:
     if ids is None or not any(ids):
         return ids
 
-    def measure(row: np.integer, other: np.integer) -> float:
+    def measure(row: int, other: int) -> float:
         """Compute the median keypoint distance between two detections, relative to their box size.
 
         The arguments are the indices of the detections. The result is NaN if they share no
@@ -99,15 +100,15 @@ def drop_false_ids(shot: People) -> ToolIds | None:
 
     rows = np.flatnonzero(ids != "")
     frames = np.split(rows, np.flatnonzero(np.diff(shot.frames[rows])) + 1)
-    pairs = (pair for frame in frames for pair in combinations(frame, 2))
-    doubled = [(a, b) for a, b in pairs if ids[a] == ids[b] and measure(a, b) > _SAME_PERSON]
+    pairs = (pair for frame in frames for pair in _pair_by_id(ids, frame, frame))
+    doubled = [(a, b) for a, b in pairs if a < b and measure(a, b) > _SAME_PERSON]
     is_doubled = np.isin(np.arange(len(ids)), doubled)
     false = {name for name in set(ids[is_doubled]) if is_doubled[ids == name].mean() > _MAX_DOUBLED}
     for before, after in pairwise(frames):
         elapsed_s = (shot.frames[after[0]] - shot.frames[before[0]]) / shot.header.video.fps
         limit = _LEAP_FRACTION * compute_max_shift(np.array(elapsed_s))
-        for old, new in product(before[~is_doubled[before]], after[~is_doubled[after]]):
-            if ids[old] == ids[new] and measure(old, new) > limit:
+        for old, new in _pair_by_id(ids, before[~is_doubled[before]], after[~is_doubled[after]]):
+            if measure(old, new) > limit:
                 others = {ids[other] for other in before if measure(other, new) < _SAME_PERSON}
                 false |= {ids[new], *others} if others else set()
     if false:
@@ -118,6 +119,14 @@ def drop_false_ids(shot: People) -> ToolIds | None:
         )
         _log.warning(message, shot.source, ", ".join(sorted(false)), *shot.frames[[0, -1]])
     return np.where(np.isin(ids, list(false)) | is_doubled, "", ids)
+
+
+def _pair_by_id(ids: ToolIds, first: Indices, second: Indices) -> Iterator[tuple[int, int]]:
+    """Yield each pair of one of the first detections and one of the second that has its ID."""
+    by_id = defaultdict(list)
+    for row in second.tolist():
+        by_id[ids[row]].append(row)
+    return ((row, other) for row in first.tolist() for other in by_id[ids[row]])
 
 
 def may_be_counts(shot: People) -> bool:
