@@ -11,6 +11,7 @@ import sys
 import threading
 from collections import Counter
 from pathlib import Path
+from typing import Any
 
 from snakemake_interface_logger_plugins.base import LogHandlerBase
 from snakemake_interface_logger_plugins.common import LogEvent
@@ -22,11 +23,8 @@ from snakemake_logger_plugin_progress.job_output import JobOutput
 _TERMINAL_INTERVAL_S, _FILE_INTERVAL_S = 0.5, 20
 _INTERRUPTED = "Interrupted. Run the same command again to continue; finished steps are kept."
 # These errors of Snakemake only repeat that a job has failed.
-_REPETITIONS = (
-    "At least one job did not",
-    "Exiting because a job",
-    "Error in rule",
-    "Error in group",
+_REPETITION = re.compile(
+    r"(WorkflowError:\s*)?(At least one job did not|Exiting because a job|Error in group)"
 )
 # How a job has ended if no signal has ended it.
 _FAILED = "failed"
@@ -48,6 +46,7 @@ class LogHandler(LogHandlerBase):
         failures: The error message of each job whose latest attempt has failed, by job ID.
         last_exit: A few words on how the most recent failed job ended, such as "ended by a signal
             (Killed)".
+        group_logs: The cluster's logs of the most recent group of jobs that has failed.
         is_interrupted: Whether the user has interrupted the run.
         has_ended: The event that stops the thread that refreshes the bar.
         output: The captured stderr of the jobs.
@@ -66,6 +65,7 @@ class LogHandler(LogHandlerBase):
         self.reasons: list[str] = []
         self.failures: dict[int, str] = {}
         self.last_exit = ""
+        self.group_logs: list[str] = []
         self.is_interrupted = False
         self.has_ended = threading.Event()
         self.output = JobOutput()
@@ -94,15 +94,15 @@ class LogHandler(LogHandlerBase):
                     self.reasons.clear()
             case LogEvent.JOB_ERROR:
                 if rule := self.running.pop(fields["jobid"], None):
-                    self.failures[fields["jobid"]] = self._explain_job(
-                        rule, fields.get("log") or []
-                    )
+                    self.failures[fields["jobid"]] = self._explain_job(rule, fields)
+            case LogEvent.GROUP_ERROR:
+                self.group_logs = fields["aux_logs"]
             case _ if message.startswith("Terminating processes on user request"):
                 self.is_interrupted = True
-            case _ if "CalledProcessError" in message:
+            case _ if self.running and "CalledProcessError" in message:
                 self.last_exit = _describe_exit(message)
             case _ if record.levelno >= logging.ERROR:
-                if not any(text in message for text in _REPETITIONS):
+                if not _REPETITION.match(message):
                     self.reasons.append(_shorten_error(message.strip()))
 
     def close(self) -> None:
@@ -147,23 +147,26 @@ class LogHandler(LogHandlerBase):
         self.bar.set_description_str(", ".join(map(str.strip, steps)), refresh=False)
         self.bar.update(0)
 
-    def _explain_job(self, rule: str, logs: list[str]) -> str:
+    def _explain_job(self, rule: str, error: dict[str, Any]) -> str:
         """Say about a failed job what the workflow cannot tell from the job's record.
 
         That is the signal that has ended the job, or the error of a job that has failed before it
-        wrote a record. `logs` are the paths of the job's log files.
+        wrote a record. `error` has the fields of Snakemake's event.
         """
         # Only now has the Snakefile put its own scripts on Python's path.
         from running.records import has_record
 
         self._show()
-        if not self.last_exit:
-            return ""
+        logs, ending = error.get("log") or [], self.last_exit or _FAILED
         if logs and has_record(Path(logs[0])):
-            return "" if self.last_exit == _FAILED else f"{rule}: {self.last_exit}"
-        texts = [Path(log).read_text(errors="replace") for log in logs[:1] if Path(log).is_file()]
-        details = "".join(texts)[-500:].strip() or self.output.explain_failure()
-        return f"{rule}: {self.last_exit}. {details}".strip()
+            return "" if ending == _FAILED else f"{rule}: {ending}"
+        # The members of a cluster's group fail together, even those that have not begun.
+        if error.get("indent"):
+            return " ".join(["A group of jobs has failed on the cluster.", *self.group_logs])
+        # A cluster's own log comes after the job's.
+        texts = (Path(log).read_text(errors="replace") for log in logs if Path(log).is_file())
+        details = next(filter(None, texts), "")[-500:].strip() or self.output.explain_failure()
+        return " ".join(filter(None, [f"{rule}: {ending}.", error.get("rule_msg"), details]))
 
 
 def _describe_exit(message: str) -> str:
