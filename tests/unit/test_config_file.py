@@ -9,7 +9,9 @@ from plans import read_dataset, touch
 
 from flowpose import limits
 from flowpose.errors import InputError
+from flowpose.frames.frame_selection import check_crop
 from flowpose.frames.video.decoding import probe_video
+from flowpose.geometry.frames import CropTransform
 from flowpose.settings.config_file import parse_config
 from tools import ROOT
 
@@ -65,6 +67,15 @@ def test_frames_past_the_limit_are_refused(tmp_path):
     for path, fps in (tmp_path, 30), (tmp_path / "0.png", None):
         with pytest.raises(InputError, match="16386 x 2 px is past the limit"):
             probe_video(path, fps=fps)
+
+
+def test_the_limit_holds_for_the_height_after_scaling():
+    def scale_to(width):
+        check_crop("a.mp4", (16, 512), CropTransform.from_video_size((16, 512), None, width))
+
+    scale_to(512)
+    with pytest.raises(InputError, match=r"a.mp4: .*513 x 16416 px.*16384"):
+        scale_to(513)
 
 
 def test_a_missing_space_after_a_colon_is_named(tmp_path):

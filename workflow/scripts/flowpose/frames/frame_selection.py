@@ -20,6 +20,7 @@ from flowpose.geometry.frames import (
     VideoInfo,
     frame_rate,
 )
+from flowpose.limits import MAX_SIDE_PX
 from flowpose.settings import FrameSettings
 
 # A function that finds a crop, given the selected frame numbers and the whole video's metadata.
@@ -136,7 +137,7 @@ def select_frames(
 
     Raises:
         InputError: Fewer than three frames are selected, the crop extends beyond the image, or the
-            resulting frames are too small. Also for a slow motion without `fps`.
+            resulting frames are too small or large. Also for a slow motion without `fps`.
     """
     info = whole.video
     indices = select_indices(settings, whole.time, frame_range)
@@ -212,7 +213,7 @@ def check_frame_count(video: VideoInput, info: VideoInfo, indices: range) -> Non
 
 
 def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
-    """Check that a crop lies inside the video, and gives frames large enough for the flow network.
+    """Check that a crop lies inside the video, and gives frames of a size that can be used.
 
     Args:
         video: The video, used only to name it in messages.
@@ -221,7 +222,7 @@ def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
 
     Raises:
         InputError: The crop extends beyond the right or bottom edge of the image, or a side of the
-            scaled frames is below 16 pixels, the minimum for RAFT.
+            scaled frames is below 16 pixels, the minimum for RAFT, or above the limit.
     """
     x, y, width, height = transform.box
     right, bottom = x + width, y + height
@@ -231,3 +232,5 @@ def check_crop(video: VideoInput, size: Size, transform: CropTransform) -> None:
     problem = f"the cropped and scaled frames would be {transform.size[0]} x {transform.size[1]} px"
     remedy = f"at least {_MIN_SIDE_PX} px are needed: use a larger crop or size"
     check(min(transform.size) >= _MIN_SIDE_PX, video, problem, remedy)
+    remedy = f"the limit is {MAX_SIDE_PX} px for a side: use a smaller frames.width, or max_side"
+    check(max(transform.size) <= MAX_SIDE_PX, video, problem, remedy)
