@@ -41,7 +41,7 @@ FOOTAGE_FOLDER = resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos
 h36m-demo: .venv/workflow ## Run the paper's five stages on a miniature of Human3.6M.
 	@$(CALM) $(FOOTAGE_FOLDER)/cam01.mp4 $(FOOTAGE_FOLDER)/cam04.mp4 resources/downloads/raft-sintel/raft-sintel.pth --cores $(CORES)
 	@$(BIN)/python -m tools.h36m_demo h36m-demo
-	@$(CALM) table --directory h36m-demo $(if $(PROFILE),--profile $(or $(realpath $(PROFILE)),$(PROFILE))) \
+	@$(CALM) table --directory h36m-demo $(if $(PROFILE),--profile "$(or $(realpath $(PROFILE)),$(PROFILE))") \
 	  --configfile config/h36m.yaml config/h36m_demo.yaml --config results=$(H36M_DEMO_RESULTS) $(ALL_KEYS) --cores $(CORES)
 	@echo "The inputs are in the folder h36m-demo, and the table is h36m-demo/$(H36M_DEMO_RESULTS)/table.md."
 

@@ -1,5 +1,6 @@
 """`make table` and `make video` are calm, and each failure ends with its reason."""
 
+import json
 import os
 import re
 import shutil
@@ -9,6 +10,7 @@ import sys
 import time
 from pathlib import Path
 
+import h5py
 import pytest
 from forked_snakemake import run_snakemake
 from toy import PAPER, ROOT
@@ -166,3 +168,21 @@ def test_make_video_keeps_the_poses_after_ctrl_c_and_continues(project, download
     code, lines = finish(start_make(project, *arguments))
     assert code == 0 and tracks.stat().st_mtime_ns == written, lines
     assert lines[-1].endswith("/results/my%20clip/page.html")
+
+
+def test_odd_paths_and_dates_are_no_obstacle(project):
+    """Python's path has a space and brackets, and a video has Snakemake's syntax in its name."""
+    project.keep_only("right")
+    environment = project.folder / "my env (2)"
+    environment.symlink_to(sys.prefix)
+    video = (project.folder / "inputs/right.avi").rename(project.folder / "a <temp> {x}.avi")
+    project.set("sequences.right.video", video.name)
+    os.utime(estimates := project.folder / "inputs/estimates.npz", (date := 2**32, date))
+    (project.folder / (pose := "results/toy/right/estimators/toy/pose_0.h5")).unlink()
+    command = [environment / "bin/python", "-m", "launching.calm", pose]
+    command += ["--configfile", project.configfile]
+    done = subprocess.run(command, cwd=project.folder, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert estimates.stat().st_mtime == date
+    with h5py.File(project.folder / pose) as file:
+        assert {video.name, "inputs/estimates.npz"} <= json.loads(file.attrs["inputs"]).keys()

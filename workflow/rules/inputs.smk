@@ -6,6 +6,7 @@ from planning.networks import locate_weights
 from planning.resources import name_flow, rank_sequences, share_cores
 from planning.rows import choose_examples, choose_finetuned, choose_sequence, describe_cycles
 from planning.rows import find_exported, list_linked, list_scored
+from planning.stand_ins import link_if_needed
 
 # --- The files that the config names ---
 
@@ -13,11 +14,14 @@ from planning.rows import find_exported, list_linked, list_scored
 def given(path):
     """Turn a path from the config into a rule's input; exit if a user's file is missing."""
     # The date of a user's file is ignored, because a settings file tracks the hash of its content.
-    if not path or IS_MODULE or dataset.is_made(path):
+    if not path or dataset.is_made(path):
         return path or []
-    if not Path(path).exists():
+    if not (IS_MODULE or Path(path).exists()):
         sys.exit(dataset.describe_missing(path))
-    return ancient(path)
+    with exit_on_input_error():
+        usable = link_if_needed(path)
+    # The workflow that has this one as a module may make the file anew.
+    return path if IS_MODULE and usable == path else ancient(usable)
 
 
 def all_given(paths):

@@ -14,16 +14,19 @@ sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 # Otherwise, the jobs would prefer an installed flowpose, which may have other code.
 os.environ.update(PYTHONPATH=os.pathsep.join(filter(None, [sys.path[0], os.getenv("PYTHONPATH")])))
 
+from flowpose.settings.config_file import exit_if_unreadable
 from flowpose.threads import choose_thread_variables
 from planning.configuration import Config, locate_demo_files
 from planning.given_files import check_config_files, exit_on_input_error
 from planning.rows import list_targets
+from planning.stand_ins import name_python_for_shell
 
 # Planning creates many objects, but little garbage. Frequent collection would slow it by a tenth.
 gc.set_threshold(1_000_000)
 
 # The jobs inherit the variables below. A cluster's node sets them when it reads this file again.
 os.environ.update(choose_thread_variables(os.environ))
+name_python_for_shell()
 # Pydantic would search all installed packages for plugins.
 os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")
 # Messages give advice for the command that the user has typed. launching/calm.py has two more.

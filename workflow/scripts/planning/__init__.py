@@ -5,7 +5,8 @@ A run uses the modules in this order:
 1. `configuration` validates the config. `named_videos` lists its videos.
 2. `methods` lists the method variants that are to be compared.
 3. `dataset` and `sequence` locate and check the input files of each video, with the help of
-   `human36m`, `threedpw`, `labels`, `placeholders`, `pose_models` and `networks`.
+   `human36m`, `threedpw`, `labels`, `placeholders`, `pose_models` and `networks`. `stand_ins`
+   replaces the paths that Snakemake cannot use.
 4. `stage_settings` writes the settings and hashes of each processing step into a small file, so
    that a job reruns when they change. The hashes come from `code_digest`, which uses
    `message_texts`, and from `given_files`. `changes` tells a dry run what has changed.

@@ -234,7 +234,7 @@ class SequenceEntry(SequenceSettings):
     global value, for this entry only.
     """
 
-    video: FilePath
+    video: Text
     """A video, or a folder of numbered images."""
 
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = None
@@ -326,7 +326,7 @@ class Config(SequenceSettings):
     dataset: DatasetName
     """Name of the dataset; results are in `results/<dataset>/`."""
 
-    videos: FilePath | None = None
+    videos: Text | None = None
     """A folder of videos, one video, or a folder of images. Videos in subfolders are left out, and
     the run names them.
     """

@@ -41,6 +41,7 @@ from flowpose.io.storage.user_files import delete_bytecode
 from flowpose.settings import VideoSettings
 from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
+from planning.stand_ins import follow_link
 from running.records import Recorder, locate_record
 
 # Importing PyTorch creates many objects and no garbage. Collecting would slow it by a sixth.
@@ -78,6 +79,7 @@ def job(snakemake, *, unrelated: Collection[str] = ()) -> Iterator[Provenance]:
     # The imported modules are no garbage.
     gc.freeze()
     atexit.register(skip_last_collection)
+    _follow_links(snakemake.input)
     log = Path(snakemake.log[0])
     # If Snakemake was killed, an earlier run's process may still work on the same job.
     # The log itself cannot be the lock, because Snakemake deletes it before each job.
@@ -101,6 +103,14 @@ def job(snakemake, *, unrelated: Collection[str] = ()) -> Iterator[Provenance]:
             for output in filter(Path.is_file, map(Path, snakemake.output)):
                 output.unlink()
             raise
+
+
+def _follow_links(inputs) -> None:
+    """Replace the links among a job's inputs by the user's files for which they stand."""
+    inputs[:] = map(follow_link, inputs)
+    for name, path in inputs.items():
+        if isinstance(path, str):
+            setattr(inputs, name, follow_link(path))
 
 
 def read_settings(path: str) -> dict[str, Any]:

@@ -1,7 +1,9 @@
 """Parse a YAML config, and refuse what YAML would misread, or what is past the limits."""
 
 import re
+import sys
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import yaml
@@ -28,16 +30,32 @@ def parse_config(content: bytes, file: object) -> dict[str, Any]:
             key twice or an octal number, or has no keys at its top level.
     """
     check(len(content) <= MAX_CONFIG_CHARACTERS, file, _TOO_LARGE, "list the videos in a table")
-    text = decode_text(content, file)
-    # JSON may be indented with tabs, which YAML forbids.
-    if text.lstrip().startswith("{"):
-        text = text.replace("\t", " ")
     try:
-        values = parse_value(text, file) or {}
+        values = parse_value(decode_config(content, file), file) or {}
     except yaml.YAMLError as error:
         raise InputError(_describe_syntax_error(error, file)) from None
     check(isinstance(values, dict), file, "expected keys with values, such as fps: 30")
     return dict(values)
+
+
+def exit_if_unreadable(path: Path | str) -> str:
+    """Return the path of a config for Snakemake's `configfile`, or exit with what is wrong with it.
+
+    Snakemake would answer another encoding with a traceback, and wrong YAML without its line.
+    """
+    if Path(path).is_file():
+        try:
+            parse_config(Path(path).read_bytes(), path)
+        except InputError as error:
+            sys.exit(str(error))
+    return str(path)
+
+
+def decode_config(content: bytes, file: object) -> str:
+    """Decode a YAML or JSON config to a text that YAML can parse, or raise an InputError."""
+    text = decode_text(content, file)
+    # JSON may be indented with tabs, which YAML forbids.
+    return text.replace("\t", " ") if text.lstrip().startswith("{") else text
 
 
 def parse_value(text: str, where: object) -> Any:
