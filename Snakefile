@@ -10,7 +10,7 @@ include: "workflow/rules/setup.smk"
 if not Config.names_videos(config):
     DEMO = Path("config/config.yaml")
 
-    configfile: str(DEMO if DEMO.exists() else HOME / DEMO)
+    configfile: exit_if_unreadable(DEMO if DEMO.exists() else HOME / DEMO)
 
 
 USER_KEYS = locate_demo_files(config, HOME)

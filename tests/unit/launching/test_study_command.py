@@ -137,6 +137,22 @@ def test_a_deleted_key_no_longer_acts_and_another_file_overlays(study):
     assert list_planned("other.yaml") == ["mine/a", "mine/b"]
 
 
+def test_json_may_have_tabs(study):
+    Path("my.json").write_text('{\n\t"dataset": "x",\n\t"videos": "clips"\n}')
+    study("--configfile", "my.json", "--config", "height=1.7")
+    assert read_config() == {"dataset": "x", "videos": "clips", "height": 1.7}
+
+
+@pytest.mark.slow
+def test_snakemake_in_a_studys_folder_explains_another_encoding(study):
+    study("clips")
+    CONFIG.write_bytes("videos: clips\n# Größe".encode("cp1252"))
+    command = [sys.executable, "-m", "snakemake", "--dry-run"]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert re.search(r"config.yaml, line 2: .*UTF-8", done.stderr), done.stderr
+    assert done.returncode and "Error" not in done.stderr
+
+
 def test_the_demo_has_a_folder_of_its_own(study):
     touch("Snakefile")
     study("--demo", "--config", "device=cpu")

@@ -15,7 +15,7 @@ from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.hashes import digest_value
 from flowpose.io.storage.user_files import suggest_path
 from flowpose.settings import merge
-from flowpose.settings.config_file import parse_config, parse_value
+from flowpose.settings.config_file import decode_config, parse_config, parse_value
 from flowpose.settings.merging import get_value
 from launching.calm import run_snakemake
 from launching.config_text import set_keys
@@ -165,7 +165,7 @@ def _compose_config(given: Namespace) -> str:
     if given.truth:
         truth = {"format": "coco" if given.truth.lower().endswith(".json") else "npz"}
         changes.insert(0, {"truth": truth | {"file": given.truth}})
-    return reduce(set_keys, changes, base.read_text("utf-8-sig"))
+    return reduce(set_keys, changes, decode_config(base.read_bytes(), base))
 
 
 def _list_changes(given: Namespace) -> list[dict[str, Any]]:
