@@ -36,6 +36,11 @@ def finish(process):
     return process.returncode, lines
 
 
+def drop_outdated(lines):
+    """Leave out the notice of the figures that a failed run has moved aside."""
+    return [line for line in lines if not re.match(r"$|These files|  \S*outdated/|To make", line)]
+
+
 def make_table(project):
     return finish(start_make(project, "table", f"CONFIG={project.configfile}"))
 
@@ -133,7 +138,7 @@ def test_a_job_without_an_error_in_its_log_has_a_reason_below_the_bar(
     script = f"import os, running.job\n{before}\nwith running.job.job(snakemake):\n    {within}\n"
     (project.folder / "workflow/scripts/stages/filter_pose.py").write_text(script)
     code, lines = make_table(project)
-    assert code and len(lines) < 10, lines
+    assert code and len(drop_outdated(lines)) < 10, lines
     assert re.search(reason, "\n".join(lines).rpartition(" steps, ")[2]), lines
 
 
@@ -147,6 +152,7 @@ def test_ctrl_c_while_a_job_starts_prints_one_line(project):
     os.killpg(process.pid, signal.SIGINT)
     code, lines = finish(process)
     # Before the bar are the profile's name and the estimate of the time.
+    lines = drop_outdated(lines)
     assert code and len(lines) <= 5 and lines[-2].startswith("Interrupted"), lines
 
 
@@ -182,7 +188,7 @@ def test_odd_paths_and_dates_are_no_obstacle(project):
     command = [environment / "bin/python", "-m", "launching.calm", pose]
     command += ["--configfile", project.configfile]
     done = subprocess.run(command, cwd=project.folder, capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
+    assert done.returncode == 0 and "UserWarning" not in done.stderr, done.stderr
     assert estimates.stat().st_mtime == date
     with h5py.File(project.folder / pose) as file:
         assert {video.name, "inputs/estimates.npz"} <= json.loads(file.attrs["inputs"]).keys()

@@ -1,5 +1,6 @@
 """Stand-ins for the paths that Snakemake cannot use as they are: a user's files, and its Python."""
 
+import multiprocessing
 import os
 import re
 import shlex
@@ -44,8 +45,10 @@ def name_python_for_shell() -> None:
     """Let Snakemake find this Python by its bare name, if its path has spaces or the like.
 
     Snakemake writes `sys.executable` into its shell commands without quotes. Quotes in that
-    variable would break its other users, whereas a name on the PATH suits all.
+    variable would break a rule that passes it to `subprocess`, whereas a name suits both.
     """
     if shlex.quote(sys.executable) != sys.executable:
+        # multiprocessing would not search the PATH.
+        multiprocessing.set_executable(sys.executable)
         folder, sys.executable = os.path.split(sys.executable)
         os.environ["PATH"] = os.pathsep.join([folder, os.getenv("PATH", os.defpath)])
