@@ -1676,7 +1676,7 @@ $defs:
           `mediapipe` does, the frames before the person appears and after the person leaves are dropped.'
       video:
         description: A video, or a folder of numbered images.
-        pattern: ^[^{}]+$
+        minLength: 1
         type: string
       truth:
         anyOf:
@@ -2165,7 +2165,7 @@ properties:
     type: string
   videos:
     anyOf:
-    - pattern: ^[^{}]+$
+    - minLength: 1
       type: string
     - type: 'null'
     default: null
