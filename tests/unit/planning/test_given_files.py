@@ -13,6 +13,7 @@ from flowpose.io.storage.hashes import sha256
 from flowpose.io.storage.user_files import suggest_path
 from planning.given_files import digest_file
 from planning.stage_settings import format_settings, is_current, locate_settings
+from planning.stand_ins import follow_link, link_if_needed
 
 
 @pytest.fixture(autouse=True)
@@ -99,3 +100,13 @@ def test_a_video_does_not_replace_the_results_of_another_of_its_name():
         is_current(*describe("b/clip.mp4", "2"))
     Path("results/video/clip/frames.h5").unlink()
     assert not is_current(*describe("b/clip.mp4", "2"))
+
+
+@pytest.mark.parametrize("name", ["a <b>.mp4", "{a}/b.mp4", "it's $5.mp4", "a (1) [2].mp4"])
+def test_only_a_name_with_syntax_gets_a_link(tmp_path, monkeypatch, name):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / name).parent.mkdir(exist_ok=True)
+    (tmp_path / name).write_text("video")
+    link = link_if_needed(name)
+    assert (link == name) == name.endswith("[2].mp4") and not set(link) & set("<{$")
+    assert (tmp_path / link).read_text() == "video" and follow_link(link) == name

@@ -1,6 +1,7 @@
 """Each of Snakemake's errors reaches the user below the progress bar, unless a record has it."""
 
 import logging
+import os
 import sys
 from unittest.mock import Mock
 
@@ -12,7 +13,7 @@ START = [
     ("", {"event": LogEvent.RUN_INFO, "stats": {"total": 1}}),
     ("", {"event": LogEvent.JOB_INFO, "jobid": 1, "rule_name": "score"}),
 ]
-FAILURE = {"event": LogEvent.JOB_ERROR, "jobid": 1}
+FAILURE = {"event": LogEvent.JOB_ERROR, "jobid": 1, "log": ["score.log"]}
 GROUP = {"event": LogEvent.GROUP_ERROR, "aux_logs": ["slurm/7.log"]}
 
 
@@ -26,7 +27,11 @@ GROUP = {"event": LogEvent.GROUP_ERROR, "aux_logs": ["slurm/7.log"]}
     ],
     ids=["an input function", "the planning", "a cluster's job", "a group"],
 )
-def test_a_failure_has_its_reason(monkeypatch, capsys, records, reason):
+def test_a_failure_has_its_reason(tmp_path, monkeypatch, capsys, records, reason):
+    monkeypatch.chdir(tmp_path)
+    for name in "score.log", ".score.jsonl":
+        (tmp_path / name).write_text("of an earlier run")
+        os.utime(name, (0, 0))
     output = Mock(progress={}, read_warnings=list, explain_failure=str)
     monkeypatch.setattr(plugin, "JobOutput", lambda: output)
     monkeypatch.setattr(sys, "excepthook", sys.excepthook)

@@ -13,7 +13,8 @@ from flowpose.io.storage.hashes import digest_value
 
 _LINKS = Path(".snakemake/flowpose/links")
 # Snakemake reads {word} as a wildcard, and <word> as a variable, and has no escape for the latter.
-_SYNTAX = re.compile("[{}<>]")
+# It also passes a cluster job's inputs through a shell, in double quotes.
+_SYNTAX = re.compile(r'[{}<>$`"\\\n]')
 
 
 def link_if_needed(path: str) -> str:

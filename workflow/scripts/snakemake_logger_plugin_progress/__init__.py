@@ -9,6 +9,7 @@ import re
 import signal
 import sys
 import threading
+import time
 from collections import Counter
 from pathlib import Path
 from typing import Any
@@ -47,6 +48,7 @@ class LogHandler(LogHandlerBase):
         last_exit: A few words on how the most recent failed job ended, such as "ended by a signal
             (Killed)".
         group_logs: The cluster's logs of the most recent group of jobs that has failed.
+        started: When the run began, as from `time.time()`.
         is_interrupted: Whether the user has interrupted the run.
         has_ended: The event that stops the thread that refreshes the bar.
         output: The captured stderr of the jobs.
@@ -66,6 +68,7 @@ class LogHandler(LogHandlerBase):
         self.failures: dict[int, str] = {}
         self.last_exit = ""
         self.group_logs: list[str] = []
+        self.started = time.time()
         self.is_interrupted = False
         self.has_ended = threading.Event()
         self.output = JobOutput()
@@ -157,15 +160,18 @@ class LogHandler(LogHandlerBase):
         from running.records import has_record
 
         self._show()
-        logs, ending = error.get("log") or [], self.last_exit or _FAILED
-        if logs and has_record(Path(logs[0])):
+        ending = self.last_exit or _FAILED
+        # A job that a cluster has refused still has the log and the record of an earlier run.
+        paths = filter(Path.is_file, map(Path, error.get("log") or []))
+        logs = [path for path in paths if path.stat().st_mtime >= self.started]
+        if logs and has_record(logs[0]):
             return "" if ending == _FAILED else f"{rule}: {ending}"
-        # The members of a cluster's group fail together, even those that have not begun.
-        if error.get("indent"):
-            return " ".join(["A group of jobs has failed on the cluster.", *self.group_logs])
         # A cluster's own log comes after the job's.
-        texts = (Path(log).read_text(errors="replace") for log in logs if Path(log).is_file())
+        texts = (log.read_text(errors="replace") for log in logs)
         details = next(filter(None, texts), "")[-500:].strip() or self.output.explain_failure()
+        # The members of a group fail together, even those that have not begun, and get one line.
+        if error.get("indent"):
+            return " ".join(["A group of jobs has failed.", *self.group_logs, details])
         return " ".join(filter(None, [f"{rule}: {ending}.", error.get("rule_msg"), details]))
 
 
