@@ -81,8 +81,8 @@ def test_a_text_that_is_read_as_something_else_says_how_to_write_it(config):
 def test_errors_name_the_key_that_was_typed(tmp_path, monkeypatch):
     # After the README, the repository may have a my.mp4.
     monkeypatch.chdir(tmp_path)
-    lines = problems(REST | {"videos": "{take}.mp4"})
-    assert any(line.startswith("videos: ") and "'{take}.mp4'" in line for line in lines)
+    lines = problems(REST | {"videos": ["take.mp4"]})
+    assert any(line.startswith("videos: ") and "'take.mp4'" in line for line in lines)
     for config, key in (
         ({"videos": "my.mp4"}, "videos"),
         ({"sequences": {"walk": {"video": "my.mp4"}}}, "sequences.walk.video"),

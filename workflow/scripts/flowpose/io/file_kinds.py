@@ -21,6 +21,7 @@ _SIGNATURES: dict[bytes, Message] = {
     rb"\x80[\x02-\x05]": "a plain pickle",
     rb"version https://git-lfs": "a pointer of Git LFS, in place of the real file",
     rb"(?i)\s*<(!doctype|html)": "a web page, in place of the real file",
+    rb"": "of an unknown kind",
 }
 
 
@@ -31,5 +32,4 @@ def name_kind(content: bytes) -> Message:
         >>> name_kind(b"PF\n640 480\n-1\n")
         'PFM, as in .pfm'
     """
-    kinds = (kind for start, kind in _SIGNATURES.items() if re.match(start, content, re.DOTALL))
-    return next(kinds, "of an unknown kind")
+    return next(kind for start, kind in _SIGNATURES.items() if re.match(start, content, re.DOTALL))

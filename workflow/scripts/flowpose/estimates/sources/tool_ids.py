@@ -88,7 +88,7 @@ def drop_false_ids(shot: People) -> ToolIds | None:
     if ids is None or not any(ids):
         return ids
 
-    def measure(row: int, other: int) -> float:
+    def measure(row: int | np.integer, other: int | np.integer) -> float:
         """Compute the median keypoint distance between two detections, relative to their box size.
 
         The arguments are the indices of the detections. The result is NaN if they share no
