@@ -1,5 +1,6 @@
 """`make table` and `make video` are calm, and each failure ends with its reason."""
 
+import json
 import os
 import re
 import shutil
@@ -9,6 +10,7 @@ import sys
 import time
 from pathlib import Path
 
+import h5py
 import pytest
 from forked_snakemake import run_snakemake
 from toy import PAPER, ROOT
@@ -32,6 +34,11 @@ def finish(process):
     """Return the exit code of make, and its lines."""
     lines = process.communicate(timeout=600)[0].decode().strip().split("\n")
     return process.returncode, lines
+
+
+def drop_outdated(lines):
+    """Leave out the notice of the figures that a failed run has moved aside."""
+    return [line for line in lines if not re.match(r"$|These files|  \S*outdated/|To make", line)]
 
 
 def make_table(project):
@@ -131,7 +138,7 @@ def test_a_job_without_an_error_in_its_log_has_a_reason_below_the_bar(
     script = f"import os, running.job\n{before}\nwith running.job.job(snakemake):\n    {within}\n"
     (project.folder / "workflow/scripts/stages/filter_pose.py").write_text(script)
     code, lines = make_table(project)
-    assert code and len(lines) < 10, lines
+    assert code and len(drop_outdated(lines)) < 10, lines
     assert re.search(reason, "\n".join(lines).rpartition(" steps, ")[2]), lines
 
 
@@ -145,6 +152,7 @@ def test_ctrl_c_while_a_job_starts_prints_one_line(project):
     os.killpg(process.pid, signal.SIGINT)
     code, lines = finish(process)
     # Before the bar are the profile's name and the estimate of the time.
+    lines = drop_outdated(lines)
     assert code and len(lines) <= 5 and lines[-2].startswith("Interrupted"), lines
 
 
@@ -166,3 +174,21 @@ def test_make_video_keeps_the_poses_after_ctrl_c_and_continues(project, download
     code, lines = finish(start_make(project, *arguments))
     assert code == 0 and tracks.stat().st_mtime_ns == written, lines
     assert lines[-1].endswith("/results/my%20clip/page.html")
+
+
+def test_odd_paths_and_dates_are_no_obstacle(project):
+    """Python's path has a space and brackets, and a video has Snakemake's syntax in its name."""
+    project.keep_only("right")
+    environment = project.folder / "my env (2)"
+    environment.symlink_to(sys.prefix)
+    video = (project.folder / "inputs/right.avi").rename(project.folder / "a <temp> {x}.avi")
+    project.set("sequences.right.video", video.name)
+    os.utime(estimates := project.folder / "inputs/estimates.npz", (date := 2**32, date))
+    (project.folder / (pose := "results/toy/right/estimators/toy/pose_0.h5")).unlink()
+    command = [environment / "bin/python", "-m", "launching.calm", pose]
+    command += ["--configfile", project.configfile]
+    done = subprocess.run(command, cwd=project.folder, capture_output=True, text=True)
+    assert done.returncode == 0 and "UserWarning" not in done.stderr, done.stderr
+    assert estimates.stat().st_mtime == date
+    with h5py.File(project.folder / pose) as file:
+        assert {video.name, "inputs/estimates.npz"} <= json.loads(file.attrs["inputs"]).keys()
