@@ -24,6 +24,9 @@ options = [
 if resources["gpu"]:
     model = f"{resources['gpu_model']}:" if "gpu_model" in resources else ""
     options += [f"--gpus={model}{resources['gpu']}", "--partition=gpu"]
-answer = subprocess.check_output(["sbatch", "--parsable", *options, script], text=True)
+done = subprocess.run(["sbatch", "--parsable", *options, script], stdout=subprocess.PIPE, text=True)
+# A traceback would hide the reason that sbatch has printed.
+if done.returncode:
+    sys.exit(done.returncode)
 # The answer is "id" or "id;cluster".
-print(answer.strip().partition(";")[0])
+print(done.stdout.strip().partition(";")[0])
