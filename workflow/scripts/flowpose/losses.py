@@ -8,6 +8,7 @@ from numpy.typing import ArrayLike
 from flowpose._utils.extras import require
 from flowpose.api.clip import Clip
 from flowpose.api.flows import parse_fields
+from flowpose.api.video_pixels import crop_clip
 from flowpose.settings import PaperWeights, TermSettings
 
 require("torch", "torch", "flowpose.losses")
@@ -67,4 +68,5 @@ class PaperEnergy(energy.PaperEnergy):
         weights: PaperWeights | Mapping[str, float] | None = None,
         terms: Mapping[str, TermSettings | Mapping[str, Any]] | None = None,
     ) -> None:
+        clip = crop_clip(clip)
         super().__init__(clip, parse_fields(clip, flows), weights, terms)

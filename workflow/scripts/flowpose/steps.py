@@ -5,6 +5,7 @@
   with that pose.
 * The paper's method: `load_raft` loads the flow network, `finetune` trains it on a clip,
   `estimate_finetuned_flow` runs the trained network, and `refine_pose_paper` optimises the pose.
+  `save_raft` writes the network for code that is built on the original RAFT.
 * Evaluation: `filter_pose` smooths a pose as a simple baseline, and `mpjpe` and `pa_mpjpe` measure
   a pose's error.
 * The steps of the command-line tool `flowpose`: `list_videos` finds videos, `read_first_frames`
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from flowpose.api.paper import finetune as finetune
     from flowpose.api.paper import load_raft as load_raft
     from flowpose.api.paper import refine_pose_paper as refine_pose_paper
+    from flowpose.api.paper import save_raft as save_raft
     from flowpose.command.finished import report_finished as report_finished
     from flowpose.command.video import extract_video as extract_video
     from flowpose.command.videos import extract_videos as extract_videos
@@ -46,6 +48,7 @@ _MODULES = {
     "finetune": "api.paper",
     "load_raft": "api.paper",
     "refine_pose_paper": "api.paper",
+    "save_raft": "api.paper",
     "report_finished": "command.finished",
     "extract_video": "command.video",
     "extract_videos": "command.videos",

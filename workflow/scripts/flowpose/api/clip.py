@@ -10,14 +10,14 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
-from typing import Any, Literal, get_args
+from typing import Any, Literal, NamedTuple, get_args
 
 import numpy as np
 from numpy.typing import ArrayLike
 from tqdm import tqdm
 
 from flowpose._utils.loading import load_once
-from flowpose._utils.streams import LazyStream
+from flowpose._utils.streams import LazyStream, Stream
 from flowpose.api.array_checks import (
     SkeletonLike,
     parse_frames,
@@ -29,7 +29,7 @@ from flowpose.api.array_checks import (
 from flowpose.api.networks import check_device, count_threads, locate_file
 from flowpose.api.settings import EstimatorLike, Keys, parse_part, parse_video, select_video_keys
 from flowpose.arrays import File, Frames, Points3D
-from flowpose.doubts import add_doubts, collect_doubts
+from flowpose.doubts import Doubt, add_doubts, collect_doubts
 from flowpose.errors import check
 from flowpose.estimates.assemble_estimates import assemble_estimates
 from flowpose.estimates.matching import match_poses
@@ -54,9 +54,28 @@ from flowpose.settings import (
     FrameSettings,
     VideoSettings,
 )
+from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.people import People
 from flowpose.types.pose import Pose
+
+
+class StudyLabels(NamedTuple):
+    """What a study has scored a clip's results against, in pixels of the study's frames.
+
+    Attributes:
+        joints: The true joints.
+        flows: The true dense flows, or None.
+        person: The estimate from whose keypoints the person's mask is drawn, if not the clip's.
+        joint_doubts: The doubts about the true joints.
+        flow_doubts: The doubts about the true flows.
+    """
+
+    joints: GroundTruth
+    flows: Stream[GroundTruthFlow] | None
+    person: InitialEstimate | None
+    joint_doubts: tuple[Doubt, ...]
+    flow_doubts: tuple[Doubt, ...]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -67,6 +86,10 @@ class Clip(InitialEstimate):
     `flowpose.steps`. Create one with `Clip.from_video` or `Clip.from_arrays`. Its T frames are
     usually a subset of the video's frames, cropped around the person and scaled down, so pixels of
     the clip's frames differ from pixels of the original video.
+
+    A clip from `load` is in pixels of the original video instead, and so are all poses and flows
+    that go with it. Its frames are black outside the study's crop. The functions still compute on
+    the study's cropped frames, so they give the study's numbers.
 
     Attributes:
         header: The frames' numbers in the video (`header.index`), their times in s (`header.time`),
@@ -93,6 +116,9 @@ class Clip(InitialEstimate):
     frames: Frames
     joints: People | None = field(default=None, repr=False)
     error_mm: float | None = None
+    # Only `load` sets these: the clip as the study has processed it, and a reader of its labels.
+    cropped: "Clip | None" = field(default=None, repr=False)
+    read_labels: Callable[[], StudyLabels] | None = field(default=None, repr=False)
 
     @staticmethod
     def from_video(
@@ -457,7 +483,7 @@ def find_tracks(
     )
 
 
-def make_progress_bar(stage: str) -> Callable[..., Any]:
+def make_progress_bar(stage: str, *, always: bool = False) -> Callable[..., Any]:
     """Return a `tqdm` constructor whose progress bar suits the place where the output goes.
 
     In a terminal, the bar disappears when it is complete. If the output is redirected to a file,
@@ -466,12 +492,13 @@ def make_progress_bar(stage: str) -> Callable[..., Any]:
 
     Args:
         stage: The label of the bar, such as "Tracking".
+        always: Whether the Python API behaves like the command, for a step that takes minutes.
 
     Returns:
         A function that is called like `tqdm`, for example with the iterable of a loop.
     """
     if os.environ.get("TQDM_DISABLE"):
         return partial(tqdm, disable=True)
-    if os.environ.get("FLOWPOSE_COMMAND") and not sys.stderr.isatty():
+    if (always or os.environ.get("FLOWPOSE_COMMAND")) and not sys.stderr.isatty():
         return partial(tqdm, desc=stage, delay=10, mininterval=10)
     return partial(tqdm, desc=stage, disable=None, leave=False)

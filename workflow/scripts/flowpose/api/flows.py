@@ -4,7 +4,7 @@ An `OpticalFlow` is a view of a `FlowSource`, which either stores the flows or c
 demand. `parse_flows` validates the flows that users pass to the functions of the API.
 """
 
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, NamedTuple, get_args
@@ -13,9 +13,10 @@ import numpy as np
 from jaxtyping import Bool, Float
 from numpy.typing import ArrayLike
 
-from flowpose._utils.streams import Stream
+from flowpose._utils.streams import LazyStream, Stream
 from flowpose.api.array_checks import to_floats
 from flowpose.api.clip import Clip
+from flowpose.api.kept_flows import Compute, KeptFlows
 from flowpose.arrays import File, Flow, Indices, Mask
 from flowpose.doubts import Doubt, collect_doubts
 from flowpose.errors import check, format_count
@@ -23,6 +24,7 @@ from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.consistency import find_occlusions
 from flowpose.flow.import_flow import check_flow_size, convert_given_flows
 from flowpose.frames.video.snapshot import Snapshot
+from flowpose.geometry.crop_flow import uncrop_flow
 from flowpose.geometry.frames import FramesHeader
 from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.io.storage import hdf5
@@ -76,6 +78,8 @@ class FlowSource:
             shape (T-1,).
         is_whole: Whether the frames are uncropped. `OpticalFlow` then rescales the flows to pixels
             of the original video.
+        is_uncropped: Whether `OpticalFlow` puts the flows of the crop back into the image of the
+            original video, and into its pixels.
         is_dis: Whether the flows are the unmodified output of dense inverse search (DIS). The
             function `adapt_flow` improves such flows in the whole frame, and all others only around
             the person.
@@ -87,9 +91,10 @@ class FlowSource:
 
     video: Snapshot
     header: FramesHeader
-    results: Stream[FlowResult] | Callable[[range, bool], Iterator[list[FlowResult]]]
+    results: Stream[FlowResult] | Compute
     has_pose: Bool[np.ndarray, "pairs"]
     is_whole: bool = False
+    is_uncropped: bool = False
     is_dis: bool = False
     settings: dict[str, Any] = field(default_factory=dict)
     initial: "OpticalFlow | None" = None
@@ -122,6 +127,11 @@ class FlowSource:
             for t in pairs:
                 yield from self.results(range(t, t + 1), backward)
 
+    def keeping(self) -> "FlowSource":
+        """Return the source for an export, which keeps the flows that it computes."""
+        results = self.results
+        return replace(self, results=results.keep) if isinstance(results, KeptFlows) else self
+
 
 class OpticalFlow:
     """The dense optical flow of T frames, as a sequence of T-1 arrays of shape (H, W, 2).
@@ -133,9 +143,12 @@ class OpticalFlow:
     The resolution and the storage depend on where the object comes from:
 
     * From `video_flow`, the flows have the size of the original video. To save memory, they are
-      computed anew whenever they are read.
+      computed when they are read. `save` keeps them in a temporary file, so that nothing is
+      computed again after an export.
     * From a `Clip` (a video segment cropped around one person), the flows have the size of the
       clip's frames, and are kept in memory.
+    * From `load`, the flows have the size of the original video, and are read from their file one
+      at a time. A study has the flow of a crop around the person, so the other pixels are NaN.
 
     Attributes:
         has_pose: For each pair of frames, whether a person's estimated pose was used to improve the
@@ -163,7 +176,8 @@ class OpticalFlow:
         self.has_pose = source.has_pose[self.pairs]
         self.doubts = source.doubts
         self.is_cut = header.is_cut[self.pairs]
-        width, height = header.video.size if source.is_whole else header.crop.size
+        self._has_video_size = source.is_whole or source.is_uncropped
+        width, height = header.video.size if self._has_video_size else header.crop.size
         self.shape = len(self.pairs), height, width, 2
 
     @property
@@ -178,10 +192,12 @@ class OpticalFlow:
         This error is the distance by which a pixel misses its start if it follows the forward and
         then the backward flow, so large values mark occlusions and unreliable flow. The shape is
         (T-1, rows, columns), on a grid that is coarser than the frames. Only the flows of a `Clip`
-        can have this error.
+        from `Clip.from_video` or `Clip.from_arrays` can have this error.
         """
         results = self.source.results
-        errors = [None] if callable(results) else [results[t].fb_error for t in self.pairs]
+        if callable(results) or self._has_video_size:
+            return None
+        errors = [results[t].fb_error for t in self.pairs]
         return None if any(error is None for error in errors) else np.array(errors)
 
     def with_backward(self) -> Iterator[FlowPair]:
@@ -225,7 +241,7 @@ class OpticalFlow:
                 to the format, or this object skips frames, as `flows[::2]` does.
         """
         path, header = Path(path), self.header
-        if self.source.is_whole and format != "denseflow":
+        if self._has_video_size and format != "denseflow":
             header = header.scale_to(None)
         self.source.video.check_output(path)
         kind = format or path.suffix.lower()
@@ -236,15 +252,16 @@ class OpticalFlow:
         bound = ExtractionSettings.parse({"bound": bound}).bound
         problem = 'no effect without format="denseflow"'
         check(kind == "denseflow" or bound == DENSEFLOW_BOUND_PX, "bound", problem, "omit bound")
+        kept = OpticalFlow(self.source.keeping(), self.pairs)
         if kind == ".h5":
-            self._write_hdf5(path, backward)
+            kept._write_hdf5(path, backward)
         elif kind == ".mp4":
-            write_flow_video(path, self, header)
+            write_flow_video(path, kept, header)
         else:
             check_no_files(path)
-            flows = (result.flow for (result,) in self.source.read(self.pairs))
+            flows = (result.flow for (result,) in kept.source.read(self.pairs))
             export_flow(
-                path, flows if kind == "denseflow" else self, header, kind, bound, self.doubts
+                path, flows if kind == "denseflow" else kept, header, kind, bound, self.doubts
             )
 
     def __repr__(self) -> str:
@@ -271,7 +288,7 @@ class OpticalFlow:
             return np.asarray(self)[index]
         t = self.pairs[index]
         ((result,),) = self.source.read(range(t, t + 1))
-        return resize_flow(result.flow, self.shape[1:3])
+        return self._convert(result.flow, t)
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> np.ndarray:
         return np.fromiter(self, np.dtype((dtype or np.float32, self.shape[1:])), len(self))
@@ -294,8 +311,15 @@ class OpticalFlow:
 
         The flows are resized to the height and width in `self.shape`.
         """
-        for results in self.source.read(self.pairs, backward=backward):
-            yield [resize_flow(result.flow, self.shape[1:3]) for result in results]
+        for n, results in enumerate(self.source.read(self.pairs, backward=backward)):
+            yield [self._convert(result.flow, self.pairs[n]) for result in results]
+
+    def _convert(self, flow: Float[np.ndarray, "h w 2"], t: int) -> Flow:
+        """Convert the flow of pair t from the source's pixels to those of `self.shape`."""
+        if not self.source.is_uncropped:
+            return resize_flow(flow, self.shape[1:3])
+        header = self.source.header
+        return uncrop_flow(flow, (header.crop.at(t), header.crop.at(t + 1)), header.video.size)
 
     def _write_hdf5(self, path: Path, backward: bool) -> None:
         """Write the flows to an HDF5 file, optionally with backward flows and occlusion masks."""
@@ -392,8 +416,18 @@ def parse_flows(clip: Clip, flows: ArrayLike, name: str = "flows") -> list[FlowR
         return results
     fields = to_floats(flows, name, n_pairs, "H", "W", 2).astype(np.float32, copy=False)
     check_flow_size(fields[0], header, name)
-    check(np.isfinite(fields).all(), name, "some values are not finite", remedy)
-    converted = convert_given_flows(fields, header, clip.frames, name)
+
+    def complete(t: int) -> Flow:
+        flow = fields[t]
+        if flow.shape[1::-1] == header.video.size and not np.isfinite(flow).all():
+            # A loaded flow is unknown outside the crop, where no method reads it.
+            x, y, width, height = header.crop.at(t).box
+            margins = (y, flow.shape[0] - y - height), (x, flow.shape[1] - x - width), (0, 0)
+            flow = np.pad(flow[y : y + height, x : x + width], margins, "edge")
+        check(np.isfinite(flow).all(), name, "some values are not finite", remedy)
+        return flow
+
+    converted = convert_given_flows(LazyStream(complete, range(n_pairs)), header, clip.frames, name)
     return [FlowResult(converted[t]) for t in range(n_pairs)]
 
 
@@ -427,5 +461,5 @@ def check_origin(flows: OpticalFlow, clip: Clip, name: str) -> bool:
         return False
     is_same = all(given.crop.at(t) == own.crop.at(t) for t in range(len(own.index)))
     problem = f"the flows of {flows.shape[2]} x {flows.shape[1]} px are of another crop or scale"
-    check(is_same, name, problem, "use the flows of this clip")
-    return True
+    check(is_same or source.is_uncropped, name, problem, "use the flows of this clip")
+    return is_same

@@ -18,6 +18,7 @@ from flowpose.api.flows import (
 )
 from flowpose.api.networks import check_weights, get_network_doubts, load_estimator, load_network
 from flowpose.api.settings import FlowLike, Keys, parse_flow, parse_part
+from flowpose.api.video_pixels import on_cropped_frames
 from flowpose.arrays import Frames
 from flowpose.doubts import add_doubts, collect_doubts, passes_doubts
 from flowpose.errors import check
@@ -33,6 +34,7 @@ from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 
 
+@on_cropped_frames
 def estimate_flow(
     clip: Clip,
     network: Module | None = None,
@@ -118,6 +120,7 @@ def run_flow(
         return collect_flows(clip, results, *doubts, is_dis=not flow.is_network)
 
 
+@on_cropped_frames
 @passes_doubts("flows")
 def refine_pose(
     clip: Clip,
@@ -170,6 +173,7 @@ def refine_pose(
     )
 
 
+@on_cropped_frames
 def adapt_flow(
     clip: Clip,
     flows: ArrayLike,
@@ -236,6 +240,7 @@ def adapt_flow(
         return collect_flows(clip, results, *inputs, has_pose=stage.has_pose, initial=initial)
 
 
+@on_cropped_frames
 def filter_pose(clip: Clip, *, refinement: str | FilterSettings | Keys = "gaussian") -> Pose:
     """Smooth a clip's initial 3D pose over time, as a baseline for the refinement methods.
 

@@ -5,6 +5,9 @@
 only when they are called. docs/explanations/paper.md explains the method.
 """
 
+import os
+import sys
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from numpy.typing import ArrayLike
@@ -27,7 +30,8 @@ from flowpose.api.networks import (
     load_network,
 )
 from flowpose.api.settings import FinetuningLike, FlowLike, Keys, parse_flow, parse_part
-from flowpose.arrays import File
+from flowpose.api.video_pixels import crop_clip, on_cropped_frames, uncrop
+from flowpose.arrays import File, Losses
 from flowpose.doubts import add_doubts, collect_doubts, passes_doubts
 from flowpose.errors import check
 from flowpose.flow.networks.opening import Device, Module
@@ -39,16 +43,25 @@ from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.pose import Pose
 
 
-class Cycles(NamedTuple):
+class _Unpacked(NamedTuple):
+    flows: list[OpticalFlow]
+    poses: list[Pose]
+    network: Module
+
+
+class Cycles(_Unpacked):
     """The result of `bootstrap`: the optical flow and the 3D pose after each cycle of the method.
 
-    Both lists begin with the initial estimate, so item n is the result of cycle n.
+    The flows and the poses begin with the initial estimate, so item n is the result of cycle n. The
+    object unpacks as `flows, poses, network`.
 
     Attributes:
         flows: The initial flow, and the flow of the finetuned network after each cycle.
         poses: The initial pose, and the pose after each cycle. If there are two or more cycles, the
             last one does not optimise the pose, so the last two poses are the same.
         network: The flow network after the last finetuning, as a `torch.nn.Module`.
+        losses: For each cycle, the loss before each training step, shape (epochs, T-1), by epoch
+            and pair of frames. A pair that an epoch has not trained on is NaN.
 
     Examples:
         >>> small = {"model": "raft_small", "weights": str(weights), "iterations": 2}
@@ -57,11 +70,11 @@ class Cycles(NamedTuple):
         ... )
         >>> len(result.flows), result.poses[0] is clip.pose, result.poses[2] is result.poses[1]
         (3, True, True)
+        >>> [loss.shape for loss in result.losses]
+        [(1, 4), (1, 4)]
     """
 
-    flows: list[OpticalFlow]
-    poses: list[Pose]
-    network: Module
+    losses: Sequence[Losses] = ()
 
 
 def bootstrap(
@@ -79,7 +92,8 @@ def bootstrap(
     Each cycle finetunes the flow network so that its flow on the person agrees with the motion of
     the pose, and then optimises the pose against the new flow. If there are two or more cycles, the
     last one skips the pose optimisation, as in the published method. This function needs PyTorch.
-    docs/explanations/paper.md explains the method.
+    docs/explanations/paper.md explains the method. Each step is announced on the standard error
+    stream, unless the environment variable TQDM_DISABLE is set.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
@@ -101,8 +115,8 @@ def bootstrap(
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
-        The flows and the poses before the first cycle and after each cycle, and the finetuned
-        network.
+        The flows and the poses before the first cycle and after each cycle, the finetuned network,
+        and the losses of its trainings.
 
     Raises:
         InputError: PyTorch is not installed, a setting is not valid, or the network does not
@@ -127,23 +141,36 @@ def bootstrap(
     # A wrong term must fail now, and not after the first finetuning.
     load_terms(refinement.terms)
     doubts = check_weights(_parse_network(flow, network), network, clip.settings.trust_inputs)
-    initial = run_flow(clip, _parse_network(flow, network), network, device, clip.frames)
-    flows, poses = [OpticalFlow(add_doubts(initial.source, *doubts))], [clip.pose]
+    _announce("Estimating the initial flow")
+    cropped = crop_clip(clip)
+    initial = run_flow(cropped, _parse_network(flow, network), network, device, cropped.frames)
+    flows, poses = [uncrop(OpticalFlow(add_doubts(initial.source, *doubts)), clip)], [clip.pose]
+    losses = []
     for cycle in range(1, cycles + 1):
         pose, earlier = poses[-1], flows[-1]
-        network = finetune(
-            clip, pose, network, earlier, flow=flow, finetuning=finetuning, device=device
-        )
+        _announce(f"Cycle {cycle} of {cycles}: finetuning the network")
+        network, loss = _finetune(clip, pose, network, earlier, flow, finetuning, device)
+        losses.append(loss)
+        _announce(f"Cycle {cycle} of {cycles}: estimating the flow")
         flows.append(
             estimate_finetuned_flow(
                 clip, network, earlier, flow=flow, finetuning=finetuning, device=device
             )
         )
         if cycle <= count_refinements(cycles):
+            _announce(f"Cycle {cycle} of {cycles}: refining the pose")
             pose = refine_pose_paper(clip, flows[-1], refinement=refinement)
         poses.append(pose)
     assert network is not None
-    return Cycles(flows, poses, network)
+    result = Cycles(flows, poses, network)
+    result.losses = losses
+    return result
+
+
+def _announce(step: str) -> None:
+    """Print which step begins. Unlike a progress bar, the line also suits a log or a notebook."""
+    if not os.environ.get("TQDM_DISABLE"):
+        print(step, file=sys.stderr, flush=True)
 
 
 def finetune(
@@ -199,6 +226,20 @@ def finetune(
         'RAFT'
     """
     _check_clip("finetune", clip)
+    return _finetune(clip, pose, network, flows, flow, finetuning, device)[0]
+
+
+@on_cropped_frames
+def _finetune(
+    clip: Clip,
+    pose: Pose,
+    network: Module | None,
+    flows: ArrayLike | None,
+    flow: FlowLike,
+    finetuning: FinetuningLike,
+    device: Device,
+) -> tuple[Module, Losses]:
+    """Do the work of `finetune`, and also return the loss before each step, (epochs, T-1)."""
     settings = parse_part("finetuning", finetuning, FinetuningSettings)
     flow = _parse_network(flow, network)
     clip.check_owns(pose)
@@ -211,16 +252,17 @@ def finetune(
     of_weights = check_weights(flow, None, clip.settings.trust_inputs) if is_new else []
     if flows is None and settings.batch_norm == "frozen":
         flows = run_flow(clip, flow, network, device, clip.frames)
-    options = TrainingOptions(progress=make_progress_bar("finetune"))
+    options = TrainingOptions(progress=make_progress_bar("finetune", always=True))
     flow = configure_for_training(flow, settings)
     with collect_doubts(pose, flows, *of_weights, *get_network_doubts(network)) as doubts:
         fields = None if flows is None else parse_fields(clip, flows)
         with load_network(flow, network, device, clip.frames) as loaded:
-            finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
+            loss = finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
             setattr(loaded.model, DOUBTS_ATTRIBUTE, tuple(doubts))
-            return loaded.model
+            return loaded.model, loss
 
 
+@on_cropped_frames
 def estimate_finetuned_flow(
     clip: Clip,
     network: Module,
@@ -279,6 +321,7 @@ def estimate_finetuned_flow(
         return collect_flows(clip, round_flows(pairs, flow), *doubts, initial=initial)
 
 
+@on_cropped_frames
 @passes_doubts("flows")
 def refine_pose_paper(
     clip: Clip,
@@ -344,6 +387,31 @@ def load_raft(path: File, model: str = "raft_large") -> Module:
     from flowpose.flow.networks.raft.weights import load_raft as load
 
     return load(path, model)
+
+
+def save_raft(network: Module, path: File) -> None:
+    """Save RAFT's weights with the keys of the original RAFT's checkpoints (princeton-vl).
+
+    Code that loads `raft-sintel.pth` or `raft-small.pth` can load the file, and so can `load_raft`.
+    Weights from the fast mode get a warning, because they are unfit for a flow from scratch.
+
+    Args:
+        network: RAFT as a torchvision module, from `bootstrap`, `finetune`, `load_raft` or `load`.
+        path: The file to create or replace.
+
+    Raises:
+        InputError: The network is not RAFT.
+
+    Examples:
+        >>> import torch
+        >>> flowpose.steps.save_raft(flowpose.steps.load_raft(weights, "raft_small"), "mine.pth")
+        >>> next(iter(torch.load("mine.pth")))
+        'module.fnet.conv1.weight'
+    """
+    require("torch", "torch", "save_raft")
+    from flowpose.flow.networks.raft.original_checkpoint import save_raft as save
+
+    save(network, path)
 
 
 def _check_clip(function: str, clip: object) -> None:

@@ -151,7 +151,7 @@ class VideoPoses(dict[int, Person]):
         """
         problem = f"expected an OpticalFlow, found {type(flows).__name__}"
         check(isinstance(flows, OpticalFlow), "flows", problem, "pass the result of video_flow")
-        source, pairs, index = flows.source, flows.pairs, self.header.index
+        source, pairs, index = flows.source.keeping(), flows.pairs, self.header.index
         problem = "the slice is empty, or in reverse order"
         check(pairs and pairs.step > 0, "flows", problem, "use a forward slice, such as flows[::3]")
         header = source.header.select(range(len(source.header.index))[pairs.start : pairs.stop + 1])

@@ -18,6 +18,7 @@ from flowpose._utils.resources import count_cores, measure_free_memory
 from flowpose.api.array_checks import parse_source
 from flowpose.api.clip import make_progress_bar
 from flowpose.api.flows import FlowSource, OpticalFlow, round_flows
+from flowpose.api.kept_flows import KeptFlows
 from flowpose.api.networks import (
     check_device,
     check_weights,
@@ -314,6 +315,6 @@ def make_lazy_flow(
                     video.check_unchanged(header.frame_range[t : t + 2])
                     yield result
 
-    keys = settings.model_dump(mode="json")
-    source = FlowSource(video, header, compute, stage.has_pose, is_whole=True, settings=keys)
+    keys, results = settings.model_dump(mode="json"), KeptFlows(compute)
+    source = FlowSource(video, header, results, stage.has_pose, is_whole=True, settings=keys)
     return OpticalFlow(add_doubts(source, people, *get_network_doubts(network)))

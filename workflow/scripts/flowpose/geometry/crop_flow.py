@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Flow
+from flowpose.arrays import Flow, Size
 from flowpose.geometry.frames import CropTransform, warp_affine
 from flowpose.geometry.warping import pixel_grid
 
@@ -36,6 +36,25 @@ def convert_flow(
     ends = cv2.transform(starts, affine_map(target[0], source[0]))
     ends += warp_affine(flow, affine_map(target[0], source[0]), target[0].size)
     return cv2.transform(ends, affine_map(source[1], target[1])) - starts
+
+
+def uncrop_flow(flow: Float[np.ndarray, "h w 2"], crops: TransformPair, size: Size) -> Flow:
+    """Convert the optical flow of a crop to the whole image, in pixels of the original video.
+
+    Args:
+        flow: The flow in pixels of the crops, shape (h, w, 2).
+        crops: The crops of the first and the second frame.
+        size: The width W and the height H of the video.
+
+    Returns:
+        The motion in the video, shape (H, W, 2). It is NaN outside the first crop.
+    """
+    x, y, width, height = crops[0].box
+    unscaled, whole = CropTransform(crops[0].box), np.full((*size[::-1], 2), np.nan, np.float32)
+    if crops != (unscaled, unscaled):
+        flow = convert_flow(flow, crops, (unscaled, unscaled))
+    whole[y : y + height, x : x + width] = flow
+    return whole
 
 
 def compute_still_flow(crops: TransformPair) -> Flow:

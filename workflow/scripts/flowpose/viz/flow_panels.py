@@ -235,9 +235,9 @@ def _move(flow: Flow, offsets: Flow) -> Flow:
 def _colour(flow: Flow, magnitude_px: float) -> RgbImage:
     """Colour-code a flow with a lookup table, which is much faster than `flow_to_rgb`.
 
-    A flow vector of the length `magnitude_px` gets the full saturation.
+    A flow vector of the length `magnitude_px` gets the full saturation. NaN is white.
     """
-    relative_flow = flow.astype(np.float32) / magnitude_px
+    relative_flow = cv2.patchNaNs(flow.astype(np.float32) / magnitude_px)
     x, y = cv2.split(np.float32(_TABLE_STEPS) * (relative_flow + _TABLE_REACH))
     return cv2.remap(_make_table(), x, y, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
 
