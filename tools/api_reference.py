@@ -41,8 +41,8 @@ The classes in `flowpose.settings` have the keys of [a config](../../config/READ
 `FinetuningSettings` (`finetunings`), and `PoseSettings`, `PaperSettings` and `FilterSettings`
 (`refinements`)."""
 _STEPS = """estimate_flow adapt_flow filter_pose finetune estimate_finetuned_flow refine_pose_paper
-load_raft mpjpe pa_mpjpe extract_video extract_videos report_finished list_videos read_first_frames
-fetch_demo_video fetch_landmark_network"""
+load_raft save_raft mpjpe pa_mpjpe extract_video extract_videos report_finished list_videos
+read_first_frames fetch_demo_video fetch_landmark_network"""
 SECTIONS = {
     "A video": ["video_poses", "VideoPoses", "Person", "video_flow", "OpticalFlow", "InputError"],
     "The methods, on one person": [
@@ -53,6 +53,7 @@ SECTIONS = {
         "Cycles",
         "evaluate",
     ],
+    "Saved results": ["load", "Study", "Result"],
     "Single steps": [f"steps.{name}" for name in _STEPS.split()],
     "Training a network": ["losses.PaperEnergy"],
 }

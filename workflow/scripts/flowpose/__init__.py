@@ -13,6 +13,8 @@ frames and flows stay in memory, which takes about 2 GB per minute of video.
   2022), which finetunes a flow network on the clip.
 * `evaluate` compares the results with ground truth.
 
+`load` opens the results of a study, or those of the command `flowpose` for a video.
+
 `flowpose.steps` offers the single processing steps of both methods, `flowpose.losses` the paper's
 energy as a PyTorch loss, and `flowpose.settings` the classes of the settings. docs/reference/api.md
 is the reference.
@@ -36,6 +38,9 @@ if TYPE_CHECKING:
     from flowpose.api.video_flow import video_flow as video_flow
     from flowpose.api.video_poses import video_poses as video_poses
     from flowpose.errors import InputError as InputError
+    from flowpose.loading.folders import load as load
+    from flowpose.loading.result import Result as Result
+    from flowpose.loading.study import Study as Study
     from flowpose.people.person import Person as Person
     from flowpose.types.pose import Pose as Pose
 
@@ -53,6 +58,9 @@ _MODULES = {
     "bootstrap": "api.paper",
     "Cycles": "api.paper",
     "evaluate": "api.evaluation",
+    "load": "loading.folders",
+    "Study": "loading.study",
+    "Result": "loading.result",
     "InputError": "errors",
 }
 __all__ = list(_MODULES)

@@ -62,6 +62,17 @@ def _collect_joint_arrays(person: Person) -> dict[str, np.ndarray]:
     return arrays | {f"{name}_uncertain": mask for name, mask in marks.items()}
 
 
+def _collect_details(person: Person) -> dict[str, Any]:
+    """Collect what only `flowpose.load` reads from pose.npz, to restore the person's warnings."""
+    return {
+        "doubts": person.doubts,
+        "unsure_because": person.track.doubt,
+        "ends_at_crossing": bool(person.track.ends_at_crossing),
+        "has_doubtful_slope": bool(person.pose.has_doubtful_slope),
+        "is_lifted": bool(person.is_lifted),
+    }
+
+
 def write_npz(path: File, person: Person) -> None:
     """Write a person's 2D and 3D joints, joint angles and camera to a compressed NumPy file.
 
@@ -88,6 +99,7 @@ def write_npz(path: File, person: Person) -> None:
         "path_unknown": person.path_unknown,
         "metres_guessed": person.metres_guessed,
         "doubts": name_kinds(person.doubts),
+        "details": json.dumps(_collect_details(person)),
         "tool_id": person.track.tool_id,
         "principal_point_px": get_principal_point(header.video),
         "camera_to_world": person.camera_to_world,
@@ -95,6 +107,8 @@ def write_npz(path: File, person: Person) -> None:
     }
     if camera.rotation is not None:
         arrays["camera_rotation"] = camera.rotation
+    if person.track.face is not None:
+        arrays["face"] = person.track.face
     with atomic_write(path) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(stream, allow_pickle=False, **arrays)
 

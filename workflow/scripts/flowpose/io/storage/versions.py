@@ -7,11 +7,12 @@ a function of this module, and then sees the current layout.
 * Format 2 has no number. An entry has a `stamp` of hashes. All other files are as in format 1.
 * Format 3 adds its number, the doubts and two flags of a pose. A job's record has no warnings.
 * Format 4 adds doubts to an entry. It turns a pose from a crop's axes, and adds the unturned one as
-  the group `crop_axes`.
+  the group `crop_axes`. pose.npz gains the arrays `details` and `face`.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """
 
+import csv
 import hashlib
 import json
 import os
@@ -50,6 +51,9 @@ _MODEL_KEYS = (
     *("gpu", "weights", "files", "conda"),
 )
 
+# The columns of sequences.csv that make up a method's ID, in their order there.
+_PARTS = "algorithm", "estimator", "flow", "finetuning", "refinement", "crop_flow", "cycles"
+
 Content = dict[str, Any]
 
 
@@ -73,6 +77,38 @@ def upgrade_attributes(path: Path | str, attributes: Mapping[str, Any]) -> Conte
     """Return the attributes of an HDF5 file with those that an older format lacks."""
     added = {"doubts": b"[]", "has_given_height": False, "has_doubtful_slope": False}
     return added | check_version(path, attributes)
+
+
+def upgrade_pose_export(path: Path, arrays: Mapping[str, Any]) -> Content:
+    """Return the arrays of a pose.npz with those that an older format lacks.
+
+    An older file has only the kinds of its doubts, or none. Its metres count as guessed unless it
+    says otherwise.
+    """
+    content = {"doubts": "", "path_unknown": False, "metres_guessed": True}
+    content |= check_version(path, arrays)
+    message = f"{path}: an earlier flowpose has stored only the kind of this doubt"
+    details = {
+        "doubts": [(kind, message) for kind in str(content["doubts"]).split()],
+        "unsure_because": "" if content["sure"] else "the tracker was unsure",
+        "ends_at_crossing": False,
+        "has_doubtful_slope": False,
+        "is_lifted": bool(content["metres_guessed"]),
+    }
+    return {"details": json.dumps(details)} | content
+
+
+def upgrade_rows(values: Mapping[str, Any], table: Path) -> dict[str, Content]:
+    """Return the algorithm and the presets of each of a study's rows, by the row's name.
+
+    Args:
+        values: The values of the settings file tables.json. Format 1 has no rows there.
+        table: The study's sequences.csv, which need not exist.
+    """
+    if "methods" in values or not table.is_file():
+        return dict(values.get("methods", {}))
+    lines = csv.DictReader(table.read_text("utf-8").splitlines())
+    return {line["method"]: {key: line[key] for key in _PARTS if line.get(key)} for line in lines}
 
 
 def upgrade_job_record(path: Path, content: Mapping[str, Any]) -> Content:
