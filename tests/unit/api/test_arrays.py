@@ -249,6 +249,55 @@ def test_torchscript_and_float64_are_trained_even_without_gradients(convert):
     assert finetuned.motion[0, 0] > 0 and not network.motion.any()
 
 
+def test_bootstrap_announces_its_steps_and_has_the_losses(capsys, monkeypatch):
+    monkeypatch.delenv("TQDM_DISABLE", raising=False)
+    clip = make_clip(FRAMES[:4], NOISY[:4], KEYPOINTS[:4], max_side=160)
+    keys = {"finetuning": {"learning_rate": 0.01, "epochs": 3}, "refinement": {"steps": 2}}
+    result = flowpose.bootstrap(clip, Shift(), **keys)
+    assert [loss.shape for loss in result.losses] == [(3, 3)] * 2
+    assert 0 < result.losses[0][-1].mean() < result.losses[0][0].mean()
+    printed = capsys.readouterr()
+    assert re.findall(r"Cycle (\d) of 2", printed.err) == list("11122") and not printed.out
+
+
+@pytest.mark.parametrize("axes", ["camera", "crop", "world"])
+def test_an_array_is_scored_like_the_estimate_of_a_clip(clip, axes):
+    joints = TRUE + np.random.default_rng(1).normal(0, 0.01, TRUE.shape)
+    joints[4] = np.nan
+    if axes == "world":
+        joints = joints @ Rotation.from_euler("xy", [180, 70], degrees=True).as_matrix()
+    own = make_clip(joints=joints, axes=axes)
+    expected = flowpose.evaluate(own, own.pose, TRUE).loc["initial estimate"]
+    table = flowpose.evaluate(
+        clip,
+        torch.tensor(joints),
+        JOINTS[:T],
+        skeleton="metro14",
+        pose_skeleton="h36m17",
+        axes=axes,
+    )
+    names = ["mpjpe_mm", "pa_mpjpe_mm", "path_mm", "n_interpolated"]
+    assert table.loc["refined", names].tolist() == pytest.approx(expected[names].tolist(), 1e-4)
+    assert table["pa_mpjpe_mm"]["refined"] < 0.7 * table["pa_mpjpe_mm"]["initial estimate"]
+
+
+@pytest.mark.parametrize(
+    ("joints", "keys", "message"),
+    [
+        (1000 * TRUE, {}, "pose: .*mm"),
+        (TRUE * [1, -1, -1], {}, "pose.*axes"),
+        (TRUE[:7], {}, "pose: .*7 frames.*20"),
+        (JOINTS[:T], {}, r"pose: .*14, 3.*17 joints.*pose_skeleton"),
+        (np.nan * TRUE, {}, "pose: no joint"),
+        ("mine.npz", {}, "pose: .*found str"),
+        (TRUE, {"axes": "image"}, "axes: .*image"),
+    ],
+)
+def test_a_wrong_array_to_score_is_refused(clip, joints, keys, message):
+    with pytest.raises(flowpose.InputError, match=message):
+        flowpose.evaluate(clip, joints, TRUE, **keys)
+
+
 def test_the_papers_cycles_take_any_module():
     clip, network = make_clip(FRAMES[:5], NOISY[:5], KEYPOINTS[:5]), Shift()
     flows, poses, finetuned = flowpose.bootstrap(

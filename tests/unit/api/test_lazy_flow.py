@@ -47,6 +47,42 @@ def test_the_body_of_a_loop_has_the_callers_settings_and_random_numbers(build):
     assert drawn == expected and torch.is_grad_enabled()
 
 
+@pytest.fixture
+def calls(monkeypatch):
+    """The list of the network's calls, which grows with each computed flow."""
+    calls, forward = [], Difference.forward
+    monkeypatch.setattr(Difference, "forward", lambda *args: calls.append(1) or forward(*args))
+    return calls
+
+
+def test_exports_compute_each_flow_once(calls, tmp_path):
+    flows = make_flows()
+    calls.clear()
+    expected, n_calls = np.asarray(flows), len(calls)
+    calls.clear()
+    flows[1:3].save(tmp_path / "part", "flo")
+    flows.save(tmp_path / "flow.mp4")
+    flows.save(tmp_path / "flo", "flo")
+    flows.save(tmp_path / "flow.h5")
+    np.testing.assert_array_equal(flows, expected)
+    assert len(calls) == n_calls > 0
+    np.testing.assert_array_equal(
+        cv2.readOpticalFlow(f"{tmp_path}/flo/000003_000004.flo"), expected[3]
+    )
+    flows.save(tmp_path / "both.h5", backward=True)
+    calls.clear()
+    np.testing.assert_array_equal([pair.backward for pair in flows.with_backward()], -expected)
+    assert not calls
+
+
+def test_an_export_keeps_nothing_on_a_full_disk(calls, tmp_path, monkeypatch):
+    monkeypatch.setattr("flowpose.api.kept_flows.measure_free", lambda _: 0)
+    (flows := make_flows()).save(tmp_path / "flo", "flo")
+    calls.clear()
+    flow = cv2.readOpticalFlow(f"{tmp_path}/flo/000000_000001.flo")
+    assert np.array_equal(flows[0], flow) and calls
+
+
 def test_two_loops_run_side_by_side_also_in_two_threads():
     flows = make_flows()
     with ThreadPoolExecutor(1) as pool:

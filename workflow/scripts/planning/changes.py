@@ -63,7 +63,9 @@ def _as_config(key: str, values: dict[str, Any]) -> dict[str, Any]:
         case ["flow_step"]:
             return {"flow_step_px": str(Fraction(values["step_px"]))}
         case ["tables"]:
-            return {name: value for name, value in values.items() if name != "digest"}
+            return {
+                name: value for name, value in values.items() if name not in ("digest", "seeds")
+            }
         case ["method"]:
             return {"show": values["name"]}
         case ["sequences", _, "estimators", name]:

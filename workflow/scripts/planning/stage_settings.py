@@ -161,7 +161,13 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             # With these values, a dry run can say what has changed.
             methods = {row.name: {"algorithm": row.algorithm, **row.parts} for row in study.methods}
             keys = config.model_dump(mode="json", include={"exclude", "metrics", "note"})
-            return Content({"digest": digest, "methods": methods, **keys})
+            # `flowpose.load` finds each seed's scores by these IDs.
+            seeds = {
+                row.name: {seed: run.id for seed, run in zip(row.seeds, row.runs, strict=True)}
+                for row in study.methods
+                if row.seeds
+            }
+            return Content({"digest": digest, "methods": methods, "seeds": seeds, **keys})
         case [*_, "method"]:
             method = study.by_folder[key.removesuffix("method")]
             return Content(

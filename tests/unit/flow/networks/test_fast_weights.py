@@ -55,6 +55,25 @@ def test_the_mark_survives_loading_and_saving_and_torchvision_ignores_it(keys, t
     assert is_marked(tmp_path / "again.pt")
 
 
+def test_the_original_keys_keep_the_weights_and_the_mark(trained, tmp_path, caplog):
+    steps.save_raft(trained, path := tmp_path / "original.pth")
+    assert is_marked(path) and "original.pth" in caplog.text and "fast mode" in caplog.text
+    assert {"module.update_block.gru.convz.bias", "module.cnet.conv2.bias"} < set(torch.load(path))
+    again = steps.load_raft(path, "raft_small").state_dict()
+    torch.testing.assert_close(again, trained.state_dict(), atol=0, rtol=0)
+    with pytest.raises(flowpose.InputError, match="OneConvolution"):
+        steps.save_raft(OneConvolution(), path)
+
+
+@pytest.mark.slow
+def test_saving_leads_back_to_the_original_checkpoint(downloads, tmp_path, caplog):
+    original = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
+    steps.save_raft(steps.load_raft(original), path := tmp_path / "again.pth")
+    expected = torch.load(original, map_location="cpu")
+    torch.testing.assert_close(torch.load(path), expected, atol=0, rtol=0)
+    assert not is_marked(path) and "fast mode" not in caplog.text
+
+
 @pytest.mark.parametrize(
     ("build", "finetuning"),
     [

@@ -1,5 +1,6 @@
 """The class `Result`: what one method of a study has made of one sequence."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
@@ -38,21 +39,22 @@ class Result:
 
     All pixels are those of the original video. Each attribute is read when it is first used. That
     raises an InputError if its file is missing or damaged, or if a run has since changed the file's
-    settings or inputs, and has not made the file again yet.
+    settings or inputs, and has not made the file again yet. A row with several seeds gives the
+    result of its first seed, and has all of them in `seeds`.
 
     Attributes:
         name: The name of the method's row in the table.
     """
 
-    def __init__(self, name: str, scores: Path) -> None:
-        self.name, self._folder = name, scores.parents[1]
+    def __init__(self, name: str, scores: Path, seeds: Mapping[int, Path]) -> None:
+        self.name, self._folder, self._seeds = name, scores.parents[1], seeds
         self._scores = StoredFile(scores, self._folder)
         self._paths = self._scores.merge_settings("results/*")
         problem = "the file does not say which pose it has scored"
         check("pose" in self._paths, scores, problem, "delete it, and run the study again")
 
     def __repr__(self) -> str:
-        attributes = "clip, pose, flows, losses, scores, errors, doubts and network"
+        attributes = "clip, pose, flows, losses, scores, errors, doubts, network and seeds"
         return f"Result of {self.name!r} in {self._folder.name}\n  See {attributes}."
 
     @cached_property
@@ -160,9 +162,21 @@ class Result:
         if name.endswith(".py"):
             values["model"] = f"{file.locate_given(name)}:{function}"
         keys = {"model": values["model"], "weights": str(weights), "precision": "float32"}
-        with open_network(FlowSettings.parse(keys), weights, "cpu", count_threads()) as network:
+        flow, seed = FlowSettings.parse(keys), file.merge_settings("finetunings/*").get("seed", 0)
+        with open_network(flow, weights, "cpu", count_threads(), seed=seed) as network:
             setattr(network.model, DOUBTS_ATTRIBUTE, read_doubts(file.path))
             return network.model
+
+    @property
+    def seeds(self) -> dict[int, "Result"]:
+        """The result of each finished seed, by the seed. Empty without a finetuning."""
+        files = self._seeds
+        if not files and "flow" in self._paths:
+            keys = self._open(self._paths["flow"]).merge_settings("finetunings/*")
+            files = {keys.get("seed", 0): self._scores.path} if keys else {}
+        return {
+            seed: Result(self.name, path, files) for seed, path in files.items() if path.exists()
+        }
 
     def _open(self, path: Path | str) -> StoredFile:
         """Refer to a file of this sequence."""

@@ -35,7 +35,8 @@ def is_study(folder: Path) -> bool:
 
 def open_sequence(folder: Path) -> "SequenceResults":
     """Open the results of one sequence, under the names that the study around it has for them."""
-    return SequenceResults(folder, _list_rows(folder.parent))
+    seeds = read_values(folder.parent, "tables").get("seeds", {})
+    return SequenceResults(folder, _list_rows(folder.parent), seeds)
 
 
 class Study(Mapping[str, "SequenceResults"]):
@@ -97,12 +98,15 @@ class SequenceResults(Mapping[str, Result]):
     Args:
         folder: The folder of the sequence.
         rows: The ID of each row, by its name. If there are none, the IDs serve as names.
+        seeds: For each row with a list of seeds, the ID of each seed's run.
     """
 
-    def __init__(self, folder: Path, rows: Mapping[str, str]) -> None:
+    def __init__(
+        self, folder: Path, rows: Mapping[str, str], seeds: Mapping[str, Mapping[str, str]]
+    ) -> None:
         stored = sorted(path.stem for path in folder.glob("scores/[!.]*.h5"))
         ids = rows or dict(zip(stored, stored, strict=True))
-        self._folder = folder
+        self._folder, self._seeds = folder, seeds
         self._files = {
             name: folder / f"scores/{key}.h5" for name, key in ids.items() if key != _TRUE_FLOW
         }
@@ -122,7 +126,8 @@ class SequenceResults(Mapping[str, Result]):
             if name in list(self._files):
                 problem = f"the row {name!r} is not finished yet"
             raise UnknownNameError(f"{self._folder}: {problem} ({_offer('finished rows', self)})")
-        return Result(name, self._files[name])
+        path, ids = self._files[name], self._seeds.get(name, {})
+        return Result(name, path, {int(seed): path.with_stem(key) for seed, key in ids.items()})
 
     def __repr__(self) -> str:
         return f"Results in {self._folder}\n  {_offer('finished rows', self)}"
