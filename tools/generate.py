@@ -29,6 +29,7 @@ from flowpose.settings import (
     EstimateSettings,
     FinetuningSettings,
     FlowSettings,
+    PaperWeights,
     PoseModelSettings,
     TermSettings,
 )
@@ -75,11 +76,23 @@ def make_schema() -> str:
         schema["$defs"] |= refinement.pop("$defs", {})
     by_name = schema["properties"]["refinements"]["patternProperties"]
     by_name |= {pattern: {"anyOf": refinements} for pattern in by_name}
+    presets = FlowSettings, FinetuningSettings, PaperWeights, TermSettings
+    for preset in (*refinements, *(schema["$defs"][model.__name__] for model in presets)):
+        preset["properties"] = {key: _allow_list(own) for key, own in preset["properties"].items()}
     # A config may be added to another one, which has the required keys.
     del schema["required"]
     header = "# `make docs` generates this file for editors. No run reads it.\n"
     dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
     return header + yaml.safe_dump(dialect | _drop_titles(schema), sort_keys=False, width=100)
+
+
+def _allow_list(key: dict[str, Any]) -> dict[str, Any]:
+    """Let the schema of a preset's key take a list of values, if they are numbers or widths."""
+    types = {option.get("type") for option in key.get("anyOf", [key])}
+    if not (types & {"number", "integer"} or "(px|%)" in key.get("pattern", "")):
+        return key
+    notes = {name: key.pop(name) for name in ("default", "description") if name in key}
+    return {"anyOf": [key, {"type": "array", "items": key, "minItems": 1}], **notes}
 
 
 def _drop_titles(schema: Any) -> Any:
@@ -143,14 +156,14 @@ def describe_sequence() -> str:
 
 
 def describe_config() -> dict[str, str]:
-    """Make the generated parts of config/README.md."""
+    """Make the generated parts of docs/reference/config.md."""
     refinements = [
         f"#### For the algorithm `{name}`\n\n"
         + describe_parts(load_algorithms()[name].refinement, built_in)
         for name, built_in in REFINEMENTS.items()
     ]
     own_video = [[f"`{name}`", format_value(value)] for name, value in flatten(OWN_VIDEO_CONFIG)]
-    return {
+    parts = {
         "methods": describe_methods(),
         "estimators": make_table(_KEY_HEADING, list_keys(EstimateSettings)),
         "flows": describe_parts(FlowSettings, FLOWS),
@@ -160,6 +173,8 @@ def describe_config() -> dict[str, str]:
         "own video": make_table(["key", "default"], own_video),
         "sequence": describe_sequence(),
     }
+    # The links in the keys' descriptions start from the folder of the configs.
+    return {name: text.replace("](../", "](../../") for name, text in parts.items()}
 
 
 def describe_formats() -> str:
@@ -204,7 +219,7 @@ def make_notebook(page: str) -> str:
 def make_files() -> dict[Path, str]:
     """Make the text of all files that follow from the code, except the pictures."""
     parts = {
-        "config/README.md": describe_config(),
+        "docs/reference/config.md": describe_config(),
         "docs/reference/inputs.md": {"formats": describe_formats()},
         "docs/how-to/own-model.md": {
             "keys": make_table(_KEY_HEADING, list_keys(PoseModelSettings))
