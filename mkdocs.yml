@@ -15,6 +15,7 @@ nav:
   - flowpose: README.md
   - Tutorials:
       - The paper's method on your videos: docs/tutorials/study.md
+      - Sweeps, seeds and your own method: docs/tutorials/experiments.md
       - The demo: docs/tutorials/demo.md
       - Extend the paper: docs/tutorials/extend.md
       - Train a pose network: docs/tutorials/train-pose.md

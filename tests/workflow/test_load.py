@@ -1,12 +1,14 @@
 """`load` on a study of the current format: finished, still running, and with a sweep."""
 
 import json
+import re
 
 import cv2
 import numpy as np
 import pandas as pd
 import pytest
 import torch
+from toy import ROOT
 
 import flowpose
 
@@ -63,3 +65,18 @@ def test_a_sweep_has_a_row_for_each_value_and_a_result_for_each_seed(project):
     assert list(errors.index) == [4, 1] and errors[4] == result.scores["epe_px"] != errors[1]
     assert errors.mean() == pytest.approx(study.table["epe_px"][name], rel=1e-5)
     assert not np.array_equal(result.flows[0], result.seeds[1].flows[0])
+
+
+def test_the_tutorial_runs(finished, tmp_path, monkeypatch):
+    page = (ROOT / "docs/tutorials/experiments.md").read_text()
+    code = "\n".join(re.findall("(?s)```python\n(.*?)```", page))
+    code = re.sub('"the paper\'s method.*?"', '"paper"', code).replace('"jump"', '"right"')
+    monkeypatch.chdir(tmp_path)
+    exec(code.replace("results/study", f"{finished.folder}/results/toy"), names := {})
+    errors = names["table"]["mpjpe_mm"]
+    # The toy's joints hardly move, so the median filter changes little.
+    assert errors["my method"] == pytest.approx(errors["initial estimate"], rel=0.02)
+    assert errors["my method"] != errors["initial estimate"]
+    assert {"result.png", "jump.bvh", "jump_flow", "jump.pth"} == {
+        path.name for path in tmp_path.iterdir()
+    }

@@ -1,10 +1,7 @@
 """A whole run of the workflow: its table, files, pictures and report."""
 
 import json
-import os
 import re
-import subprocess
-import sys
 import zipfile
 
 import h5py
@@ -194,16 +191,6 @@ def test_finetuned_weights_can_be_used_again(finished):
         again, *_ = estimate_finetuned_flow(*inputs, network, flow, FinetuningSettings())
         np.testing.assert_allclose(again.flow, finetuned[0], atol=1 / 64)
         assert np.abs(again.flow - initial[0]).max() > 4 / 64
-
-
-def test_the_example_of_the_documents_runs(project):
-    """The Python code in docs/reference/results.md runs on the results of this project."""
-    text = (ROOT / "docs/reference/results.md").read_text()
-    (code,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
-    (project.folder / "example.py").write_text(code.replace("demo/cam04", "toy/right"))
-    environment = os.environ | {"MPLBACKEND": "agg"}
-    subprocess.run([sys.executable, "example.py"], cwd=project.folder, env=environment, check=True)
-    assert (project.folder / "mpjpe.png").read_bytes().startswith(b"\x89PNG")
 
 
 def test_the_documents_name_what_the_files_hold(finished):

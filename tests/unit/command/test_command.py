@@ -94,6 +94,13 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
         assert np.linalg.norm(hips[0] - hips[1]) == pytest.approx(2.6, abs=0.3)
     flows = sorted(OUT.glob("flo/*.flo"))
     assert len(flows) == 23 and cv2.readOpticalFlow(str(flows[0])).shape == (240, 320, 2)
+    # The people that `load` restores give the same files, also the one who enters later.
+    people = flowpose.load(OUT)
+    for name in "pose.bvh", "pose.trc", "pose.csv", "angles.csv":
+        people[2].save(name)
+        assert Path(name).read_text() == (OUT / "people/2" / name).read_text(), name
+    people.save("pose.coco.json")
+    assert Path("pose.coco.json").read_text() == (OUT / "pose.coco.json").read_text()
     dates = list_dates()
     assert dates["people/2/pose.bvh"] < dates["flow.h5"] < dates["page.html"]
     assert "preview.h5" not in dates and read_data(OUT / "page.html")["flowStep"] == 1

@@ -82,7 +82,9 @@ def _name_finetuned(dataset: Dataset, sequence: str) -> list[str]:
     if not changes_network(dataset.config.finetunings[rows[-1].parts["finetuning"]]):
         del files["weights"]
     heading = f"Each sequence has these results of {rows[-1].name!r}, here {sequence}:"
-    return [heading, *(f"  {f'{name}:':<16}{_show(path)}" for name, path in files.items())]
+    lines = [f"  {f'{name}:':<16}{_show(path)}" for name, path in files.items()]
+    call = f"flowpose.load({str(_show(Path(dataset.folder)))!r})[{sequence!r}][{rows[-1].name!r}]"
+    return [heading, *lines, f"  {'in Python:':<16}{call}"]
 
 
 def describe_outdated(dataset: Dataset, moved: Mapping[Path, Path], arguments: list[str]) -> str:
