@@ -43,6 +43,10 @@ def test_a_running_study_offers_what_is_finished_and_current(project):
     next(folder.glob("right/scores/guided*.h5")).unlink()
     path = folder / ".settings/refinements/paper.json"
     path.write_text(json.dumps(json.loads(path.read_text()) | {"values": {"steps": 21}}))
+    (folder / ".settings/sequences/added").mkdir()
+    assert list(flowpose.load(folder)) == ["Walking 1", "right"]
+    (folder / ".settings/tables.json").touch()
+    assert not flowpose.load(folder)["added"] and "added" in list(flowpose.load(folder))
     results = flowpose.load(folder)["right"]
     assert "guided" not in results and results["filter"].scores["mpjpe_mm"] > 0
     with pytest.raises(KeyError, match=r"'guided' is not finished.*\"filter\""):

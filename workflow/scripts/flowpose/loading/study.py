@@ -6,12 +6,13 @@ from pathlib import Path
 import pandas as pd
 
 from flowpose.errors import InputError, check, format_count
+from flowpose.io.storage.atomic import wrap_read_errors
 from flowpose.io.storage.tables import read_csv
 from flowpose.io.storage.versions import upgrade_rows
 from flowpose.loading.lineage import SETTINGS, read_values
 from flowpose.loading.result import Result
 
-_TEXTS = "method", "dataset", "changes", "partial", "missing", "doubts", "compared_with"
+_TEXTS = "method", "sequence", "dataset", "changes", "partial", "missing", "doubts", "compared_with"
 # The scores of the true flow belong to no method.
 _TRUE_FLOW = "truth"
 
@@ -63,16 +64,16 @@ class Study(Mapping[str, "SequenceResults"]):
         """
         path, remedy = self.folder / "table.csv", "a run writes it last. Each Result has its scores"
         check(path.is_file(), self.folder, "the study has no table yet", remedy)
-        texts = pd.read_csv(path, nrows=0).columns.intersection(_TEXTS)
-        table = read_csv(path, texts)
-        # The file has an apostrophe before a text that a spreadsheet would take for a formula.
-        table[texts] = table[texts].replace(r"^'(?=\s*[-=+@])", "", regex=True)
-        return table.set_index("method")
+        return _read_table(path).set_index("method")
 
     def __iter__(self) -> Iterator[str]:
         excluded = read_values(self.folder, "tables").get("exclude", [])
         names = {path.name for path in self.folder.glob("*/") if is_sequence(path)}
         names |= {path.name for path in (self.folder / SETTINGS).glob("sequences/*/")}
+        table, plan = self.folder / "sequences.csv", self.folder / SETTINGS / "tables.json"
+        # The folder of a video stays when the video leaves the study. A finished table lacks it.
+        if table.exists() and plan.exists() and table.stat().st_mtime >= plan.stat().st_mtime:
+            names.intersection_update(_read_table(table)["sequence"])
         return iter(sorted(names.difference(excluded)))
 
     def __len__(self) -> int:
@@ -135,8 +136,21 @@ class SequenceResults(Mapping[str, Result]):
 
 def _list_rows(study: Path) -> dict[str, str]:
     """List the ID of each row of a study's table, by the row's name."""
-    rows = upgrade_rows(read_values(study, "tables"), study / "sequences.csv")
-    return {name: ".".join(map(str, parts.values())) for name, parts in rows.items()}
+    values = read_values(study, "tables")
+    rows = upgrade_rows(values, study / "sequences.csv")
+    ids = {name: ".".join(map(str, parts.values())) for name, parts in rows.items()}
+    # A row with a list of seeds has the ID of its first seed.
+    return ids | {name: next(iter(own.values())) for name, own in values.get("seeds", {}).items()}
+
+
+def _read_table(path: Path) -> pd.DataFrame:
+    """Read one of a study's tables, with its names as the config has them."""
+    with wrap_read_errors(path):
+        texts = pd.read_csv(path, nrows=0).columns.intersection(_TEXTS)
+    table = read_csv(path, texts)
+    # The file has an apostrophe before a text that a spreadsheet would take for a formula.
+    table[texts] = table[texts].replace(r"^'(?=\s*[-=+@])", "", regex=True)
+    return table
 
 
 def _offer(kind: str, names: Iterable[str]) -> str:
