@@ -31,7 +31,7 @@ CLIP = f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
 FRAMES = {"rate": 10, "end": 0.5}
 MODULES_WITH_EXAMPLES = [
     f"{package}.{path.stem}"
-    for package in ("api", "command")
+    for package in ("api", "command", "loading")
     for path in sorted(Path(flowpose.__path__[0], package).glob("*.py"))
     if ">>> " in path.read_text()
 ]

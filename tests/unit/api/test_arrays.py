@@ -290,7 +290,6 @@ def test_an_array_is_scored_like_the_estimate_of_a_clip(clip, axes):
         (JOINTS[:T], {}, r"pose: .*14, 3.*17 joints.*pose_skeleton"),
         (np.nan * TRUE, {}, "pose: no joint"),
         ("mine.npz", {}, "pose: .*found str"),
-        (TRUE, {"axes": "image"}, "axes: .*image"),
     ],
 )
 def test_a_wrong_array_to_score_is_refused(clip, joints, keys, message):

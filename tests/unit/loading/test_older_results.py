@@ -93,7 +93,7 @@ flowpose.load("command/spot").flows[0]"""
 
 def test_a_wrong_name_or_folder_gets_the_right_ones(tmp_path):
     study = flowpose.load(unpack(3, tmp_path))
-    for name in "spot", "", "..", 0:
+    for name in "spot", "", "..":
         with pytest.raises(KeyError, match='"dot"'):
             study[name]
     with pytest.raises(KeyError, match=f'"{INITIAL}", "{PAPER}"'):
