@@ -61,7 +61,7 @@ def evaluate(
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
-            `Clip.from_video`, `Clip.from_arrays` or `load`.
+            `Clip.from_video` or `Clip.from_arrays`.
         pose: The pose to score: a `Pose`, such as the result of `refine_pose`, or your own 3D
             joints in m with any origin. Their shape is (T, J, 3) for the clip's frames, or (F, J,
             3) for all frames of the video. They are scored as a study scores an estimator: frames
