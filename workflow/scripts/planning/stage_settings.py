@@ -163,7 +163,13 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             for row in filter(lambda row: row.seeds, study.methods):
                 methods[row.name]["seeds"] = list(row.seeds)
             keys = config.model_dump(mode="json", include={"exclude", "metrics", "note"})
-            return Content({"digest": digest, "methods": methods, **keys})
+            # `flowpose.load` finds each seed's scores by these IDs.
+            seeds = {
+                row.name: {seed: run.id for seed, run in zip(row.seeds, row.runs, strict=True)}
+                for row in study.methods
+                if row.seeds
+            }
+            return Content({"digest": digest, "methods": methods, "seeds": seeds, **keys})
         case [*_, "method"]:
             method = study.by_folder[key.removesuffix("method")]
             return Content(
