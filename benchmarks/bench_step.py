@@ -2,7 +2,7 @@
 
 flowpose's step, with stored and with recomputed activations, is compared with a plain loop over
 torchvision's RAFT. That loop needs 18 GB of memory. The table is printed, written to
-results/bench-step.csv, and written into docs/how-to/reproduce.md.
+results/bench-step.csv, and written into docs/explanations/benchmarks.md.
 """
 
 import multiprocessing

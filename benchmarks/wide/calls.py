@@ -36,8 +36,11 @@ def find_poses() -> None:
 def export(name: str) -> None:
     """Write one export, such as pose.bvh or kitti."""
     people, path = pickle.loads(_PEOPLE.read_bytes()), f"api/{name}"
-    if name in get_args(FlowExport):
-        flowpose.video_flow(VIDEO, people=people).save(path, name)  # type: ignore[arg-type]
+    if name == "flo":
+        flowpose.video_flow(VIDEO, people=people).save(path, "flo")
+    elif name in get_args(FlowExport):
+        saved: Any = flowpose.load("out/clip")
+        saved.flows.save(path, name)
     elif name in ("page.html", "overlay.mp4", "pose.coco.json"):
         people.save(path)
     else:
@@ -65,9 +68,9 @@ def bootstrap() -> None:
 
 def load() -> None:
     """Open the study of the paper's method, and read its table, a pose and all flows of a row."""
-    study = flowpose.load("results/paper")
-    result = study["clip"][study.table["method"].iloc[-1]]
-    np.array(result.flows), result.pose
+    study: Any = flowpose.load("results/paper")
+    result = study["clip"][study.table.index[-1]]
+    assert len(np.array(result.flows)) == len(result.pose.joints_2d) - 1
 
 
 def extract() -> None:

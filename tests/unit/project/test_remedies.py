@@ -21,6 +21,8 @@ def test_no_message_needs_make_or_a_page_of_the_docs():
         texts += [node.value for node in ast.walk(tree) if isinstance(node, ast.Constant)]
     for path in SCRIPTS.parent.glob("rules/*.smk"):
         texts += re.findall(r"(?:exit|print|check)\((.*)", re.sub("#.*", "", path.read_text()))
+    # The help prints the whole path of this page, which the wheel has.
+    texts.remove("docs/reference/config.md")
     assert len(texts) > 5000 and not list(filter(needs_a_clone.search, map(str, texts)))
 
 
