@@ -15,8 +15,8 @@ from planning.jobs import Plan, Video
 
 # Opening a video takes time, so a few of them stand for a large data set.
 _MAX_OPENED = 8
-# A crop around a person is usually a little narrower than high.
-_CROP_ASPECT = 0.8
+# Before a person has been found, the crop is taken to be as high as allowed, and this much as wide.
+_CROP_ASPECT = 0.6
 # Bytes per pixel: of RAFT's encoded frames in the cache, and of a finetuning's own flows.
 _ENCODING_BYTES, _SCRATCH_BYTES = 14, 8
 
@@ -132,6 +132,8 @@ def _list_notes(plan: Plan, measured: Measured) -> Iterator[str]:
     yield "All figures are estimates, for RAFT and for one core of an AMD EPYC."
     if plan.has_gpu:
         yield "The GPU's times are a guess for 10 TFLOP/s; `flowpose gpu-check` times your GPU."
+    if any(v.settings.crop == "person" and not Path(v.frames).is_file() for v, _ in measured):
+        yield "The crop around a person is not known yet. A small person takes less time."
     yield "Flows take several times more space if the background moves, or if the crop is tight."
     encoded_px, scratch_px = 0, 0
     for video, extent in measured:
