@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
+from plans import make_settings, read_dataset, touch
 
 import flowpose
 
@@ -129,3 +130,27 @@ def test_all_but_the_flows_opens_when_these_are_deleted(tmp_path):
     assert len(result.pose.joints_3d) == 4 and len(result.losses) == 1 and result.scores["epe_px"]
     with pytest.raises(flowpose.InputError, match=r"flow_1\.h5: no such file"):
         _ = result.flows
+
+
+def test_the_clip_has_the_settings_of_the_latest_run(tmp_path, monkeypatch):
+    study = unpack(3, tmp_path)
+    monkeypatch.chdir(tmp_path)
+
+    def write(key, content):
+        touch(path := study / f".settings/sequences/dot/{key}.json")
+        path.write_text(json.dumps(content))
+
+    def read():
+        clip = flowpose.load(study)["dot"][PAPER].clip
+        labels = clip.read_labels()
+        return clip.settings.height, clip.error_mm, bool(labels.flows), bool(labels.person)
+
+    write("height", {"values": {"height": 1.5}})
+    write("errors/mediapipe", {"values": {"error_mm": 30}})
+    assert read() == (1.5, 30, True, False)
+    touch("dot.mp4")
+    keys = {"height": 1.9, "estimators": {"mediapipe": {"error_mm": 70}}}
+    dataset = read_dataset({"videos": "dot.mp4", **keys})
+    for key in "truth", "priors/mediapipe":
+        write(key, make_settings(dataset, f"sequences/dot/{key}"))
+    assert read() == (1.9, 70, False, True)

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pandas as pd
@@ -26,6 +27,7 @@ from flowpose.io.storage.loss_file import read_loss
 from flowpose.io.storage.pose_file import read_initial_estimate, read_pose
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
+from flowpose.io.storage.versions import upgrade_sequence_values
 from flowpose.loading.lineage import StoredFile, read_values
 from flowpose.loading.stored import StoredVideo, open_flow_results, stream_file
 from flowpose.settings import FlowSettings, VideoSettings
@@ -64,12 +66,11 @@ class Result:
         `clip.header.index` has the frames' numbers in the video. A study stores only a crop around
         the person, so the rest of each frame is black.
         """
-        file, estimator = self._open(self._initial_pose), self._initial_pose.parent.name
+        file = self._open(self._initial_pose)
         initial = _read_estimate(file)
         study, own = self._folder.parent, f"sequences/{self._folder.name}"
-        values = file.merge_settings("sequences/*/estimators/*") | read_values(
-            study, f"{own}/height"
-        )
+        values = file.merge_settings("sequences/*/estimators/*")
+        values["height"] = self._values.get("height")
         keys = values.keys() & VideoSettings.model_fields.keys()
         settings = VideoSettings.parse({key: values[key] for key in keys})
         name = read_values(study, f"{own}/frames", "paths").get("video", self._folder.name)
@@ -86,7 +87,7 @@ class Result:
             video=video,
             settings=settings,
             frames=frames,
-            error_mm=read_values(study, f"{own}/errors/{estimator}").get("error_mm"),
+            error_mm=self._values.get("error_mm"),
             read_labels=self._read_labels,
         )
         return uncrop_clip(cropped)
@@ -195,6 +196,13 @@ class Result:
         files = [file.path for file in self._open(self._paths["pose"]).trace()]
         return next(path for path in [*files, *self._scores.inputs] if path.name == "pose_0.h5")
 
+    @cached_property
+    def _values(self) -> dict[str, Any]:
+        """The sequence's settings on which the initial estimate does not depend."""
+        study, own = self._folder.parent, f"sequences/{self._folder.name}"
+        estimator = self._initial_pose.parent.name
+        return upgrade_sequence_values(lambda key: read_values(study, f"{own}/{key}"), estimator)
+
     def _read_flows(self, file: StoredFile, initial: OpticalFlow | None = None) -> OpticalFlow:
         """Open a flow file of this sequence in pixels of the video."""
         path, clip = file.check_current(), self.clip.cropped
@@ -233,11 +241,9 @@ class Result:
         """Read the sequence's ground truth, and the estimate that gives the person's mask."""
         self._open(self._initial_pose).check_current()
         truth, dense = self._open("truth.h5").check_current(), self._open("true_flow.h5")
-        study, own = self._folder.parent, f"sequences/{self._folder.name}"
         # The file of a true flow stays when the config no longer names that flow.
-        is_named = read_values(study, f"{own}/has_true_flow").get("has_true_flow", True)
-        has_flow = is_named and dense.path.exists()
-        mask = read_values(study, f"{own}/mask").get("estimator")
+        has_flow = self._values["has_true_flow"] and dense.path.exists()
+        mask = self._values["mask_estimator"]
         return StudyLabels(
             read_truth(truth),
             stream_file(dense.check_current(), open_true_flow) if has_flow else None,

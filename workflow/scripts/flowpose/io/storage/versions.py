@@ -8,7 +8,7 @@ a function of this module, and then sees the current layout.
 * Format 3 adds its number, the doubts and two flags of a pose. A job's record has no warnings.
 * Format 4 adds doubts to an entry. It turns a pose from a crop's axes, and adds the unturned one as
   the group `crop_axes`. pose.npz gains the arrays `details` and `face`.
-  A finished checkpoint may have its weights in a second file.
+  A finished checkpoint may have its weights in a second file. A sequence has fewer settings files.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """
@@ -110,6 +110,21 @@ def upgrade_rows(values: Mapping[str, Any], table: Path) -> dict[str, Content]:
         return dict(values.get("methods", {}))
     lines = csv.DictReader(table.read_text("utf-8").splitlines())
     return {line["method"]: {key: line[key] for key in _PARTS if line.get(key)} for line in lines}
+
+
+def upgrade_sequence_values(read: Callable[[str], Content], estimator: str) -> Content:
+    """Return the values of a sequence's settings files truth.json and priors/ESTIMATOR.json.
+
+    Before format 4, four of these values had a file each. Those files outlive a later run.
+
+    Args:
+        read: Gives the values of one of the sequence's files by its key, or {} if there is none.
+        estimator: The name of the estimator.
+    """
+    values: Content = {"has_true_flow": True, "mask_estimator": read("mask").get("estimator")}
+    for key in "has_true_flow", "height", f"errors/{estimator}", "truth", f"priors/{estimator}":
+        values |= read(key)
+    return values
 
 
 def upgrade_job_record(path: Path, content: Mapping[str, Any]) -> Content:
