@@ -195,3 +195,10 @@ def test_the_figure_prefers_a_method_to_a_control_that_names_no_baseline():
     assert choose_trained(study).name == "paper"
     study = read(control).study
     assert choose_examples(study)[-1].name == "control" and choose_trained(study) is None
+
+
+def test_show_needs_a_value_only_if_the_list_has_several():
+    shown = read(PAPER, CONTROL, fast={"learning_rate": [1e-3]}, show="paper").study.shown
+    assert shown.name == "paper, learning_rate 0.001"
+    with pytest.raises(InputError, match="several rows"):
+        read(PAPER, fast={"learning_rate": RATES}, show="paper")

@@ -518,6 +518,9 @@ class Study:
         """
         rows = {row.name: row for row in self.methods}
         grid = [row for row in self.methods if name in (row.label, row.stem)]
+        if len(grid) == 1:
+            # A list of one value has lengthened the row's name.
+            return rows.get(name, grid[0])
         problem = f"{name!r} stands for several rows" if grid else f"no row has the name {name!r}"
         check(name in rows, "show", problem, _offer(grid or self.methods))
         return rows[name]
