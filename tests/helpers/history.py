@@ -259,7 +259,7 @@ class History:
     def check_trainings(self) -> None:
         trainings = self.list_trainings()
         assert len(set(trainings)) == len(trainings), "a finished training was repeated"
-        checkpoints = frozenset(self.folder.glob("results/checkpoints/*/*.checkpoint"))
+        checkpoints = frozenset(self.folder.glob("results/checkpoints/*/[!.]*"))
         assert self.checkpoints <= checkpoints, "a checkpoint is lost"
         self.checkpoints = checkpoints
 
@@ -292,7 +292,9 @@ class History:
         return {
             str(path.relative_to(self.folder)): path.read_bytes()
             for path in sorted((self.folder / "results").rglob("[!.]*"))
-            if path.suffix in (".h5", ".pt", ".csv", ".md", ".tex") and ".loss" not in path.suffixes
+            if path.suffix in (".h5", ".pt", ".csv", ".md", ".tex")
+            and ".loss" not in path.suffixes
+            and path.parent.parent.name != "checkpoints"
         }
 
     def read_dates(self) -> dict[Path, int]:
