@@ -12,6 +12,7 @@ rule score:
     input:
         unpack(scored_results),
         code=code("tables/score"),
+        scoring=settings("sequences/{sequence}/scoring"),
         truth=TRUTH,
         trust=settings("sequences/{sequence}/truth"),
         trigger=run_if_missing(SCORES),
@@ -37,6 +38,7 @@ rule score_true_flow:
     input:
         unpack(person_mask),
         code=code("tables/score_true_flow"),
+        scoring=settings("sequences/{sequence}/scoring"),
         true_flow=TRUE_FLOW,
         frames=FRAMES,
         truth=TRUTH,
