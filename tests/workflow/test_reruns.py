@@ -180,7 +180,7 @@ def test_edits_that_change_no_result(project):
         ("../planning/configuration.py", "    show: Text", "    new: int = 1\n    show: Text"),
         ("evaluation/metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
-        ("viz/methods_figure.py", "_TITLE_WIDTH = 20", "_TITLE_WIDTH = 30"),
+        ("viz/methods_figure.py", "_NAME_WIDTH = 20,", "_NAME_WIDTH = 30,"),
         # Readers of estimates and ground truth that no sequence uses.
         ("estimates/sources/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("labels/datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),

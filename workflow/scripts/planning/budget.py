@@ -84,12 +84,9 @@ def _open(video: Video) -> Extent | None:
     if frames.count and (side := frames.width or frames.max_side) and not Path(video.path).exists():
         return Extent(frames.count, (side, side))
     extent = measure_frames(video.path, video.settings)
-    if (
-        extent
-        and video.settings.crop == "person"
-        and (side := max(extent.shape)) == frames.max_side
-    ):
-        return extent._replace(shape=(side, round(_CROP_ASPECT * side)))
+    if extent and video.settings.crop == "person" and max(extent.shape) == frames.max_side:
+        height = max(extent.shape)
+        return extent._replace(shape=(height, round(_CROP_ASPECT * height)))
     return extent
 
 

@@ -135,8 +135,8 @@ def _list_jobs(dataset: Dataset, sequence: VideoSequence) -> Iterator[tuple[str,
         for step in study.get_initial_estimate(method), method:
             yield from _list_own_jobs(dataset, step, sequence.name)
     for name in list_scored(dataset, sequence.name):
-        method = study.by_id.get(name)
-        flow = dataset.config.flows.get(method.parts.get("flow", "")) if method else None
+        preset = study[name].parts.get("flow", "") if name in study.by_id else ""
+        flow = dataset.config.flows.get(preset)
         yield f"{folder}/scores/{name}.h5", Job("score", flow)
 
 
