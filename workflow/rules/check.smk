@@ -1,7 +1,6 @@
 # Checks to run before a long experiment: its cost, and for Human3.6M the errors of the initial
 # estimates, which should match the published ones.
 from planning import checks
-from planning.jobs import plan_jobs
 
 CHECKED = f"{DATASET}/check.{{estimator}}"
 
@@ -19,7 +18,7 @@ rule check:
     conda:
         ENVIRONMENT
     params:
-        plan=lambda w: plan_jobs(dataset, None, has_gpu=bool(RESOURCES.gpus_if(True))),
+        plan=plan_whole_study,
         cores=lambda w: count_local_cores(),
     message:
         announce("Checking the inputs and the cost")

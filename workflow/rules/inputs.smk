@@ -2,6 +2,7 @@
 # `study`, which has the methods, and `dataset`, which has the sequences.
 from flowpose.errors import check
 from flowpose.paper.cycles import changes_network, continues_flow, finetuning_reads_flow
+from planning.jobs import plan_jobs
 from planning.networks import locate_weights
 from planning.resources import choose_short_minutes, name_flow, rank_sequences, share_cores
 from planning.rows import choose_examples, choose_finetuned, choose_sequence, describe_cycles
@@ -119,6 +120,11 @@ def priority_of_flow(w):
     """Return the priority of a job that runs or finetunes a flow preset."""
     # The rank keeps the order of the sequences, and adds at most 1.
     return GPU_PRIORITY + 1 / (1 - by_sequence(w)) if RESOURCES.flow_gpus(w) else by_sequence(w)
+
+
+def plan_whole_study(w):
+    """List all jobs of the study, for the budget that the rule `check` prints."""
+    return plan_jobs(dataset, None, has_gpu=bool(RESOURCES.gpus_if(True)))
 
 
 def count_cores():

@@ -74,6 +74,8 @@ def test_raft_depends_on_all_its_modules_and_on_those_of_int8_only_in_that_preci
         {f"flow.networks.{name}.{file.stem}" for file in (NETWORKS / name).glob("[!_]*.py")}
         for name in ("raft", "int8")
     )
+    # This module only exports weights for other programs.
+    raft.remove("flow.networks.raft.original_checkpoint")
     in_float = list_modules_of_flow()
     assert (
         raft and raft <= in_float and not [name for name in in_float if name.startswith(UNRELATED)]

@@ -15,7 +15,7 @@ MODULES = [
     for path in sorted(LIBRARY.rglob("*.py"))
     # The examples of the API need a video: tests/workflow/test_api.py runs them.
     if ">>> " in path.read_text()
-    and path.parent.name not in ("api", "command")
+    and path.parent.name not in ("api", "command", "loading")
     and path.name not in ("person.py", "losses.py")
 ]
 PUBLIC_NAMES = [*flowpose.__all__, *(f"steps.{name}" for name in flowpose.steps.__all__)]

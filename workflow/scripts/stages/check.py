@@ -12,9 +12,7 @@ from flowpose.evaluation.tables.check_table import show_check
 from planning.budget import describe_budget
 
 with job(snakemake):
-    try:
-        for table in map(Path, snakemake.input.tables):
-            show_check(table, table.with_suffix(".md"))
-    finally:
-        budget = describe_budget(snakemake.params.plan, snakemake.params.cores, opens_all=True)
-        print(f"\nThe whole study, including any jobs that are done:\n\n{budget}\n", flush=True)
+    for table in map(Path, snakemake.input.tables):
+        show_check(table, table.with_suffix(".md"))
+    budget = describe_budget(snakemake.params.plan, snakemake.params.cores, opens_all=True)
+    print(f"\nThe whole study, including any jobs that are done:\n\n{budget}\n", flush=True)

@@ -46,6 +46,9 @@ class Result:
 
     Attributes:
         name: The name of the method's row in the table.
+
+    Examples:
+        >>> flowpose.load("results/study")["walk"]["the guided method"].flows[3]  # doctest: +SKIP
     """
 
     def __init__(self, name: str, scores: Path, seeds: Mapping[int, Path]) -> None:

@@ -50,6 +50,9 @@ class Study(Mapping[str, "SequenceResults"]):
 
     Attributes:
         folder: The absolute path of the study's folder.
+
+    Examples:
+        >>> flowpose.load("results/study").table["epe_px"]  # doctest: +SKIP
     """
 
     def __init__(self, folder: Path) -> None:
