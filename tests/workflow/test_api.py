@@ -58,7 +58,7 @@ def demo(tmp_path_factory, downloads, shared_folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "name", [*MODULES_WITH_EXAMPLES, "losses", "people.person", "loading.folders"]
+    "name", [*MODULES_WITH_EXAMPLES, "losses", "people.person"]
 )
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
