@@ -105,5 +105,5 @@ def test_a_second_run_has_nothing_to_do(finished_demo):
 
 def test_another_device_or_profile_computes_everything_itself(finished_demo):
     command = make(finished_demo[0], "--dry-run", "DEVICE=cuda", "PROFILE=profiles/slurm/")
-    assert f"--profile {finished_demo[0].resolve()}/profiles/slurm " in command
+    assert f'--profile "{finished_demo[0].resolve()}/profiles/slurm" ' in command
     assert "results=results-cuda-slurm device=cuda" in command

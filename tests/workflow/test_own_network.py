@@ -13,6 +13,7 @@ import yaml
 from toy import CONFIG, ESTIMATES, ROOT, SIDE
 from toy_jobs import without_settings
 
+import flowpose
 from flowpose.io.storage.flow_file import open_flows, read_pairs
 
 PAGE = (ROOT / "docs/how-to/own-network.md").read_text()
@@ -56,8 +57,8 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     loss = steps.groupby("epoch")["loss"].mean()
     assert len(steps) == 3 * 4 and loss[3] < loss[1]
     exec(NETWORK, module := {})
-    weights = re.search("`results/mine/cam01/(.*?)`", PAGE)[1]
-    module["build"]().load_state_dict(torch.load(results / weights))
+    finetuned = flowpose.load(results.parent)["right"]["paper"].network
+    module["build"]().load_state_dict(finetuned.state_dict())
 
     demo.edit("my_network.py", "def build():", "# A remark.\ndef build():")
     assert demo.planned(*arguments) == {}
