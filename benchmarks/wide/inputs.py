@@ -67,7 +67,7 @@ rule job:
     output: "bare/{{n}}"
     shell: "touch {{output}}"
 """
-_JOBS_PER_SEQUENCE = 17
+_JOBS_PER_SEQUENCE = 16
 
 
 def write_inputs(folder: Path, video: Path, scale: int) -> None:

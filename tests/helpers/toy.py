@@ -95,8 +95,7 @@ class Run:
         listed = re.findall(r"^ *(?:local)?rule (\w+):$", self.text, re.MULTILINE)
         by_id = dict(ended) | {number: rule for rule, number in failed}
         rules = by_id.values() or listed
-        # It computes nothing, and follows every new score.
-        return dict(Counter(rule for rule in rules if rule != "gather_scores"))
+        return dict(Counter(rules))
 
 
 @dataclass

@@ -60,7 +60,8 @@ def test_only_what_is_new_is_computed(study):
     """
     _, run = study
     poses = {"assemble_estimates": 1, "filter_pose": 1, "refine_pose": 5}
-    assert without_settings(run.jobs()) == poses | {"score": 9, "export_pose": 2, **TABLES}
+    scores = {"assemble_truth": 1, "score": 9}
+    assert without_settings(run.jobs()) == poses | scores | {"export_pose": 2, **TABLES}
 
 
 def test_each_row_has_the_error_of_the_parts_that_it_names(study):
@@ -156,7 +157,7 @@ def test_the_ablation_that_comes_with_the_workflow_can_be_added_to_a_config(proj
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
     once = dict.fromkeys(["assemble_estimates", "estimate_flow", "adapt_flow"], 1)
     rows = {"filter_pose": 2, "refine_pose": 5, "score": 8}
-    assert without_settings(project.planned()) == once | rows | TABLES
+    assert without_settings(project.planned()) == once | rows | TABLES | {"assemble_truth": 1}
 
 
 def test_the_papers_refinement_follows_any_flow_without_a_finetuning(project):

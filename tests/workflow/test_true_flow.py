@@ -35,10 +35,10 @@ def project(finished, tmp_path_factory):
     return project
 
 
-def test_adding_a_true_flow_only_repeats_the_scores(project):
+def test_adding_a_true_flow_only_repeats_the_labels_and_the_scores(project):
     run = project.snakemake()
     jobs = {"assemble_true_flow": 1, "score_true_flow": 1, "score": 4, **TABLES}
-    assert run.ok and without_settings(run.jobs()) == jobs, run.text
+    assert run.ok and without_settings(run.jobs()) == jobs | {"assemble_truth": 1}, run.text
     table = project.read_table().dropna(subset="flow").set_index("sequence")
     assert table.loc["Walking 1", DENSE].isna().all(axis=None)
     assert (table.loc["right", DENSE] > 0).all(axis=None)

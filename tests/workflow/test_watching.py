@@ -14,7 +14,7 @@ from toy import CONFIG, ONE_THREAD, TABLE
 pytestmark = pytest.mark.slow
 
 FILTER = "workflow/scripts/stages/filter_pose.py"
-SNAKEMAKE = [sys.executable, "-m", "snakemake", TABLE, "--cores", "2", "--configfile"]
+SNAKEMAKE = [sys.executable, "-m", "snakemake", "--cores", "2"]
 IN_JOB = "with job(snakemake) as provenance"
 
 
@@ -45,8 +45,8 @@ def test_a_plain_run_is_watched_until_it_is_killed(project):
     # The old scores of `right` stay on the disk.
     add_to_filter(project, "open('waits', 'w'); time.sleep(600)")
     project.set("methods", CONFIG["methods"][:1])
-    (gathered := project.folder / "results/toy/Walking 1/scores/.gathered").unlink()
-    command = [*SNAKEMAKE, project.configfile]
+    gathered = project.folder / (target := "results/toy/Walking 1/scores/.gathered")
+    command = [*SNAKEMAKE, target, TABLE, "--configfile", project.configfile]
     quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
     run = subprocess.Popen(command, cwd=project.folder, start_new_session=True, **quiet)
     try:
@@ -72,7 +72,8 @@ def test_a_job_has_failed_only_if_its_last_attempt_has(project):
     first = "import os\nos.path.exists('mended') or (open('mended', 'w'), exit(3))\n"
     project.edit(FILTER, "import os, time\n", first)
     # A fork of the tests' Snakemake would not find the logger.
-    command = [*SNAKEMAKE, project.configfile, "--retries", "1", "--logger", "progress"]
+    command = [*SNAKEMAKE, TABLE, "--configfile", project.configfile]
+    command += ["--retries", "1", "--logger", "progress"]
     run = subprocess.run(command, cwd=project.folder, capture_output=True, text=True, check=True)
     assert "steps" in run.stderr and "fail" not in run.stderr.lower(), run.stderr
     assert "2 finished, 0 running, 0 failed" in read_status(project)

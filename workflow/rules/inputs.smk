@@ -204,6 +204,11 @@ def all_scores(w):
     return [path for sequence in dataset.sequences for path in scores_of(sequence)]
 
 
+def gathered_scores(w):
+    """List the files that let a cluster score each sequence in one job. One machine needs none."""
+    return [] if workflow.local_exec else expand(GATHERED, sequence=list(dataset.sequences))
+
+
 def swept_scores(w):
     """List the score files for sweep.png; exit if the study has no sweep."""
     with exit_on_input_error():

@@ -12,7 +12,6 @@ rule score:
     input:
         unpack(scored_results),
         code=code("tables/score"),
-        scoring=settings("sequences/{sequence}/scoring"),
         truth=TRUTH,
         trust=settings("sequences/{sequence}/truth"),
         trigger=run_if_missing(SCORES),
@@ -38,7 +37,6 @@ rule score_true_flow:
     input:
         unpack(person_mask),
         code=code("tables/score_true_flow"),
-        scoring=settings("sequences/{sequence}/scoring"),
         true_flow=TRUE_FLOW,
         frames=FRAMES,
         truth=TRUTH,
@@ -84,7 +82,7 @@ rule make_tables:
         code=code("tables/make_tables"),
         settings=settings("tables"),
         scores=all_scores,
-        gathered=lambda w: expand(GATHERED, sequence=list(dataset.sequences)),
+        gathered=gathered_scores,
         missing=missing_files,
         trigger=run_if_missing(*(f"{DATASET}/{name}" for name in TABLES)),
     output:

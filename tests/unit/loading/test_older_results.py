@@ -151,6 +151,6 @@ def test_the_clip_has_the_settings_of_the_latest_run(tmp_path, monkeypatch):
     touch("dot.mp4")
     keys = {"height": 1.9, "estimators": {"mediapipe": {"error_mm": 70}}}
     dataset = read_dataset({"videos": "dot.mp4", **keys})
-    for key in "scoring", "priors/mediapipe":
+    for key in "truth", "priors/mediapipe":
         write(key, make_settings(dataset, f"sequences/dot/{key}"))
     assert read() == (1.9, 70, False, True)

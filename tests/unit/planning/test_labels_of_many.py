@@ -34,7 +34,7 @@ def test_a_video_without_a_file_has_no_labels_and_the_run_says_so():
 def test_a_new_file_changes_only_the_settings_of_its_truth():
     def describe():
         dataset = read_dataset(CONFIG)
-        ends = "people", "frames", "estimators/mediapipe", "truth", "scoring"
+        ends = "people", "frames", "estimators/mediapipe", "truth"
         keys = ["tables", *(f"sequences/{name}/{end}" for name in "abc" for end in ends)]
         return {key: make_settings(dataset, key) for key in keys}
 

@@ -65,7 +65,6 @@ def test_methods_share_their_common_results():
     jobs = plan(EXAMPLE | {"methods": methods}, ["results/table.csv"])
     counts = Counter(job.rule for path, job in jobs.items() if path.startswith("results/d/a/"))
     assert counts == {
-        "gather_scores": 1,
         "find_people": 1,
         "extract_frames": 1,
         "assemble_truth": 1,

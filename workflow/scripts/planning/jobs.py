@@ -109,11 +109,7 @@ def _outdates(key: str, result: str) -> bool:
         case ["flows" | "finetunings" | "refinements", preset]:
             # Below its first folder, each path names the presets on which its file depends.
             return preset in re.split(r"[/.]", result)[1:]
-        case (
-            ["results", *_]
-            | ["code", "tables" | "truth", *_]
-            | [*_, "truth" | "true_flow" | "scoring"]
-        ):
+        case ["results", *_] | ["code", "tables" | "truth", *_] | [*_, "truth" | "true_flow"]:
             return result.startswith("scores/")
         case (
             ["tables" | "cycles" | "custom"] | ["code", "figures" | "exports", *_] | [*_, "method"]

@@ -250,11 +250,12 @@ def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]
             return Content(paths={"folder": folder})
         case ["truth"]:
             return _describe_sources(
-                sequence.truth, **sequence.select("intrinsics", "trust_inputs")
+                sequence.truth,
+                **sequence.select("intrinsics", "trust_inputs"),
+                # Only the scores depend on these two. A file for them would be a further job.
+                has_true_flow=bool(sequence.true_flow),
+                mask_estimator=dataset.choose_mask_estimator(sequence.name),
             )
-        case ["scoring"]:
-            mask = dataset.choose_mask_estimator(sequence.name)
-            return Content({"has_true_flow": bool(sequence.true_flow), "mask_estimator": mask})
         case ["true_flow"]:
             return _describe_sources(sequence.true_flow)
     raise LookupError(f"A sequence has no settings {'/'.join(key)!r}.")

@@ -113,7 +113,7 @@ def upgrade_rows(values: Mapping[str, Any], table: Path) -> dict[str, Content]:
 
 
 def upgrade_sequence_values(read: Callable[[str], Content], estimator: str) -> Content:
-    """Return the values of a sequence's settings files scoring.json and priors/ESTIMATOR.json.
+    """Return the values of a sequence's settings files truth.json and priors/ESTIMATOR.json.
 
     Before format 4, four of these values had a file each. Those files outlive a later run.
 
@@ -122,7 +122,7 @@ def upgrade_sequence_values(read: Callable[[str], Content], estimator: str) -> C
         estimator: The name of the estimator.
     """
     values: Content = {"has_true_flow": True, "mask_estimator": read("mask").get("estimator")}
-    for key in "has_true_flow", "height", f"errors/{estimator}", "scoring", f"priors/{estimator}":
+    for key in "has_true_flow", "height", f"errors/{estimator}", "truth", f"priors/{estimator}":
         values |= read(key)
     return values
 
