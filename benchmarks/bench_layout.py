@@ -19,7 +19,7 @@ import yaml
 
 from flowpose.settings import DOWNLOADS
 from tools import ROOT
-from tools.pages import make_table
+from tools.pages import make_table, write_results
 
 _N_SEQUENCES, _N_FRAMES, _CORES = 6, 101, (2, 4)
 _GPU_STAGES = "estimate_flow", "finetune", "estimate_finetuned_flow"
@@ -59,7 +59,7 @@ def run(folder: Path, target: str, cores: int, dataset: str) -> float:
 
 
 def main(sample: Path) -> None:
-    """Run the experiment once for each number of cores, and print the table."""
+    """Run the experiment once for each number of cores, and write the table into the docs."""
     rows = []
     with tempfile.TemporaryDirectory() as name:
         write_study(folder := Path(name), sample.resolve())
@@ -72,7 +72,8 @@ def main(sample: Path) -> None:
             files = folder.glob(f"results/cores-{cores}/**/*.slept")
             busy_s = sum(float(file.read_text()) for file in files)
             rows.append([str(cores), f"{wall_s:.0f}", f"{100 * busy_s / wall_s:.0f} %"])
-    print(make_table(["`--cores`", "whole run (s)", "the GPU is busy"], rows))
+    print(table := make_table(["`--cores`", "whole run (s)", "the GPU is busy"], rows))
+    write_results("make bench-layout", "layout", table)
 
 
 if __name__ == "__main__":
