@@ -57,9 +57,7 @@ def demo(tmp_path_factory, downloads, shared_folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "name", [*MODULES_WITH_EXAMPLES, "losses", "people.person"]
-)
+@pytest.mark.parametrize("name", [*MODULES_WITH_EXAMPLES, "losses", "people.person"])
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
     result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)
