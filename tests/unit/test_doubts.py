@@ -218,8 +218,8 @@ def test_a_misspelt_array_is_refused_and_another_one_is_ignored(tmp_path, name, 
         np.testing.assert_array_equal(read_joints_npz(file)["joints_3d"], JOINTS)
 
 
-@pytest.mark.parametrize("joints", [JOINTS, JOINTS.astype(int), np.arange(14)])
-def test_numbers_in_place_of_the_names_are_refused_in_one_short_line(tmp_path, joints):
+@pytest.mark.parametrize("joints", [JOINTS, JOINTS.astype(int), JOINTS[0, :, :2]])
+def test_coordinates_in_place_of_the_names_are_refused_in_one_short_line(tmp_path, joints):
     np.savez(file := tmp_path / "a.npz", joints=joints)
     with pytest.raises(flowpose.InputError, match=r"a\.npz: .{0,99}names.{0,99}joints_3d.{0,99}$"):
         read_joints_npz(file)

@@ -61,13 +61,14 @@ def read_joints_npz(path: File) -> Arrays:
         All arrays of the file by name.
 
     Raises:
-        InputError: The file is missing or damaged, contains pickled objects, or has numbers in
+        InputError: The file is missing or damaged, contains pickled objects, or has coordinates in
             `joints`. Or it lacks one of the format's arrays, but has an array with a similar name.
     """
     arrays = read_npz(path)
-    has_numbers = "joints" in arrays and np.issubdtype(arrays["joints"].dtype, np.number)
-    problem = "the array joints has numbers, but must have the joints' names"
-    check(not has_numbers, path, problem, "put coordinates into joints_3d or joints_2d")
+    names = arrays.get("joints", np.empty(0))
+    has_coordinates = names.ndim > 1 and np.issubdtype(names.dtype, np.number)
+    problem = "the array joints has coordinates, but must have the joints' names"
+    check(not has_coordinates, path, problem, "rename the array to joints_3d or joints_2d")
     unknown = [name for name in arrays if name not in _JOINT_ARRAYS]
     for name in unknown:
         meant = _guess_array(name, [item for item in _JOINT_ARRAYS if item not in arrays])
