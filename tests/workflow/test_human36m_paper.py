@@ -174,8 +174,7 @@ def test_the_remedies_for_a_failing_drive_work(folder, server):
 
     whole, server.files[listing] = server.files[listing], b"<title>S11</title>"
     failed = run(folder, command)
-    assert not failed.ok, failed.text
-    (folder / re.search(r"lacks a part, delete (\S+), ", failed.text)[1]).unlink()
+    assert not failed.ok and re.search("subfolder.*S11", failed.text), failed.text
 
     server.files[listing] = whole
     del server.files[paths[b"S11"]]

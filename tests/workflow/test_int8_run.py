@@ -71,7 +71,8 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     project.write_config(config | {"device": "cuda"})
     assert project.planned(target=target) == {}
     project.write_config(config | {"flows": {"small": INT8 | {"iterations": 3}}})
-    assert without_settings(project.planned(target=target)) == {"adapt_flow": 1, "export_flow": 1}
+    jobs = {"adapt_flow": 1, "check_export_folder": 1, "export_flow": 1}
+    assert without_settings(project.planned(target=target)) == jobs
     project.write_config(config)
     with Path("inputs/raft.pth").open("ab") as weights:
         weights.write(b"\0")

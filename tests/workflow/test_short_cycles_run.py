@@ -85,7 +85,7 @@ def test_the_limit_counts_and_may_be_zero(project):
     assert len(pd.read_csv(project.folder / RESULTS / "weights_1.loss.csv")) == 3
     project.keep_only("right")
     project.set("finetunings.fast.max_steps", 0)
-    run = project.snakemake(target="results/toy/figure.png")
+    run = project.snakemake(target=["results/toy/figure.png", WEIGHTS])
     assert run.ok, run.text
     found = load_raft(project.folder / WEIGHTS, "raft_small")
     expected = load_raft(project.folder / "inputs/raft.pth", "raft_small")
