@@ -68,7 +68,8 @@ def read_joints_npz(path: File) -> Arrays:
     names = arrays.get("joints", np.empty(0))
     has_coordinates = names.ndim > 1 and np.issubdtype(names.dtype, np.number)
     problem = "the array joints has coordinates, but must have the joints' names"
-    check(not has_coordinates, path, problem, "rename the array to joints_3d or joints_2d")
+    remedy = "rename the array to joints_3d or joints_2d, and add the names as joints"
+    check(not has_coordinates, path, problem, remedy)
     unknown = [name for name in arrays if name not in _JOINT_ARRAYS]
     for name in unknown:
         meant = _guess_array(name, [item for item in _JOINT_ARRAYS if item not in arrays])
