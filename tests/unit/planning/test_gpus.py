@@ -42,9 +42,21 @@ def test_auto_falls_back_to_the_cpu_if_pytorch_cannot_use_the_gpu(nvidia_smi, ca
         ("failed", False),
     ],
 )
-def test_with_conda_the_driver_decides(nvidia_smi, answer, works):
+def test_with_conda_the_driver_decides(nvidia_smi, monkeypatch, answer, works):
+    monkeypatch.delenv("CUDA_VISIBLE_DEVICES")
     nvidia_smi(answer)
     assert has_gpu("auto", uses_conda=True) == works and not has_gpu("cpu", uses_conda=True)
+
+
+@pytest.mark.parametrize(
+    ("visible", "works"),
+    [("", False), ("-1", False), ("NoDevFiles", False), ("1,0", True), ("GPU-8932f937", True)],
+)
+def test_with_conda_hidden_gpus_are_not_used(nvidia_smi, monkeypatch, capsys, visible, works):
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
+    nvidia_smi("580.65.06, 8.6\n580.65.06, 8.6")
+    assert has_gpu("auto", uses_conda=True) == works
+    assert ("CUDA_VISIBLE_DEVICES" in capsys.readouterr().err) != works
 
 
 @pytest.mark.parametrize(("version", "works"), [("2.14.1+rocm7.1", True), ("2.14.1", False)])

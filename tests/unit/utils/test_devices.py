@@ -65,6 +65,27 @@ def test_a_process_shares_its_gpu_until_the_last_use_ends(two_gpus, tmp_path):
     FileLock(path).acquire(timeout=0)
 
 
+@pytest.mark.parametrize("has_driver", [True, False])
+def test_a_pytorch_without_uuids_takes_the_same_lock(two_gpus, tmp_path, monkeypatch, has_driver):
+    def get_uuid(buffer, index):
+        buffer.raw = bytes([index, *range(1, 16)])
+        return 0
+
+    def load_driver(_):
+        if not has_driver:
+            raise OSError
+        return SimpleNamespace(cuDeviceGetUuid_v2=get_uuid)
+
+    for gpu in two_gpus:
+        del gpu.uuid
+    two_gpus[0].free = 1
+    monkeypatch.setattr("ctypes.CDLL", load_driver)
+    name = "01010203-0405-0607-0809-0a0b0c0d0e0f" if has_driver else "1"
+    with compute_device("cuda") as device, pytest.raises(Timeout):
+        assert device.index == 1
+        FileLock(tmp_path / f"flowpose-{os.getuid()}-{name}.lock").acquire(timeout=0)
+
+
 def test_the_memory_is_given_back_before_the_lock(two_gpus, tmp_path, monkeypatch):
     class Cycle:
         """Stands for a tensor that only the garbage collector can free."""
@@ -249,6 +270,9 @@ def test_the_command_for_old_gpus_has_the_oldest_allowed_pytorch_and_is_in_the_d
         (torch.AcceleratorError, "CUDA error: out of memory"),
         (RuntimeError, "CUDA error: CUBLAS_STATUS_ALLOC_FAILED when calling cublasCreate"),
         (RuntimeError, "cuDNN error: CUDNN_STATUS_INTERNAL_ERROR_DEVICE_ALLOCATION_FAILED"),
+        (RuntimeError, "GET was unable to find an engine to execute this computation"),
+        (RuntimeError, "FIND was unable to find an engine to execute this computation"),
+        (RuntimeError, "Unable to find a valid cuDNN algorithm to run convolution"),
     ],
 )
 def test_the_error_for_a_full_gpu_says_what_to_do(two_gpus, kind, text):

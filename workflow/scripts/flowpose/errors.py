@@ -17,7 +17,11 @@ Message = str
 
 # PyTorch raises its OutOfMemoryError only for a tensor. On a GPU that another program has filled,
 # CUDA, cuBLAS or cuDNN fails earlier, with an AcceleratorError or a plain RuntimeError.
-_FULL_GPU = re.compile(r"^OutOfMemoryError|(CUDA|HIP).*out of memory|_STATUS_\w*ALLOC\w*_FAILED")
+# cuDNN finds no engine or algorithm for a convolution if none of their workspaces fits.
+_FULL_GPU = re.compile(
+    r"^OutOfMemoryError|(CUDA|HIP).*out of memory|_STATUS_\w*ALLOC\w*_FAILED"
+    r"|(FIND|GET) was unable to find an engine|Unable to find a valid cuDNN algorithm"
+)
 
 
 class FlowposeError(Exception):

@@ -6,6 +6,8 @@ Each new attempt of a job gets more memory and time.
 
 import importlib.util
 import math
+import os
+import re
 import shutil
 import subprocess
 import sys
@@ -215,6 +217,10 @@ def _ask_driver() -> str:
 
     The result is an empty string if they are, and otherwise states the requirements.
     """
+    # nvidia-smi ignores this variable. CUDA sees no GPU unless its first entry names one.
+    visible = os.environ.get("CUDA_VISIBLE_DEVICES", "0")
+    if not re.match(r"\s*(\d|GPU-|MIG-)", visible):
+        return f"CUDA_VISIBLE_DEVICES={visible} hides all GPUs"
     command = ["nvidia-smi", "--query-gpu=driver_version,compute_cap", "--format=csv,noheader"]
     lines = subprocess.run(command, capture_output=True, text=True).stdout.splitlines()
     try:

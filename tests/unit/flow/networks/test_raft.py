@@ -384,3 +384,21 @@ def test_code_among_a_training_scripts_options_is_named_and_not_run(saved, tmp_p
     with pytest.raises(InputError, match=r"raft.pth: .*\bcode\b.* calls \w+\.\w+"):
         load_raft(saved({"model": raft_small().state_dict(), "args": options}), "raft_small")
     assert not (tmp_path / "run").exists()
+
+
+def test_a_gpu_samples_many_cells_in_batches_that_cudnn_takes(monkeypatch):
+    class OnGpu(torch.Tensor):
+        is_cpu = False
+
+    def sample_as_cudnn(maps, grid, **options):
+        assert len(maps) <= 100
+        return torch.nn.functional.grid_sample(maps, grid, **options)
+
+    torch.manual_seed(0)
+    pyramid = correlation.build_correlation_pyramid(*torch.randn(2, 1, 4, 16, 17))
+    positions = 16 * torch.rand(1, 2, 16, 17)
+    expected = correlation.look_up(pyramid, positions, 2)
+    monkeypatch.setattr(correlation, "_MAX_GPU_BATCH", 100)
+    monkeypatch.setattr(correlation, "grid_sample", sample_as_cudnn)
+    found = correlation.look_up([maps.as_subclass(OnGpu) for maps in pyramid], positions, 2)
+    assert torch.equal(found, expected)

@@ -18,8 +18,10 @@ import torch
 from safetensors.torch import save_model
 from torch import nn
 from torch.optim.swa_utils import AveragedModel
+from torch.utils.serialization import config as serialization_config
 
 from flowpose.errors import InputError
+from flowpose.flow.networks.checkpoint_files import load_tensors
 from flowpose.flow.networks.weight_files import read_checkpoint, set_weights
 
 
@@ -173,3 +175,17 @@ def test_an_intact_file_of_another_kind_is_named_as_such(tmp_path, write, kind):
         load(tmp_path / "net")
     message = str(error.value).removeprefix(str(tmp_path))
     assert kind in message and not re.search("damage|again", message)
+
+
+def test_a_checkpoint_without_checksums_loads_and_one_wrong_checksum_is_damage(tmp_path):
+    weights, path = {"weight": torch.arange(6.0)}, tmp_path / "a.pt"
+    with serialization_config.patch({"save.compute_crc32": False}):
+        torch.save(weights, path)
+    assert not any(item.CRC for item in zipfile.ZipFile(path).infolist())
+    torch.testing.assert_close(load_tensors(path), weights)
+
+    torch.save(weights, path)
+    checksum = zipfile.ZipFile(path).getinfo("a/data/0").CRC.to_bytes(4, "little")
+    path.write_bytes(path.read_bytes().replace(checksum, bytes(4)))
+    with pytest.raises(InputError, match="damaged: a/data/0"):
+        load_tensors(path)

@@ -4,6 +4,7 @@ A process locks the GPU that it chooses, so that parallel flowpose jobs do not s
 holds only for jobs of the same user, with the same `TMPDIR`.
 """
 
+import ctypes
 import gc
 import logging
 import os
@@ -18,6 +19,7 @@ from itertools import count
 from pathlib import Path
 from tempfile import gettempdir
 from typing import Any, Literal
+from uuid import UUID
 
 import torch
 from filelock import BaseFileLock, FileLock, Timeout
@@ -26,8 +28,9 @@ from flowpose.errors import FlowposeError, Message, describe_full_gpu
 
 Device = Literal["auto", "cpu", "cuda"]
 # The precisions in which PyTorch runs a network. tf32 is float32 with matrix products in TF32, and
-# bfloat16 is mixed precision with float32.
-Precision = Literal["float32", "tf32", "bfloat16"]
+# the two with 16 bits are mixed precision with float32.
+Precision = Literal["float32", "tf32", "float16", "bfloat16"]
+HALF_PRECISIONS = "float16", "bfloat16"
 
 # 2.14 is the last PyTorch with a build for CUDA 12.6. Without "+cu126", pip would keep the
 # installed build of the same version.
@@ -85,11 +88,11 @@ def reserve_device(device: Device) -> Iterator[torch.device]:
         return
     with ExitStack() as locks:
         index = _reserve_gpu(locks)
-        locks.callback(_free_memory)
+        locks.callback(free_gpu_memory)
         yield torch.device("cuda", index)
 
 
-def _free_memory() -> None:
+def free_gpu_memory() -> None:
     """Give the memory of all unused tensors back to the GPUs, for the next process to use."""
     gc.collect()
     # After an error of CUDA, this call fails too, and would hide that error.
@@ -180,9 +183,7 @@ def _reserve_gpu(locks: ExitStack) -> int:
     """
     # Users cannot open each other's files. On Windows, each has a temporary folder of their own.
     user = os.getuid() if hasattr(os, "getuid") else ""
-    uuids = {
-        index: torch.cuda.get_device_properties(index).uuid for index in _list_supported_gpus()
-    }
+    uuids = {index: _read_uuid(index) for index in _list_supported_gpus()}
     gpu_locks = {
         index: _get_lock(Path(gettempdir(), f"flowpose-{user}-{uuid}.lock"), os.getpid())
         for index, uuid in uuids.items()
@@ -203,6 +204,19 @@ def _reserve_gpu(locks: ExitStack) -> int:
     assert index is not None
     _log.info("running on GPU %s", uuids[index])
     return index
+
+
+def _read_uuid(index: int) -> str:
+    """Return the name that a GPU has in every process, whichever GPUs that process sees."""
+    if uuid := getattr(torch.cuda.get_device_properties(index), "uuid", None):
+        return str(uuid)
+    # A user's pose model may run with a PyTorch that is too old to know it. NVIDIA's driver does,
+    # and unlike nvidia-smi, it numbers the GPUs as PyTorch does.
+    with suppress(OSError, AttributeError):
+        driver, buffer = ctypes.CDLL("libcuda.so.1"), ctypes.create_string_buffer(16)
+        if driver.cuDeviceGetUuid_v2(buffer, index) == 0:
+            return str(UUID(bytes=buffer.raw))
+    return str(index)
 
 
 def _try_lock(lock: BaseFileLock, stack: ExitStack) -> bool:
@@ -234,7 +248,7 @@ def _measure_memory(index: int) -> tuple[int, int]:
     """Measure the free and the total memory of a GPU in bytes; both are 0 if it does not answer."""
     # PyTorch would keep a context of several hundred MB on each GPU that it asks.
     query = ["--query-gpu=memory.free,memory.total", "--format=csv,noheader,nounits"]
-    command = ["nvidia-smi", f"--id=GPU-{torch.cuda.get_device_properties(index).uuid}", *query]
+    command = ["nvidia-smi", f"--id=GPU-{_read_uuid(index)}", *query]
     with suppress(OSError, subprocess.SubprocessError, ValueError):
         free_mib, total_mib = map(int, subprocess.check_output(command, text=True).split(","))
         return free_mib * 2**20, total_mib * 2**20
@@ -346,14 +360,14 @@ def resolve_precision(device: torch.device, requested: Precision | Literal["auto
 
     Args:
         device: The device on which the network runs.
-        requested: "float32", "tf32", "bfloat16" or "auto".
+        requested: "float32", "tf32", "float16", "bfloat16" or "auto".
 
     Returns:
         The precision to use. "auto" gives bfloat16 if the device has instructions for it, and
         otherwise float32, which is then faster. "bfloat16" acts like "auto" on a CPU, but is always
-        granted on a GPU. "tf32" gives float32 on a device without TF32.
+        granted on a GPU. "float16" gives float32 on a CPU, and "tf32" on any device without TF32.
     """
-    if requested == "float32" or (requested == "bfloat16" and device.type == "cuda"):
+    if requested == "float32" or (requested in HALF_PRECISIONS and device.type == "cuda"):
         return requested
     if device.type == "cuda":
         with torch.cuda.device(device):
@@ -363,4 +377,4 @@ def resolve_precision(device: torch.device, requested: Precision | Literal["auto
         return "bfloat16" if is_native else "float32"
     features = torch.cpu.get_capabilities()
     has_bfloat16 = features.get("avx512_bf16") or features.get("amx_bf16")
-    return "bfloat16" if has_bfloat16 and requested != "tf32" else "float32"
+    return "bfloat16" if has_bfloat16 and requested in ("auto", "bfloat16") else "float32"

@@ -62,7 +62,7 @@ def _skip(name: str) -> type[_Skipped]:
 
 
 def load_tensors(path: File) -> Any:
-    """Load a checkpoint onto the CPU, after verifying its checksums.
+    """Load a checkpoint onto the CPU, after verifying any checksums that it has.
 
     Only tensors and plain Python values are loaded, so no code in the file is executed. Any other
     object, such as a training script's options, becomes a placeholder: see `check_loaded`.
@@ -121,7 +121,10 @@ def _is_zipped_checkpoint(content: bytes, path: File) -> bool:
             items = archive.infolist()
             # No checksum covers the folder flag. If it is set, PyTorch skips the tensor's values.
             flagged = (i.filename for i in items if i.external_attr & _IS_FOLDER and i.file_size)
-            damage = next(flagged, None) or archive.testzip()
+            damage = next(flagged, None)
+            # `torch.save` can be told to write 0 in place of all checksums.
+            if any(item.CRC for item in items):
+                damage = damage or archive.testzip()
     except Exception as error:  # zipfile raises many types for damaged files
         damage = repr(error)
     check(not damage, path, f"damaged: {damage}", _IF_DAMAGED)

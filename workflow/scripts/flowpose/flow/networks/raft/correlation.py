@@ -16,6 +16,8 @@ from torch.nn.functional import avg_pool2d, grid_sample
 N_LEVELS = 4
 # The backward pass holds the correlation maps of this many cells at a time.
 _CELLS_AT_ONCE = 512
+# cuDNN's sampler refuses a larger batch. Frames of 4.2 megapixels have so many cells.
+_MAX_GPU_BATCH = 65_535
 
 
 def build_correlation_pyramid(
@@ -82,8 +84,18 @@ def _sample(
         # grid_sample wants positions from -1 to 1. A tensor of the sizes would be traced as fixed.
         scale = torch.stack([steps.new_ones(()) * 2 / (maps.shape[n] - 1) for n in (3, 2)])
         grid = (centres[:, :, None] * (scale / 2**level) - 1) + offsets * scale
-        samples.append(grid_sample(maps, grid, align_corners=True)[:, 0])
+        samples.append(_sample_level(maps, grid)[:, 0])
     return torch.cat(samples, -1)
+
+
+def _sample_level(
+    maps: Float[Tensor, "cells 1 _ _"], grid: Float[Tensor, "cells n c 2"]
+) -> Float[Tensor, "cells 1 n c"]:
+    """Sample each cell's map bilinearly, in as few calls as the device allows."""
+    if maps.is_cpu or len(maps) <= _MAX_GPU_BATCH:
+        return grid_sample(maps, grid, align_corners=True)
+    batches = zip(maps.split(_MAX_GPU_BATCH), grid.split(_MAX_GPU_BATCH), strict=True)
+    return torch.cat([_sample_level(*batch) for batch in batches])
 
 
 class TrainablePyramid:
@@ -104,7 +116,7 @@ class TrainablePyramid:
         self, features: Float[Tensor, "2 c rows columns"], radius: int, n_lookups: int
     ) -> None:
         self._radius, self._positions = radius, list[Tensor]()
-        # bfloat16 is too coarse for the correlation.
+        # 16 bits are too coarse for the correlation.
         device = features.device.type
         with nullcontext() if features.is_meta else torch.autocast(device, enabled=False):
             self._pyramid = build_correlation_pyramid(*features.detach().split(1))
