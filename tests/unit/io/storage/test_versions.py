@@ -41,7 +41,7 @@ NEWER = {"format_version": FORMAT_VERSION + 1}
 REFUSAL = f"newer flowpose .* format {FORMAT_VERSION + 1}"
 
 
-@pytest.fixture(params=[1, 2, 3])
+@pytest.fixture(params=[1, 2, 3, 4])
 def version(request, tmp_path, monkeypatch):
     """Work in a folder with the inputs and the results of one format, and without workers."""
     monkeypatch.chdir(tmp_path)
@@ -108,16 +108,20 @@ def test_the_people_and_their_poses_open(version):
         assert np.allclose(people.joints_3d[0, :, :2], BODY[:, :2], atol=0.01)
 
     initial = read_initial_estimate(INITIAL / "pose_0.h5", INITIAL / "keypoints.h5")
-    assert not list_unread(INITIAL / "pose_0.h5", [initial, initial.pose.estimated])
+    # From format 4 on, the file also has the pose in the camera's axes.
+    turned = initial.pose.in_camera_axes()
+    assert not list_unread(INITIAL / "pose_0.h5", [initial, initial.pose.estimated, turned])
     assert not list_unread(INITIAL / "keypoints.h5", [initial, list(initial.joint_flow.tracks)])
     assert initial.doubts == () and initial.track.person == 1
 
     pose = read_pose(path := PAPER / "paper/pose_1.h5")
     crop = pose.paper.weak_camera.crop
-    unread = list_unread(path, [pose, pose.estimated, np.column_stack([crop.scale, crop.start])])
+    turned, crops = pose.in_camera_axes(), np.column_stack([crop.scale, crop.start])
+    unread = list_unread(path, [pose, turned, pose.estimated, crops])
     # `read_pose` leaves out the course of the optimisation.
     assert {name.partition("/")[0] for name in unread} == {"loss", "terms"}
-    assert np.array_equal(pose.joints_3d, read_with_h5py(path)["joints_3d"])
+    name = "crop_axes/joints_3d" if version >= 4 else "joints_3d"
+    assert np.array_equal(pose.joints_3d, read_with_h5py(path)[name])
     assert not pose.has_given_height and not pose.has_doubtful_slope
 
 
