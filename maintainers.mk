@@ -11,7 +11,7 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-without-compiler test-conda test-windows unit golden faults
-.PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-layout bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
+.PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
 .PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-bias results-seeds
 
 test: .venv/dev
@@ -133,12 +133,6 @@ bench-wide: .venv/workflow
 	$(SNAKEMAKE) fetch resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam02.mp4 \
 	  $(addprefix resources/downloads/mediapipe/mediapipe/modules/pose_,detection/pose_detection.tflite landmark/pose_landmark_full.tflite)
 	$(BIN)/python -m benchmarks.wide.run --only "$(ONLY)" $(if $(VIDEO),--video "$$VIDEO")
-
-# The experiment's jobs around a stand-in for the GPU. This takes a quarter of an hour, on an idle machine.
-bench-layout: .venv/workflow
-	$(CONVERT_C2F)
-	$(SNAKEMAKE) resources/downloads/raft-sintel/raft-sintel.pth
-	$(BIN)/python -m benchmarks.bench_layout data/h36m-sample
 
 # Only the finetuning beside busy processes.
 bench-busy: .venv/workflow

@@ -11,7 +11,6 @@ Speed and cost:
 * `bench_baseline` compares the working tree with another commit.
 * `bench_busy` times a finetuning while other programs use the same cores.
 * `wide` times every feature through the command, the API and the workflow.
-* `bench_layout` measures how long a GPU would wait for other jobs, with `sleeping_gpu`.
 * `bench_step` times one exact training step.
 * `h36m_cost` counts the floating-point operations of the paper's experiment.
 
