@@ -1181,12 +1181,14 @@ $defs:
         type: string
       precision:
         default: auto
-        description: 'The network''s number format: `auto`, `float32`, `tf32`, or for RAFT also `bfloat16`
-          or
+        description: 'The network''s number format: `auto`, `float32`, `tf32`, or for RAFT also `float16`,
 
-          `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
+          `bfloat16` or `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it,
+          and
 
-          float32. `tf32` uses the tensor cores of a GPU, and means float32 on a CPU.
+          otherwise float32. `tf32` and [`float16`](../docs/how-to/cluster.md#float16) use the tensor
+
+          cores of a GPU, and mean float32 on a CPU.
 
           [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU, and only to the
 
@@ -1197,6 +1199,7 @@ $defs:
         - auto
         - float32
         - tf32
+        - float16
         - bfloat16
         - int8
         type: string

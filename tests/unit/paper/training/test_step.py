@@ -12,6 +12,6 @@ def test_a_trainer_takes_only_the_moments_from_a_checkpoint():
     weights = trainer.adam.param_groups[0]["params"][0]
     moments = {name: torch.rand_like(weights) for name in ("exp_avg", "exp_avg_sq")}
     state = {0: {"step": torch.tensor(5.0), **moments}}
-    trainer.load_state_dict({"state": state, "param_groups": [{"fused": True}]})
-    torch.testing.assert_close(trainer.state_dict(), {"state": state}, rtol=0, atol=0)
+    trainer.load_state_dict({"state": state, "scaler": {}, "param_groups": [{"fused": True}]})
+    torch.testing.assert_close(trainer.state_dict()["state"], state, rtol=0, atol=0)
     assert not trainer.adam.param_groups[0]["fused"]

@@ -44,7 +44,7 @@ class Estimator(ABC):
     """
 
     threads: int = 1
-    precision: Literal["", "float32", "tf32", "bfloat16", "int8"] = ""
+    precision: Literal["", "float32", "tf32", "float16", "bfloat16", "int8"] = ""
     device: str = "cpu"
     is_exact: bool = False
     activate: Callable[[], AbstractContextManager[Any]] = nullcontext

@@ -22,7 +22,16 @@ N_STEPS, N_FLOWS = 16 * N_PAIRS, 5 * N_PAIRS
 
 # The target differs from the network's flow by this motion, in a bar that stands for a limb.
 _LIMB_MOTION_PX = 1.5
+# So many overflows take the scale of the loss from its start to 1.
+_MAX_OVERFLOWS = 16
 _N_ROUNDS, _CALLS_PER_ROUND = 3, 5
+
+
+class Errors(NamedTuple):
+    """The mean distance between two flows in pixels, and the relative error of a gradient."""
+
+    flow_px: float
+    gradient: float
 
 
 class Outcome(NamedTuple):
@@ -31,11 +40,11 @@ class Outcome(NamedTuple):
     flow: Flow
     gradient: Float[np.ndarray, "n"]
 
-    def compare(self, reference: "Outcome") -> tuple[float, float]:
-        """Return the mean distance of the flows in pixels, and the gradient's relative error."""
+    def compare(self, reference: "Outcome") -> Errors:
+        """Measure how far this outcome is from a more precise one."""
         distance_px = np.linalg.norm(self.flow - reference.flow, axis=-1).mean()
         error = np.linalg.norm(self.gradient - reference.gradient)
-        return float(distance_px), float(error / np.linalg.norm(reference.gradient))
+        return Errors(float(distance_px), float(error / np.linalg.norm(reference.gradient)))
 
 
 class Trial:
@@ -46,7 +55,7 @@ class Trial:
     """
 
     def __init__(self, forward: ForwardPass) -> None:
-        self._forward, self._inputs = forward, forward.load(0)
+        self.forward, self._inputs = forward, forward.load(0)
         self._trainer = Trainer(forward, "smooth_l1")
         self._target = self.estimate_flow().double()
         height, width = self._target.shape[2:]
@@ -56,16 +65,19 @@ class Trial:
     @torch.no_grad()
     def estimate_flow(self) -> Float[Tensor, "1 2 H W"]:
         """Estimate the pair's flow in pixels."""
-        return self._forward.predict(self._inputs)
+        return self.forward.predict(self._inputs)
 
     def take_step(self) -> None:
         """Compute the gradient, and let Adam update its moments."""
         self._trainer.step(self._inputs, self._target, learning_rate=0)
 
     def compute_outcome(self) -> Outcome:
-        """Take a step, and return the flow and the gradient."""
-        self.take_step()
-        weights = self._forward.model.parameters()
+        """Return the flow, and the gradient of the first step that float16 does not skip."""
+        for _ in range(1 + _MAX_OVERFLOWS):
+            self.take_step()
+            if not self._trainer.has_only_overflowed():
+                break
+        weights = self.forward.model.parameters()
         gradients = [each.grad for each in weights if each.grad is not None]
         gradient = torch.cat([each.flatten() for each in gradients]).double().cpu().numpy()
         return Outcome(as_array(self.estimate_flow()), gradient)

@@ -65,10 +65,11 @@ class FlowSettings(Model):
     paper's authors do. With `fast`, RAFT stops iterating once the flow has converged.
     """
 
-    precision: Literal["auto", "float32", "tf32", "bfloat16", "int8"] = "auto"
-    """The network's number format: `auto`, `float32`, `tf32`, or for RAFT also `bfloat16` or
-    `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and otherwise
-    float32. `tf32` uses the tensor cores of a GPU, and means float32 on a CPU.
+    precision: Literal["auto", "float32", "tf32", "float16", "bfloat16", "int8"] = "auto"
+    """The network's number format: `auto`, `float32`, `tf32`, or for RAFT also `float16`,
+    `bfloat16` or `int8`. `auto` chooses bfloat16 in the fast mode on hardware that supports it, and
+    otherwise float32. `tf32` and [`float16`](../docs/how-to/cluster.md#float16) use the tensor
+    cores of a GPU, and mean float32 on a CPU.
     [`int8`](../docs/explanations/method.md#raft-in-int8) applies only on a CPU, and only to the
     pretrained network and to the encoders that a fast finetuning does not train. Everything else
     runs as with `auto`.

@@ -25,7 +25,7 @@ class FlowKind:
         defaults: This family's default values for the flow settings. Only those that differ from
             the general defaults are listed.
         is_optimised: Whether this is flowpose's own implementation of RAFT, which supports
-            bfloat16, int8, a fast training step, and recomputing activations to save memory.
+            16 bits, int8, a fast training step, and recomputing activations to save memory.
         has_named_checkpoints: Whether the setting `weights` may be the name of a published
             checkpoint, such as `things`, instead of a path. Only the package knows these names.
         checkpoint_names: torchvision's names of the weights, which can replace a path.

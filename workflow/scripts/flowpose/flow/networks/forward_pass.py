@@ -26,11 +26,13 @@ class ForwardPass(ABC):
         dtype: The floating-point type in which the training loss is computed.
         recompute: Whether `predict` saves memory by gradient checkpointing. It may be switched on
             between two steps. None if the network has no gradient checkpointing.
+        scales_loss: Whether the loss must be scaled, because the layers run in float16.
     """
 
     model: nn.Module
     dtype: type[np.floating]
     recompute: bool | None = None
+    scales_loss = False
 
     def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
         """Estimate the optical flow of frame pairs without computing gradients.

@@ -2,7 +2,7 @@
 
 `open_network` returns a `Network`, which can estimate flows and be finetuned. Any module that maps
 two images to a flow becomes a `CustomNetwork`. RAFT has its own subclass, `RaftNetwork`, because it
-also offers bfloat16 and a faster training step.
+also offers 16 bits and a faster training step.
 """
 
 from abc import ABC, abstractmethod
@@ -18,6 +18,7 @@ import torch
 from torch import nn
 
 from flowpose._utils.devices import (
+    HALF_PRECISIONS,
     Device,
     Precision,
     configure_torch,
@@ -157,15 +158,15 @@ class Network(ABC):
         return {"device": self.device, "precision": self.precision}
 
     def autocast(self) -> AbstractContextManager[Any]:
-        """Return a context manager that runs the network's layers in bfloat16 mixed precision.
+        """Return a context manager that runs the network's layers in mixed precision.
 
-        If the network has another precision, the context manager does nothing.
+        Unless the network's precision is float16 or bfloat16, the context manager does nothing.
         """
-        if self.precision != "bfloat16":
+        if self.precision not in HALF_PRECISIONS:
             return nullcontext()
         # Autocast's cache is off: it would reuse weights that were cast under no_grad in training.
         device = next(self.model.parameters()).device
-        return torch.autocast(device.type, torch.bfloat16, cache_enabled=False)
+        return torch.autocast(device.type, getattr(torch, self.precision), cache_enabled=False)
 
     def train_batch_norm(self) -> None:
         """Put only the network's BatchNorm layers into training mode.
@@ -255,10 +256,10 @@ def open_network(
 def request_precision(settings: FlowSettings) -> Precision | Literal["auto"]:
     """Translate a flow network's precision setting into a precision to request from PyTorch.
 
-    "float32", "tf32" and "bfloat16" are returned unchanged. The other two values are "auto" and
-    "int8", which flowpose does not run in PyTorch. Both become "auto", which means that the
-    precision is chosen later to suit the device. If `settings.inference` is "exact" (no shortcuts
-    for speed), both become "float32" instead.
+    Most values are returned unchanged. The exceptions are "auto" and "int8", which flowpose does
+    not run in PyTorch. Both become "auto", which means that the precision is chosen later to suit
+    the device. If `settings.inference` is "exact" (no shortcuts for speed), both become "float32"
+    instead.
     """
     if settings.precision == "auto" or settings.precision == "int8":
         return "float32" if settings.inference == "exact" else "auto"
@@ -271,11 +272,11 @@ def move_model(model: nn.Module, device: torch.device, *, precision: Precision) 
     Args:
         model: The module, which is changed in place.
         device: The CPU or GPU on which the module will run.
-        precision: The precision in which it will run. bfloat16 gets the channels-last layout, and
-            the others get channels-first.
+        precision: The precision in which it will run. Those with 16 bits get the channels-last
+            layout, and the others get channels-first.
 
     Returns:
         The module that was passed in.
     """
-    layout = torch.channels_last if precision == "bfloat16" else torch.contiguous_format
+    layout = torch.channels_last if precision in HALF_PRECISIONS else torch.contiguous_format
     return model.to(device).to(memory_format=layout)

@@ -9,6 +9,7 @@ a function of this module, and then sees the current layout.
 * Format 4 adds doubts to an entry. It turns a pose from a crop's axes, and adds the unturned one as
   the group `crop_axes`. pose.npz gains the arrays `details` and `face`.
   A finished checkpoint may have its weights in a second file. A sequence has fewer settings files.
+* Format 5 adds the scale of the loss to an unfinished checkpoint.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """
@@ -25,7 +26,7 @@ from flowpose.errors import FlowposeError
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.hashes import digest_value, hash_file
 
-FORMAT_VERSION = 4
+FORMAT_VERSION = 5
 # A writer adds this item to a file's attributes, its arrays or its top-level dictionary.
 VERSION_ITEM = {"format_version": FORMAT_VERSION}
 # The results of format 1 that flowpose can no longer make, and therefore never deletes.
@@ -125,6 +126,14 @@ def upgrade_sequence_values(read: Callable[[str], Content], estimator: str) -> C
     for key in "has_true_flow", "height", f"errors/{estimator}", "truth", f"priors/{estimator}":
         values |= read(key)
     return values
+
+
+def upgrade_checkpoint(path: Path, content: Mapping[str, Any]) -> Content:
+    """Return the content of a finetuning's checkpoint in the current format."""
+    content = check_version(path, content)
+    if content["optimizer"]:
+        content["optimizer"] = {"scaler": {}} | content["optimizer"]
+    return content
 
 
 def upgrade_job_record(path: Path, content: Mapping[str, Any]) -> Content:

@@ -21,7 +21,7 @@ from flowpose.flow.networks.checkpoint_files import load_tensors
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.hashes import hash_file
 from flowpose.io.storage.locks import exclusive
-from flowpose.io.storage.versions import VERSION_ITEM, check_version
+from flowpose.io.storage.versions import VERSION_ITEM, upgrade_checkpoint
 from flowpose.paper.training.step import Trainer
 
 _log = logging.getLogger(__name__)
@@ -127,7 +127,7 @@ class CheckpointFile:
                 name of the checkpoint's weights, and either name may then be deleted.
         """
         with suppress(FlowposeError, OSError, RuntimeError):
-            content = check_version(self.path, load_tensors(self.path))
+            content = upgrade_checkpoint(self.path, load_tensors(self.path))
             if content["optimizer"]:
                 return
             if "weights" in content:
@@ -161,7 +161,7 @@ class CheckpointFile:
         A missing or damaged file raises an InputError.
         """
         with wrap_parse_errors(self.path, "a checkpoint"):
-            content = check_version(self.path, load_tensors(self.path))
+            content = upgrade_checkpoint(self.path, load_tensors(self.path))
             if digest := content.pop("weights_sha256", None):
                 # A program that writes into the other name of the file changes these weights, too.
                 check(hash_file(self._weights) == digest, self._weights, "missing or changed")

@@ -154,7 +154,10 @@ def _take_steps(
             log.add(trainer.step(inputs, target, learning_rates[step]))
         if log.ends_epoch(step):
             log.check_weights(model)
-            if step < n_pairs and any(log.losses):
+            if trainer.has_only_overflowed():
+                problem = f"the gradient has overflowed in all {step + 1} steps in float16"
+                check(step != steps[-1], "flow.precision", problem, "train longer, or use tf32")
+            elif step < n_pairs and any(log.losses):
                 check_gradients(model, trainer.adam)
             # After the last step, only the weights are needed.
             optimizer = trainer.state_dict() if step != steps[-1] else {}

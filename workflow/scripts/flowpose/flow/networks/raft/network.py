@@ -18,7 +18,7 @@ from flowpose.flow.networks.raft.weights import load_raft
 class RaftNetwork(Network):
     """RAFT in PyTorch, ready for inference or finetuning.
 
-    RAFT has two speed-ups that flowpose's other flow networks lack: it can run in bfloat16, and it
+    RAFT has two speed-ups that flowpose's other flow networks lack: it can run in 16 bits, and it
     can be finetuned with its encoders frozen.
     """
 

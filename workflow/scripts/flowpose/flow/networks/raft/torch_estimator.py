@@ -1,4 +1,4 @@
-"""RAFT's inference with PyTorch as the backend, on a CPU or a GPU, in float32 or bfloat16."""
+"""RAFT's inference with PyTorch as the backend, on a CPU or a GPU, in 32 or 16 bits."""
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
@@ -39,7 +39,7 @@ class TorchEstimator(RaftEstimator):
         encoders = encoders or Encoders(raft)
         upsample = self._wrap(modules.upsample, raft.autocast)
         parts = RaftParts(
-            # bfloat16 is too coarse for the correlation.
+            # 16 bits are too coarse for the correlation.
             self._wrap(lambda frame: [encoders.encode("features", frame).float()], nullcontext),
             self._wrap(lambda frame: [encoders.encode("context", frame)], nullcontext),
             self._wrap(modules.prepare, raft.autocast),

@@ -52,6 +52,7 @@ class ExactPass(ForwardPass):
         self.model: RAFT = raft.model
         self._raft, self._iterations, self._frames = raft, raft.iterations, frames
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
+        self.scales_loss = raft.precision == "float16"
         self.recompute = should_recompute(
             self._device, self._shape, iterations=raft.iterations, memory_mb=memory_mb
         )
@@ -119,6 +120,7 @@ class FastPass(ForwardPass):
         assert raft.iterations is not None
         self.model: RAFT = raft.model
         self._raft, self._frames, self._flows = raft, frames, flows
+        self.scales_loss = raft.precision == "float16"
         self._encoders = encoders or Encoders(raft)
         self._iterations = min(raft.iterations, CONTINUED_ITERATIONS)
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
@@ -157,7 +159,7 @@ class FastPass(ForwardPass):
         """Predict the optical flow with a few recurrent iterations of RAFT, from an initial flow.
 
         Gradients are computed only for the last iteration and the upsampling. The correlation and
-        the flow stay in float32, even if the layers run in bfloat16.
+        the flow stay in float32, even if the layers run in 16 bits.
 
         Args:
             inputs: The two frames, the flow to start from, and optionally an image window.
