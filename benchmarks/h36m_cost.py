@@ -1,8 +1,7 @@
 """Estimate the computing cost of the paper's experiment on Human3.6M: `make results-cost`.
 
-The program counts RAFT's floating-point operations with the settings of config/h36m.yaml, and
-converts them to GPU hours at an assumed speed. It needs neither a GPU nor the data set. The table
-is written into docs/how-to/reproduce.md.
+The program counts RAFT's floating-point operations with the settings of config/h36m.yaml. It
+needs neither a GPU nor the data set. The table is written into docs/how-to/reproduce.md.
 """
 
 import numpy as np
@@ -17,9 +16,6 @@ from flowpose.settings import FlowSettings
 from flowpose.settings.parts import FLOWS
 from tools import ROOT
 from tools.pages import make_table, write_results
-
-# The speed of the GPU. This is an assumption, and was not measured.
-TFLOP_PER_S = 10
 
 
 def read_experiment() -> FlowSettings:
@@ -68,15 +64,13 @@ def main() -> None:
     for name, memory_mb in (("stored", None), ("recomputed", 0)):
         step_tflop = count_tflop(flow.iterations, trains=True, memory_mb=memory_mb)
         total = N_FLOWS * flow_tflop + N_STEPS * step_tflop
-        hours = total / TFLOP_PER_S / 3600
         counts = f"{flow_tflop:.1f}", f"{step_tflop:.1f}", f"{total / 1e6:.1f} million"
-        rows.append([name, *counts, f"{hours:.0f}"])
+        rows.append([name, *counts])
     heading = [
         "activations",
         "TFLOP of a flow",
         "of a training step",
         f"of {N_FLOWS:,} flows and {N_STEPS:,} steps",
-        f"GPU hours at {TFLOP_PER_S} TFLOP/s",
     ]
     write_results("make results-cost", "operations", make_table(heading, rows))
 
