@@ -367,9 +367,11 @@ def resolve_precision(device: torch.device, requested: Precision | Literal["auto
         otherwise float32, which is then faster. "bfloat16" acts like "auto" on a CPU, but is always
         granted on a GPU. "float16" gives float32 on a CPU, and "tf32" on any device without TF32.
     """
-    if requested == "float32" or (requested in HALF_PRECISIONS and device.type == "cuda"):
+    if requested == "float32":
         return requested
     if device.type == "cuda":
+        if requested == "float16" or requested == "bfloat16":
+            return requested
         with torch.cuda.device(device):
             if requested == "tf32":
                 return "tf32" if torch.cuda.is_tf32_supported() else "float32"

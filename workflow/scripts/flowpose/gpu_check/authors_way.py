@@ -1,5 +1,7 @@
 """RAFT's forward pass as the paper's authors train it, to compare flowpose's with."""
 
+from typing import Any
+
 import torch
 from jaxtyping import Float
 from torch import Tensor, nn
@@ -38,7 +40,7 @@ class AuthorsPass(ExactPass):
 class _Float32Correlation(nn.Module):
     """Keeps autocast away from torchvision's `CorrBlock`, whose two methods RAFT calls."""
 
-    def __init__(self, block: nn.Module) -> None:
+    def __init__(self, block: Any) -> None:
         super().__init__()
         self._block = block
 

@@ -156,7 +156,7 @@ def _format_row(variant: Variant, row: _Row | None) -> list[str]:
     if row is None:
         return [""] * 5 + ["out of memory"]
     errors = ["", ""]
-    notes = [_judge(variant, row.errors) if row.errors else "float32 is out of memory"]
+    notes: list[str] = [_judge(variant, row.errors) if row.errors else "float32 is out of memory"]
     if row.errors:
         errors = [f"{row.errors.flow_px:.4f}", f"{100 * row.errors.gradient:.1f}"]
     if row.recomputes:
