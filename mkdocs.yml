@@ -34,6 +34,7 @@ nav:
       - As a module: docs/how-to/module.md
   - Explanations:
       - The paper's method: docs/explanations/paper.md
+      - Pose and images: explanations/images.md
       - The guided method: docs/explanations/method.md
       - The tracker: docs/explanations/tracker.md
       - The fusion network: docs/explanations/fusion.md

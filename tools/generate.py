@@ -33,6 +33,7 @@ from flowpose.settings import (
     PoseModelSettings,
     TermSettings,
 )
+from flowpose.settings.flow import FinetuningWeights
 from flowpose.settings.merging import flatten
 from flowpose.settings.parts import FINETUNINGS, FLOWS, REFINEMENTS
 from planning.configuration import (
@@ -77,7 +78,7 @@ def make_schema() -> str:
         schema["$defs"] |= refinement.pop("$defs", {})
     by_name = schema["properties"]["refinements"]["patternProperties"]
     by_name |= {pattern: {"anyOf": refinements} for pattern in by_name}
-    presets = FlowSettings, FinetuningSettings, PaperWeights, TermSettings
+    presets = FlowSettings, FinetuningSettings, FinetuningWeights, PaperWeights, TermSettings
     for preset in (*refinements, *(schema["$defs"][model.__name__] for model in presets)):
         preset["properties"] = {key: _allow_list(own) for key, own in preset["properties"].items()}
     # A config may be added to another one, which has the required keys.

@@ -4,6 +4,7 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.flow.networks.raft.training import ExactPass
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.paper.training.finetuning import plan_steps, train
+from flowpose.paper.training.objective import Objective
 from flowpose.settings import FinetuningSettings
 
 
@@ -17,4 +18,4 @@ def finetune_toward(model, frames, targets, *, epochs, iterations, memory_mb=Non
     forward = ExactPass(RaftNetwork(model.train(), iterations), frames, memory_mb)
     settings = FinetuningSettings(mode="exact", epochs=epochs)
     plan = plan_steps(len(frames) - 1, settings, RaftNetwork.fast_learning_rate)
-    return train(forward, plan, targets, settings.loss, TrainingOptions())
+    return train(forward, plan, targets, Objective(settings), TrainingOptions())

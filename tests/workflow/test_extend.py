@@ -11,12 +11,13 @@ import pytest
 import yaml
 from toy import ROOT, new_project
 
+import flowpose
 from flowpose.settings import DETECTOR, LANDMARKS, FlowSettings, merge
 from flowpose.settings.downloads import DEMO_VIDEO
 
 PAGE = (ROOT / "docs/tutorials/extend.md").read_text()
-FIRST, *REFINEMENTS, NEW_ROWS = map(yaml.safe_load, re.findall("(?s)```yaml\n(.*?)```", PAGE))
-TERM, READ_DIFFERENCES = re.findall("(?s)```python\n(.*?)```", PAGE)
+FIRST, *PRESETS, NEW_ROWS = map(yaml.safe_load, re.findall("(?s)```yaml\n(.*?)```", PAGE))
+TERM, FLOW_FUNCTIONS, READ_DIFFERENCES = re.findall("(?s)```python\n(.*?)```", PAGE)
 # Few small frames and short trainings save time. Everything else is as on the page.
 SHORT = {
     "frames": {"count": 5, "rate": 10, "max_side": 128},
@@ -36,12 +37,24 @@ def test_the_page_from_top_to_bottom(tmp_path, downloads):
     assert (project.folder / "results/mine/my/page.html").is_file()
 
     (project.folder / "my_terms.py").write_text(TERM)
-    config = reduce(merge, REFINEMENTS, project.config)
+    (project.folder / "my_flow.py").write_text(FLOW_FUNCTIONS)
+    config = reduce(merge, PRESETS, project.config)
+    config["finetunings"]["mine"]["epochs"] = 1
     project.write_config(config | {"methods": FIRST["methods"] + NEW_ROWS["methods"]})
     run = project.snakemake()
     assert run.ok, run.text
-    assert run.jobs()["refine_pose_paper"] == run.jobs()["finetune_again"] == 2
-    assert not run.jobs().keys() & {"find_people", "estimate_flow", "finetune"}
+    assert run.jobs()["refine_pose_paper"] == run.jobs()["finetune_again"] == 3
+    assert run.jobs()["finetune"] == 1 and not run.jobs().keys() & {"find_people", "estimate_flow"}
+
+    (log,) = project.folder.glob("results/mine/my/logs/finetune.*.mine.log")
+    means = re.search(r"loss (.*), target (.*), photometric (.*), smooth (.*)", log.read_text())
+    loss, *terms = map(float, means.groups())
+    assert min(terms) > 0 and loss == pytest.approx(sum(terms), rel=0.01)
+    mine = flowpose.load(project.folder / "results/mine")["my"]["my finetuning"]
+    pretrained = flowpose.steps.load_raft(downloads(FlowSettings().weights)).state_dict()
+    weights = mine.network.state_dict().items()
+    changed = [name for name, value in weights if not value.equal(pretrained[name])]
+    assert len(changed) == 10 and all(name.endswith(".bias") for name in changed)
 
     assert re.search(r"\| smooth +\| fast mode +\|", run.text)
 

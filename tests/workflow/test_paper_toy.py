@@ -4,13 +4,15 @@ import json
 import re
 import shutil
 
+import cv2
 import h5py
 import numpy as np
 import pandas as pd
 import pytest
 import torch
-from toy import CONFIG, PAPER, SEQUENCES, new_project, write_inputs
+from toy import CONFIG, PAPER, SEQUENCES, TABLE, new_project, write_inputs
 
+import flowpose
 from flowpose.io.storage.flow_file import open_flows
 
 LIBRARY = "workflow/scripts/flowpose"
@@ -173,3 +175,54 @@ def test_a_sweep_with_seeds_computes_only_what_is_new(paper, tmp_path):
     assert run.ok and run.text.count("reusing") == 1, run.text
     assert project.read_table()["epe_px"].iloc[-1] == errors[1e-3, 1]
     assert (project.folder / "results/toy/outdated/sweep.pdf").exists()
+
+
+OWN_TARGET = """import numpy as np
+
+def target(initial_flow, frame_number, sequence):
+    return np.zeros_like(initial_flow) + np.load(f"motions/{sequence}.npy")[frame_number]
+"""
+
+
+@pytest.mark.slow
+def test_own_functions_are_trained_shown_and_repeated_only_for_their_rows(paper, tmp_path):
+    project = paper.copy(tmp_path / "project")
+    (project.folder / "motions").mkdir()
+    np.save(motions := project.folder / f"motions/{SEQUENCE}.npy", np.full((99, 2), [0, 300.0]))
+    (project.folder / "my_target.py").write_text(OWN_TARGET)
+    (project.folder / "my_term.py").write_text(
+        "term = lambda frame, warped_frame: warped_frame - frame"
+    )
+    target = {"function": "my_target.py:target", "files": ["motions"]}
+    terms = {"colours": {"function": "my_term.py:term", "weight": [0, 2]}}
+    project.set("finetunings.own", {"epochs": 1, "target": target})
+    project.set("finetunings.fast.terms", terms)
+    rows = [PAPER | {"cycles": 1}, PAPER | {"name": "own", "finetuning": "own", "cycles": 1}]
+    drawn = PAPER | {"name": "drawn", "algorithm": "drawn-paper", "finetuning": "own", "cycles": 2}
+    project.set("methods", [*rows, drawn])
+    targets = [TABLE, "results/toy/cycles.png"]
+    run = project.snakemake(target=targets, render=True)
+    # The weight 0 is the finetuning without the term.
+    assert run.ok and run.text.count("reusing") == 1, run.text
+
+    results = flowpose.load(project.folder / "results/toy")[SEQUENCE]
+    own, fitted = results["own"], results["paper, terms.colours.weight 2.0"]
+    assert own.losses[0].min() > 100
+    assert "photometric_error" not in fitted.scores and own.scores["photometric_error"] > 0
+    again = flowpose.evaluate(fitted.clip, fitted.pose, flows=fitted.flows)["photometric_error"]
+    assert again.isna().tolist() == [False, True]
+    # A flow straight down is yellow, and fills a whole panel.
+    blue, green, red = np.moveaxis(cv2.imread(project.folder / targets[1]), -1, 0)
+    assert np.mean((red > 240) & (green > 200) & (blue < 60)) > 0.02
+
+    joints, flow = own.pose.joints_2d, results["drawn"].flows[0]
+    assert np.array_equal(results["drawn"].pose.joints_2d, joints)
+    x, y = np.rint(knee := joints[0, 1]).astype(int)
+    np.testing.assert_allclose(flow[y, x], joints[1, 1] - knee, atol=0.3)
+
+    project.edit("my_term.py", "warped_frame - frame", "frame - warped_frame")
+    assert project.planned()["finetune"] == 1
+    np.save(motions, np.zeros((99, 2)))
+    assert project.planned()["finetune"] == 2
+    run = project.snakemake(target=f"results/toy/{SEQUENCE}/paper/toy.small.own/weights_1.pt")
+    assert run.ok and "reusing" not in run.text, run.text

@@ -118,6 +118,7 @@ rule draw_cycles:
     """Draw a sequence's pose and flow before and after the paper's method, and each cycle's error."""
     input:
         unpack(lambda w: example_results(choose_finetuned(study), w.sequence)),
+        unpack(lambda w: shown_target(w.sequence)),
         code=code("figures/draw_cycles"),
         settings=settings("cycles"),
         scores=lambda w: cycles_of([w.sequence]),
@@ -133,7 +134,7 @@ rule draw_cycles:
     # This job is too short for the queue of a cluster.
     localrule: True
     conda:
-        ENVIRONMENT
+        environment_of_target
     message:
         announce("{sequence}: drawing cycles.png")
     script:
@@ -143,6 +144,7 @@ rule draw_cycles:
 use rule draw_cycles as draw_mean_cycles with:
     input:
         unpack(lambda w: example_results(choose_finetuned(study), choose_sequence(dataset))),
+        unpack(lambda w: shown_target(choose_sequence(dataset))),
         code=code("figures/draw_cycles"),
         settings=settings("cycles"),
         # This file changes with the list of sequences.

@@ -72,6 +72,11 @@ def training_reads_flow(w):
     return finetuning_reads_flow(CONFIG.flows[w.flow], CONFIG.finetunings[w.finetuning])
 
 
+def has_own_functions(w):
+    """Tell whether the job's finetuning has terms or a target of the user's."""
+    return bool(CONFIG.finetunings[w.finetuning].functions)
+
+
 def finetuned(w):
     """Return the weights after the job's cycle, and the file with the doubts about them."""
     # A control without training needs no finetuning jobs, which would only copy the weights.
@@ -273,6 +278,22 @@ def example_results(methods, sequence):
         "example_poses": [study.locate(method, "pose", sequence) for method in methods],
         "example_flows": [study.locate(method, "flow", sequence) for method in methods],
     }
+
+
+def shown_target(sequence):
+    """Return the further inputs from which cycles.png makes the first target again."""
+    _, method = choose_finetuned(study)
+    return {
+        "finetuning": settings(f"finetunings/{method.parts['finetuning']}"),
+        "keypoints": KEYPOINTS.format(sequence=sequence, **method.parts),
+    }
+
+
+def environment_of_target(w):
+    """Return the conda environment for cycles.png, in which a user's target must be able to run."""
+    _, method = choose_finetuned(study)
+    has_own = "target" in CONFIG.finetunings[method.parts["finetuning"]].functions
+    return environment_of_flow(method.parts) if has_own else ENVIRONMENT
 
 
 def cycles_of(sequences):

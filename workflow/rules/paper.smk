@@ -36,6 +36,7 @@ rule finetune:
         finetuning=settings("finetunings/{finetuning}"),
         frames=FRAMES,
         pose=INITIAL_POSE,
+        keypoints=branch(has_own_functions, then=KEYPOINTS),
         flow=branch(training_reads_flow, then=INITIAL_FLOW),
         trigger=run_if_missing(f"{PAPER_1}/weights_1.pt", f"{PAPER_1}/weights_1.h5"),
     output:
@@ -129,6 +130,7 @@ use rule finetune as finetune_again with:
         frames=FRAMES,
         weights=PAPER_WEIGHTS.previous,
         pose=PAPER_POSE.previous,
+        keypoints=branch(has_own_functions, then=KEYPOINTS),
         flow=branch(training_reads_flow, then=PAPER_FLOW.previous),
         trigger=run_if_missing(f"{PAPER}/weights_{{cycle}}.pt", f"{PAPER}/weights_{{cycle}}.h5"),
     output:

@@ -15,7 +15,7 @@ from refining import refine_as_authors, refine_pose
 
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.paper.user_terms import UserTerm
+from flowpose.paper.user_terms import POSE_TERM, UserTerm
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints
 
@@ -197,7 +197,7 @@ def test_a_wrong_function_is_refused_when_it_is_loaded(name, named):
     code = "def term(flow, n=1): import numpy as np\ndef other(flow, *, joints): ..."
     Path("my_terms.py").write_text(code)
     with pytest.raises(InputError, match=f"terms.mine: my_terms.py:{name}: .*{named}"):
-        UserTerm("mine", f"my_terms.py:{name}")
+        UserTerm("mine", f"my_terms.py:{name}", POSE_TERM)
 
 
 @pytest.mark.slow
@@ -206,6 +206,6 @@ def test_the_check_before_a_training_leaves_no_module_of_a_term_to_the_network()
     Path("library/shared_name.py").touch()
     code = "import sys\nsys.path.append('library')\nimport shared_name\ndef term(flow): ..."
     Path("my_terms.py").write_text(code)
-    terms = [{}, {"mine": {"function": "my_terms.py:term", "weight": 1}}]
-    check_terms(SimpleNamespace(config={"terms": terms}))
+    presets = [{"terms": {"mine": {"function": "my_terms.py:term", "weight": 1}}}]
+    check_terms(SimpleNamespace(config={"terms": {"refinements": presets, "finetunings": presets}}))
     assert "shared_name" not in sys.modules and "library" not in sys.path

@@ -26,6 +26,7 @@ KIND_OF_RULE = {
     "estimate_finetuned_flow": "finetuned flow",
     "adapt_flow": "guided flow",
     "draw_pose_flow": "other flow",
+    "draw_trained_pose_flow": "other flow",
     "refine_pose_paper": "paper's pose",
     "refine_pose": "other pose",
     "filter_pose": "other pose",
@@ -110,3 +111,13 @@ def test_the_table_has_the_weights_and_says_what_is_a_guess(has_gpu):
     assert (gpu != "-") == ("guess" in text) == has_gpu and rows["scores"][1] == "-"
     counts = [int(row[0]) for row in rows.values() if row and row[0].isdigit()]
     assert sum(counts[:-1]) == counts[-1] and len(text.splitlines()) < 20
+
+
+@pytest.mark.parametrize(("cycles", "pose"), [(1, "pose_0.h5"), (3, "fast/paper/pose_2.h5")])
+def test_a_drawn_control_needs_only_the_pose_on_which_the_last_cycle_trains(cycles, pose):
+    config = STUDY | {"methods": [PAPER | {"algorithm": "drawn-paper", "cycles": cycles}]}
+    jobs = plan(config, ["results/table.csv"]).values()
+    drawing = next(job for job in jobs if job.rule == "draw_trained_pose_flow")
+    assert any(path.endswith(pose) for path in drawing.inputs)
+    expected = count_jobs(config, ["tables"])
+    assert expected["finetuning"] == 2 * (cycles - 1) and expected == count_real_jobs(config)

@@ -6,6 +6,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from flowpose.settings import FinetuningSettings
 from flowpose.settings.merging import flatten
 from planning.dataset import Dataset
 from planning.stage_settings import ESTIMATE_KEYS, locate_settings
@@ -57,7 +58,7 @@ def _as_config(key: str, values: dict[str, Any]) -> dict[str, Any]:
     """Arrange a settings file's values as in the config, without those that follow from others."""
     match key.split("/"):
         case ["finetunings", name]:
-            return {"finetunings": {name: {"seed": 0} | values}}
+            return {"finetunings": {name: FinetuningSettings().model_dump(mode="json") | values}}
         case ["flows" | "refinements" as section, name]:
             return {section: {name: values}}
         case ["custom"]:

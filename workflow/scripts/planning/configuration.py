@@ -275,7 +275,7 @@ class MethodEntry(Model):
     """
 
     algorithm: Names
-    """`guided`, `paper`, `filter`, `drawn`, or `initial` (no refinement)."""
+    """`guided`, `paper`, `filter`, `drawn`, `drawn-paper`, or `initial` (no refinement)."""
 
     estimator: Names | None = None
     """The preset that provides the initial pose and keypoints."""
@@ -627,7 +627,7 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _take_lists(values: dict[str, Any]) -> dict[str, dict[str, Sweep]]:
-    """Remove the sweeps' lists from a config in place, and return its flows and finetunings."""
+    """Replace each sweep's list by its first value in place, and return flows and finetunings."""
     sweeps: dict[str, dict[str, Sweep]] = {}
     sections = ("flows", FlowSettings, FLOWS), ("finetunings", FinetuningSettings, FINETUNINGS)
     for section, model, built_in in sections:
@@ -638,8 +638,9 @@ def _take_lists(values: dict[str, Any]) -> dict[str, dict[str, Sweep]]:
                 for name, keys in presets.items()
                 if isinstance(keys, Mapping)
             }
-            fixed = {name: sweep.fixed for name, sweep in sweeps[section].items()}
-            values[section] = {**presets, **fixed}
+            values[section] = dict(presets)
+            for name, sweep in sweeps[section].items():
+                values[section][name] = sweep.fill_in(next(sweep.list_combinations()))
     return sweeps
 
 

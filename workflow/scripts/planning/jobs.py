@@ -139,14 +139,15 @@ def _list_jobs(dataset: Dataset, sequence: VideoSequence) -> Iterator[tuple[str,
 def _list_own_jobs(dataset: Dataset, method: Method, sequence: str) -> Iterator[tuple[str, Job]]:
     """Yield the jobs that make a method's final pose, its last weights and its final flow."""
     study, config = dataset.study, dataset.config
-    kind = {INITIAL: "initial pose", "paper": "paper's pose"}.get(method.algorithm, "other pose")
+    kinds = {INITIAL: "initial pose", "paper": "paper's pose", "drawn-paper": "paper's pose"}
+    kind = kinds.get(method.algorithm, "other pose")
     yield study.locate(method, "pose", sequence), Job(kind)
     if not method.has("flow"):
         return
     flow, path = config.flows[method.parts["flow"]], study.locate(method, "flow", sequence)
     if method.algorithm == INITIAL:
         yield path, Job("initial flow", flow)
-    elif method.has("finetuning"):
+    elif method.has("finetuning") and method.algorithm != "drawn-paper":
         finetuning = config.finetunings[method.parts["finetuning"]]
         if changes_network(finetuning):
             for weights in study.locate(method, "losses", sequence):

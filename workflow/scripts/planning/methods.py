@@ -20,6 +20,7 @@ from flowpose.errors import InputError, check
 from flowpose.evaluation.tables.controls import is_control
 from flowpose.io.storage.user_files import list_user_files
 from flowpose.settings import PaperSettings
+from flowpose.settings.functions import FunctionSettings
 from flowpose.settings.merging import flatten, merge
 from flowpose.settings.parts import FINETUNINGS, FLOWS, NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
@@ -236,6 +237,15 @@ class Study:
         names = (item.parts[part] for item in self.runs for part in parts if item.has(part))
         return list(dict.fromkeys(names))
 
+    def list_presets_with_functions(self) -> dict[str, list[dict[str, Any]]]:
+        """List the settings of the refinements and finetunings that call a user's functions."""
+        finetunings = (self._config.finetunings[name] for name in self.list_names("finetuning"))
+        refinements = (x for x in self.refinements.values() if isinstance(x, PaperSettings))
+        return {
+            "refinements": [each.model_dump(mode="json") for each in refinements if each.terms],
+            "finetunings": [each.dump_for_reruns() for each in finetunings if each.functions],
+        }
+
     def get_initial_estimate(self, method: Method) -> Method:
         """Find the baseline that represents a method's input: its unrefined pose and flow.
 
@@ -368,6 +378,9 @@ class Study:
                 name, settings = row.variants["refinement"]
                 sweeps["refinement"].check_free(name, self._config.refinements)
                 self.refinements[name] = settings
+            if "finetuning" in row.variants:
+                where = f"finetunings.{sweeps['finetuning'].name}"
+                _check_files(where, row.variants["finetuning"][1].functions)
             yield replace(
                 method,
                 parts={**method.parts, **{part: name for part, (name, _) in row.variants.items()}},
@@ -470,11 +483,8 @@ class Study:
         own = built_in.get(name, {})
         sweep = Sweep.read("refinements", name, algorithm.refinement, known[name], own)
         _, settings = sweep.vary(next(sweep.list_combinations()))
-        for key, term in settings.terms.items() if isinstance(settings, PaperSettings) else ():
-            # The files are hashed while planning, so they must exist. Only a job can import them.
-            prefix = f"refinements.{name}.terms.{key}"
-            list_user_files(f"{prefix}.function", str(term.function), [])
-            list_user_files(f"{prefix}.files", "", term.files)
+        if isinstance(settings, PaperSettings):
+            _check_files(f"refinements.{name}.terms", settings.terms)
         is_same = self._refinement_sweeps.setdefault(name, sweep) == sweep
         check(is_same, where, f"another algorithm uses the preset {name}", "define one for each")
 
@@ -547,9 +557,19 @@ def _check_name(name: str, known: Iterable[str], where: str) -> None:
     check(name in known, where, f"expected one of {', '.join(known)}, found {name!r}")
 
 
+def _check_files(where: str, functions: Mapping[str, FunctionSettings]) -> None:
+    """Raise an InputError if a file of a user's function is missing, or is not valid Python."""
+    # The files are hashed while planning, so they must exist. Only a job can import them.
+    for key, item in functions.items():
+        list_user_files(f"{where}.{key}.function", str(item.function), [])
+        list_user_files(f"{where}.{key}.files", "", item.files)
+
+
 def _list_earlier_cycles(method: Method) -> list[Method]:
     """List the same method with fewer cycles, whose files it makes on its way."""
     cycles = range(1, method.parts.get("cycles", 0))
+    if method.algorithm == "drawn-paper":
+        method = replace(method, algorithm="paper")
     return [replace(method, parts={**method.parts, "cycles": cycle}) for cycle in cycles]
 
 

@@ -100,9 +100,7 @@ def describe_cycles(study: Study) -> dict[str, Any]:
         }
         for row in longest.values()
     ]
-    finetuning = study.list_settings(shown)["finetuning"]
-    target = {key: finetuning[key] for key in ("limb_width", "mode")}
-    return {"name": shown.name, "id": shown.id, "target": target, "curves": curves}
+    return {"name": shown.name, "id": shown.id, "curves": curves}
 
 
 def list_linked(dataset: Dataset) -> list[str]:
@@ -124,10 +122,13 @@ def find_exported(study: Study, folder: str, *, needs_flow: bool = False) -> Met
 
 
 def list_finetuned(study: Study) -> list[Method]:
-    """List the rows of the paper's method that finetune a network. Any that train come last."""
+    """List the rows of the paper's method that finetune a network, with the one to picture last.
+
+    That row trains if any does, and is the row of the config key `show` if possible.
+    """
     rows = study.list_own() + study.list_main()
     rows = [row for row in rows if row.algorithm == "paper" and row.has("finetuning")]
-    return sorted(rows, key=lambda row: _trains(study, row))
+    return sorted(rows, key=lambda row: (_trains(study, row), row == study.shown))
 
 
 def _trains(study: Study, row: Method) -> bool:

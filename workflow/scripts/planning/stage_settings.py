@@ -11,7 +11,7 @@ Each file is identified by a key, such as "flows/raft", "sequences/cam01/frames"
 
 import json
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -21,6 +21,7 @@ from flowpose.formats import ANY_ESTIMATES
 from flowpose.io.storage.hashes import digest_value
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings, VideoSettings
 from flowpose.settings.fields import is_function
+from flowpose.settings.functions import FunctionSettings
 from flowpose.settings.video import unpack_detector
 from planning.code_digest import digest_modules, digest_rule
 from planning.dataset import Dataset
@@ -148,7 +149,9 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
         case ["flow_step"]:
             return Content({"step_px": config.step_px})
         case ["finetunings", name]:
-            return Content(config.finetunings[name].dump_for_reruns())
+            finetuning = config.finetunings[name]
+            user_code = _list_user_code(finetuning.functions.values())
+            return Content(finetuning.dump_for_reruns(), user_code=user_code)
         case ["refinements", name] if name in study.refinements:
             return _describe_refinement(study.refinements[name])
         case ["sequences", name, *rest]:
@@ -188,12 +191,19 @@ def _describe_refinement(refinement: Model) -> Content:
     Besides the refinement's settings, these are the Python functions of any energy terms that the
     user has added, and any custom weights of the 2D-to-3D lifting network.
     """
-    values, user_code = refinement.model_dump(mode="json"), defaultdict(list)
-    for term in refinement.terms.values() if isinstance(refinement, PaperSettings) else ():
-        user_code[str(term.function)] += term.files
+    values = refinement.model_dump(mode="json")
+    terms = refinement.terms.values() if isinstance(refinement, PaperSettings) else ()
     weights = values.get("network")
     paths = {"lifter": weights} if isinstance(weights, str) else {}
-    return Content(values, paths, user_code=user_code)
+    return Content(values, paths, user_code=_list_user_code(terms))
+
+
+def _list_user_code(functions: Iterable[FunctionSettings]) -> dict[str, list[str]]:
+    """List the further files of each of a user's functions, as `Content.user_code` has them."""
+    user_code = defaultdict(list)
+    for item in functions:
+        user_code[str(item.function)] += item.files
+    return user_code
 
 
 def _locate_results(study: Study, method: Method) -> dict[str, str]:

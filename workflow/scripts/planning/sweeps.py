@@ -95,7 +95,12 @@ class Sweep:
     def list_variants(self) -> dict[str, Model]:
         """Make every variant that a row may need, by name. A row omits keys without an effect."""
         choices = ([{}, *({key: value} for value in items)] for key, items in self.lists.items())
-        return dict(self.vary(reduce(merge, chosen, {})) for chosen in product(*choices))
+        variants: dict[str, Model] = {}
+        for chosen in product(*choices):
+            # A key may be needed, such as a term's weight. A row reports its own wrong combination.
+            with suppress(InputError):
+                variants.update([self.vary(reduce(merge, chosen, {}))])
+        return variants
 
     def vary(self, values: Mapping[str, Any]) -> tuple[str, Model]:
         """Return the name and the settings of the variant with these values for some lists."""
@@ -111,10 +116,13 @@ class Sweep:
         suffix = "".join(f"--{key}-{_spell(value)}" for key, value in changed.items())
         if len(suffix) > _MAX_SUFFIX_LENGTH:
             suffix = f"--{digest_value(suffix)}"
-        nested = (_nest(tuple(key.split(".")), value) for key, value in changed.items())
-        keys = reduce(merge, nested, dict(self.fixed))
-        settings = self.model.parse(keys, f"{self.section}.{self.name}.")
+        settings = self.model.parse(self.fill_in(changed), f"{self.section}.{self.name}.")
         return self.name + suffix.replace(".", "-"), settings
+
+    def fill_in(self, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the preset's keys with these values for some lists."""
+        nested = (_nest(tuple(key.split(".")), value) for key, value in values.items())
+        return reduce(merge, nested, dict(self.fixed))
 
     def check_free(self, variant: str, presets: Mapping[str, Any]) -> None:
         """Raise an InputError if a variant would replace one of the config's own presets."""

@@ -129,6 +129,11 @@ def read_settings(path: str) -> dict[str, Any]:
     return _read_json(path)["values"]
 
 
+def read_user_digests(path: str) -> dict[str, str]:
+    """Read the hash of each file of a user's functions from one of the job's settings files."""
+    return _read_json(path)["user_digests"]
+
+
 def get_sources(inputs, formats) -> dict[str, dict[str, Any]]:
     """Build the description of each file that a Snakemake job reads: its format and its path.
 
@@ -163,15 +168,15 @@ def get_video_settings(values: Mapping[str, Any]) -> VideoSettings:
 
 
 def check_terms(snakemake) -> None:
-    """Import the user's energy terms of the whole study, so that a wrong one fails before training.
+    """Import the terms and targets of the whole study, so that a wrong one fails before training.
 
-    The terms are no input of a finetuning job, so editing a term does not repeat that job. Another
+    Those of other presets are no input of this job, so editing one does not repeat the job. Another
     process imports them, because their modules may have the same names as those of a network.
 
     Raises:
         InputError: A function cannot be imported, or asks for an unknown argument.
     """
-    if any(terms := snakemake.config["terms"]):
+    if any((terms := snakemake.config["terms"]).values()):
         command = [sys.executable, "-m", "running.terms", json.dumps(terms)]
         # In a conda environment, only Snakemake's additions to the path find an installed flowpose.
         environment = os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)}

@@ -14,13 +14,14 @@ from flowpose.viz.example import read_example, read_target
 with job(snakemake):
     inputs, values = snakemake.input, read_settings(snakemake.input.settings)
     before, after = zip(inputs.example_poses, inputs.example_flows, strict=True)
-    settings = FinetuningSettings(**values["target"])
+    settings = FinetuningSettings(**read_settings(inputs.finetuning))
     example = read_example(inputs.frames, inputs.truth, None, {"": before, values["name"]: after})
     draw_cycles(
         example,
-        read_target(inputs.frames, before[0], before[1], example.pair, settings),
+        read_target(inputs.frames, *before, inputs.keypoints, example.pair, settings),
         [Curve(**curve) for curve in values["curves"]],
         read_errors(inputs.scores),
         snakemake.output[0],
         sequence=Path(inputs.frames).parent.name,
+        target_weight=settings.weights.target,
     )

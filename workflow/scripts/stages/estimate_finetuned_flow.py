@@ -16,6 +16,7 @@ from running.job import (
 )
 
 from flowpose._utils.allocator import keep_freed_memory
+from flowpose.flow.networks.fast_weights import FITS_FRAMES, is_marked
 from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows, write_flows
 from flowpose.io.storage.frames_file import open_frames
@@ -46,5 +47,6 @@ with (
             provenance,
             step_px=read_settings(inputs.step)["step_px"],
             threads=threads,
+            fits_frames=is_marked(weights, FITS_FRAMES),
             **network.hardware,
         )

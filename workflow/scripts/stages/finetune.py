@@ -16,6 +16,7 @@ from running.job import (
     job,
     progress,
     read_settings,
+    read_user_digests,
     timed,
 )
 
@@ -24,10 +25,12 @@ from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import open_frames, read_header
 from flowpose.io.storage.loss_file import write_loss
-from flowpose.io.storage.pose_file import read_pose
+from flowpose.io.storage.pose_file import read_keypoints, read_pose
 from flowpose.paper.finetune import configure_for_training, finetune
+from flowpose.paper.supervision import Supervision
 from flowpose.paper.training.checkpoints import CheckpointFile, resumable_training
 from flowpose.paper.training.fingerprint import compute_fingerprint
+from flowpose.paper.user_functions import load_functions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.bad_frames import choose_starting_pose
 from planning.cost import Extent, check_time_without_gpu, guess_exact_finetuning
@@ -47,12 +50,18 @@ with (
     flow = configure_for_training(FlowSettings(**read_settings(inputs.network)), settings)
     header = read_header(inputs.frames)
     pose = choose_starting_pose(read_pose(inputs.pose), header.time)
+    functions, sequence = load_functions(settings), snakemake.wildcards.sequence
+    confidence = read_keypoints(inputs.keypoints).confidence if inputs.keypoints else None
+    supervision = Supervision(frames, pose, [], settings, header, confidence, sequence)
+    user_inputs = functions.list_inputs(supervision, read_user_digests(inputs.finetuning))
     cache = get_cache(snakemake, frames)
     weights = inputs.get("weights") or None
     with open_network(flow, weights, device, threads, cache, seed=settings.seed) as network:
         # The code is hashed only now that all of it is imported, so the hash is of what will run.
         code, network_code = digest_training_code(snakemake, provenance)
-        name = compute_fingerprint(frames, header, pose, flows, network, flow, settings)
+        name = compute_fingerprint(
+            frames, header, pose, flows, network, flow, settings, user_inputs
+        )
         path = checkpoints / code / f"{name}-{network_code}.checkpoint"
         file = CheckpointFile(path, network.hardware)
         with resumable_training(
@@ -68,7 +77,12 @@ with (
                 extent = Extent(len(frames), frames[0].shape[:2])
                 check_time_without_gpu(guess_exact_finetuning(settings, extent))
             with timed():
-                loss = finetune(frames, pose, network, settings, options, flows, header)
+                loss = finetune(
+                    *(frames, pose, network, settings, options, flows, header),
+                    functions=functions,
+                    confidence=confidence,
+                    sequence=sequence,
+                )
             network.save(output.weights)
             file.share_weights(output.weights)
     write_loss(output.loss, loss, provenance, file.hardware)

@@ -36,6 +36,7 @@ with (
         frames=frames,
         true_flows=true_flows,
         person=read_initial_estimate(inputs.mask_pose, inputs.mask_keypoints) if has_flow else None,
+        fits_frames=has_flow and flows.fits_frames,
     )
     names = {"method": wildcards.method, "sequence": wildcards.sequence}
     scores = replace(scores, **names, precision=flows.precision if has_flow else "")

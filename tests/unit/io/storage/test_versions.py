@@ -28,7 +28,9 @@ from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.io.storage.versions import FORMAT_VERSION
 from flowpose.paper.training.checkpoints import Checkpoint, CheckpointFile, resumable_training
+from flowpose.paper.training.objective import Objective
 from flowpose.paper.training.step import Trainer
+from flowpose.settings import FinetuningSettings
 from running.records import Recorder, read_records
 
 STORED = Path(__file__).parents[3] / "stored"
@@ -152,7 +154,10 @@ def test_the_weights_and_the_checkpoints_open(version):
 
     model = OneConvolution()
     forward = CustomNetwork(model).make_exact_pass(np.zeros((2, 8, 8, 3), np.uint8))
-    first, trainer = model.bias.detach().clone(), Trainer(forward, "l1")
+    first, trainer = (
+        model.bias.detach().clone(),
+        Trainer(forward, Objective(FinetuningSettings(loss="l1"))),
+    )
     CheckpointFile("study/unfinished.checkpoint", {}).read().restore(model, trainer)
     # Each bias had the gradient 4, from its four pixels. Adam's first step is its learning rate.
     torch.testing.assert_close(model.bias.detach(), first - 0.001)

@@ -16,7 +16,8 @@ from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.gpu_check.trial import Trial
 from flowpose.paper.training.checkpoints import CheckpointFile, TrainingOptions
 from flowpose.paper.training.finetuning import StepPlan, train
-from flowpose.settings import FlowSettings
+from flowpose.paper.training.objective import Objective
+from flowpose.settings import FinetuningSettings, FlowSettings
 
 RATE = 2**-20
 
@@ -41,7 +42,13 @@ def take_steps(forward, n_steps, shape=(1, 1), **options):
     """Train in epochs of two steps, and return a copy of each checkpoint."""
     plan, saved = StepPlan(2, [step % 2 for step in range(n_steps)], [RATE] * n_steps), []
     options = TrainingOptions(save=lambda each: saved.append(deepcopy(each)), **options)
-    train(forward, plan, np.ones((2, *shape, 2), np.float32), "l1", options)
+    train(
+        forward,
+        plan,
+        np.ones((2, *shape, 2), np.float32),
+        Objective(FinetuningSettings(loss="l1")),
+        options,
+    )
     return saved
 
 

@@ -10,6 +10,8 @@ from one_convolution import make_network
 
 from flowpose.paper.training.checkpoints import CheckpointFile, TrainingOptions, resumable_training
 from flowpose.paper.training.finetuning import StepPlan, train
+from flowpose.paper.training.objective import Objective
+from flowpose.settings import FinetuningSettings
 
 FRAMES = make_scene(7).frames
 
@@ -19,7 +21,9 @@ def run(errors_px, rate, options=None):
     forward, pairs = make_network().make_exact_pass(FRAMES), list(range(len(errors_px)))
     targets = [flow + error for flow, error in zip(forward.estimate(pairs), errors_px, strict=True)]
     plan = StepPlan(len(pairs), pairs, [rate] * len(pairs))
-    return train(forward, plan, targets, "smooth_l1", options or TrainingOptions())
+    return train(
+        forward, plan, targets, Objective(FinetuningSettings()), options or TrainingOptions()
+    )
 
 
 def test_the_warning_has_both_losses_and_the_learning_rate(caplog):

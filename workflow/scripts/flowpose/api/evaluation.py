@@ -145,9 +145,9 @@ def evaluate(
             else:
                 true = None if true_flows is None else _parse_true_flows(clip, true_flows)
         scores, person = [], stored.person if stored else None
-        for own_pose, fields, of_flow in (
-            (clip.pose, initial, of_initial),
-            (pose, refined, of_refined),
+        for own_pose, given, fields, of_flow in (
+            (clip.pose, initial_flows, initial, of_initial),
+            (pose, flows, refined, of_refined),
         ):
             item = score(
                 own_pose,
@@ -157,6 +157,7 @@ def evaluate(
                 frames=clip.frames,
                 true_flows=true,
                 person=person,
+                fits_frames=isinstance(given, OpticalFlow) and given.source.fits_frames,
             )
             scores.append(add_doubts(item, *of_labels, *of_flow, *(of_true if fields else ())))
     return tabulate_scores(dict(zip(["initial estimate", "refined"], scores, strict=True)))

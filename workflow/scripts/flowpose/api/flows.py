@@ -87,6 +87,7 @@ class FlowSource:
         initial: The unimproved flows from which these flows were derived, or None. They are kept so
             that `evaluate` can report the error before and after the improvement.
         doubts: The known reasons why the flows may be wrong.
+        fits_frames: Whether the network was finetuned on a loss that compares the frames.
     """
 
     video: Snapshot
@@ -99,6 +100,7 @@ class FlowSource:
     settings: dict[str, Any] = field(default_factory=dict)
     initial: "OpticalFlow | None" = None
     doubts: tuple[Doubt, ...] = ()
+    fits_frames: bool = False
 
     def read(
         self, pairs: range, *, backward: bool = False

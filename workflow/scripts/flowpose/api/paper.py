@@ -34,6 +34,7 @@ from flowpose.api.video_pixels import crop_clip, on_cropped_frames, uncrop
 from flowpose.arrays import File, Losses
 from flowpose.doubts import add_doubts, collect_doubts, passes_doubts
 from flowpose.errors import check
+from flowpose.flow.networks.fast_weights import FITS_FRAMES, is_marked
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.limits import MAX_CYCLES
 from flowpose.paper.cycles import count_refinements
@@ -108,7 +109,7 @@ def bootstrap(
             such as `model`, `weights` and `iterations`.
         finetuning: The training settings. "fast" briefly trains a part of the network, which is
             feasible on a CPU. "exact" trains as the authors did. You can also pass a dictionary or
-            `FinetuningSettings` with keys such as `epochs`.
+            `FinetuningSettings` with keys such as `epochs`, `terms`, `target` and `trained`.
         refinement: The settings of the pose optimisation: "paper" (as published),
             "paper-without-flow" (an ablation without the flow term), or a dictionary or
             `PaperSettings` with keys such as `steps` and `weights`.
@@ -136,10 +137,12 @@ def bootstrap(
     check(1 <= cycles <= MAX_CYCLES, "cycles", problem)
     finetuning = parse_part("finetuning", finetuning, FinetuningSettings)
     refinement = parse_part("refinement", refinement, PaperSettings)
-    from flowpose.paper.user_terms import load_terms
+    from flowpose.paper.user_functions import load_functions
+    from flowpose.paper.user_terms import POSE_TERM, load_terms
 
-    # A wrong term must fail now, and not after the first finetuning.
-    load_terms(refinement.terms)
+    # A wrong function must fail now, and not after the first flow or finetuning.
+    load_terms(refinement.terms, POSE_TERM)
+    load_functions(finetuning)
     doubts = check_weights(_parse_network(flow, network), network, clip.settings.trust_inputs)
     _announce("Estimating the initial flow")
     cropped = crop_clip(clip)
@@ -205,7 +208,7 @@ def finetune(
             such as `model`, `weights` and `iterations`.
         finetuning: The training settings. "fast" briefly trains a part of the network, which is
             feasible on a CPU. "exact" trains as the authors did. You can also pass a dictionary or
-            `FinetuningSettings` with keys such as `epochs`.
+            `FinetuningSettings` with keys such as `epochs`, `terms`, `target` and `trained`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
@@ -247,7 +250,9 @@ def _finetune(
     from flowpose.paper.finetune import configure_for_training
     from flowpose.paper.finetune import finetune as finetune_stage
     from flowpose.paper.training.checkpoints import TrainingOptions
+    from flowpose.paper.user_functions import load_functions
 
+    functions = load_functions(settings)
     is_new = flows is None and network is None
     of_weights = check_weights(flow, None, clip.settings.trust_inputs) if is_new else []
     if flows is None and settings.batch_norm == "frozen":
@@ -257,7 +262,12 @@ def _finetune(
     with collect_doubts(pose, flows, *of_weights, *get_network_doubts(network)) as doubts:
         fields = None if flows is None else parse_fields(clip, flows)
         with load_network(flow, network, device, clip.frames, settings.seed) as loaded:
-            loss = finetune_stage(clip.frames, pose, loaded, settings, options, fields, clip.header)
+            loss = finetune_stage(
+                *(clip.frames, pose, loaded, settings, options, fields, clip.header),
+                functions=functions,
+                confidence=clip.keypoints.confidence,
+                sequence=clip.video.name,
+            )
             setattr(loaded.model, DOUBTS_ATTRIBUTE, tuple(doubts))
             return loaded.model, loss
 
@@ -318,7 +328,8 @@ def estimate_finetuned_flow(
         pairs = stage(clip.frames, earlier, clip, loaded, flow, settings, threads=count_threads())
         initial = find_initial_flows(clip, flows, earlier, of_flows)
         doubts = *of_flows, *get_network_doubts(network)
-        return collect_flows(clip, round_flows(pairs, flow), *doubts, initial=initial)
+        results, fits_frames = round_flows(pairs, flow), is_marked(network, FITS_FRAMES)
+        return collect_flows(clip, results, *doubts, initial=initial, fits_frames=fits_frames)
 
 
 @on_cropped_frames

@@ -37,6 +37,7 @@ def score(
     frames: Frames | None = None,
     true_flows: Stream[GroundTruthFlow] | None = None,
     person: InitialEstimate | None = None,
+    fits_frames: bool = False,
 ) -> Scores:
     """Compute all pose metrics of a method's result, and all flow metrics if a flow is given.
 
@@ -54,6 +55,8 @@ def score(
         person: The pose estimate from whose 2D keypoints a person mask is drawn, for measuring flow
             errors on the person. The default is `initial`. A person mask in `true_flows` takes
             precedence.
+        fits_frames: Whether the flow's network was finetuned on a loss that compares the frames.
+            The photometric error is then no evidence, and is left out.
 
     Returns:
         The values of each metric, mostly per frame and joint. Distances are in mm, or in pixels of
@@ -80,6 +83,8 @@ def score(
         of_flow = score_flow(
             flows, seen, truth, frames, person or initial, true_flows=true_flows, is_scored=pairs
         )
+        if fits_frames:
+            of_flow["photometric_error"].values[:] = np.nan
         scores = replace(scores, metrics=scores.metrics | of_flow, width_px=header.crop.size[0])
     for name, item in scores.metrics.items():
         if span := METRICS_BY_NAME[name].span:

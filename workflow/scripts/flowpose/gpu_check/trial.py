@@ -13,7 +13,9 @@ from torch import Tensor
 from flowpose.arrays import Flow
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.tensors import as_array
+from flowpose.paper.training.objective import Example, Objective
 from flowpose.paper.training.step import Trainer
+from flowpose.settings import FinetuningSettings
 
 # The test set of Human3.6M has about so many pairs of frames of this shape.
 N_PAIRS, SHAPE_PX = 27_100, (1002, 1000)
@@ -56,7 +58,7 @@ class Trial:
 
     def __init__(self, forward: ForwardPass) -> None:
         self.forward, self._inputs = forward, forward.load(0)
-        self._trainer = Trainer(forward, "smooth_l1")
+        self._trainer = Trainer(forward, Objective(FinetuningSettings(mode="exact")))
         self._target = self.estimate_flow().double()
         height, width = self._target.shape[2:]
         rows, columns = slice(height // 3, 2 * height // 3), slice(width // 2, 17 * width // 30)
@@ -69,7 +71,7 @@ class Trial:
 
     def take_step(self) -> None:
         """Compute the gradient, and let Adam update its moments."""
-        self._trainer.step(self._inputs, self._target, learning_rate=0)
+        self._trainer.step(Example(self._inputs, self._target), learning_rate=0)
 
     def compute_outcome(self) -> Outcome:
         """Return the flow, and the gradient of the first step that float16 does not skip."""

@@ -21,6 +21,7 @@ from flowpose.doubts import Doubt
 from flowpose.errors import check
 from flowpose.evaluation.metrics.sequence import read_scores
 from flowpose.flow.networks.opening import Module
+from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import open_frames
 from flowpose.io.storage.hdf5 import read_doubts
 from flowpose.io.storage.loss_file import read_loss
@@ -213,6 +214,8 @@ class Result:
         is_initial = path.name == "flow_0.h5"
         is_guided = any(name.name.startswith("pose_") for name in file.inputs)
         settings = file.merge_settings("flows/*")
+        with open_flows(path) as flows:
+            doubts, fits_frames = flows.doubts, flows.fits_frames
         source = FlowSource(
             clip.video,
             clip.header,
@@ -222,7 +225,8 @@ class Result:
             is_dis=is_initial and settings.get("model") == "dis",
             settings=settings,
             initial=initial,
-            doubts=read_doubts(path),
+            doubts=doubts,
+            fits_frames=fits_frames,
         )
         return OpticalFlow(source)
 

@@ -14,7 +14,8 @@ The steps, in their order:
 2. Targets (`targets`). The motion of the pose's bones is drawn over the flow, as a thick stick
    figure.
 3. Finetuning (`finetune`). The network is trained to predict these targets. The subpackage
-   `training` has the training loop and its checkpoints.
+   `training` has the loss, the training loop and its checkpoints. `user_functions` lets a user add
+   terms to the loss, or replace the targets, with the arguments that `supervision` computes.
 4. New flow (`estimate_finetuned_flow`). The finetuned network estimates the flow again.
    Outside the limbs and the trunk, the fast mode keeps the earlier flow.
 5. Pose refinement (`refine_pose_paper`). Starting from the initial pose, Adam (`optimisation`)

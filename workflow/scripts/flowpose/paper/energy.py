@@ -20,7 +20,7 @@ from flowpose.errors import check
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, fit_weak_perspective
 from flowpose.paper.sampling import FlowSampler, VideoPixels
-from flowpose.paper.user_terms import MAX_DIFFERENCES, load_terms
+from flowpose.paper.user_terms import POSE_TERM, load_terms
 from flowpose.settings import PaperSettings, PaperWeights, TermSettings
 from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.initial_estimate import InitialEstimate
@@ -29,6 +29,10 @@ from flowpose.types.spans import find_usable_spans
 JointsTensor = Float[Tensor, "n 14 3"]  # m
 CameraTensor = Float[Tensor, "n 3"]  # scale s and shift (tx, ty) of a weak-perspective camera
 Scalar = Float[Tensor, ""]
+
+# Each finite difference over time shortens a residual by one frame. The highest order that is
+# allowed is the third, the jerk, which has T - 3 values.
+_MAX_DIFFERENCES = 3
 
 
 class PaperEnergy:
@@ -46,7 +50,7 @@ class PaperEnergy:
         terms: Mapping[str, TermSettings | Mapping[str, Any]] | None = None,
     ) -> None:
         settings = PaperSettings.parse({"weights": weights or {}, "terms": terms or {}})
-        self.user_terms = load_terms(settings.terms)
+        self.user_terms = load_terms(settings.terms, POSE_TERM)
         self._weights = dict(settings.weights) | {
             name: term.weight for name, term in settings.terms.items()
         }
@@ -56,7 +60,7 @@ class PaperEnergy:
 
         pose = choose_starting_pose(clip.pose, clip.header.time)
         self._usable = [
-            find_usable_spans(pose, clip.header, 1 + n) for n in range(MAX_DIFFERENCES + 1)
+            find_usable_spans(pose, clip.header, 1 + n) for n in range(_MAX_DIFFERENCES + 1)
         ]
         camera = pose.paper.weak_camera
         if camera is None:
@@ -125,14 +129,16 @@ class PaperEnergy:
             "flow": joints_2d.diff(dim=0) - flow,
         }
         for name, term in self.user_terms.items():
-            residuals[name] = term.compute_residual(
-                joints_3d=joints,
-                joints_2d=joints_2d,
-                flow=flow,
-                keypoints=keypoints.to(dtype),
-                confidence=confidence,
-                initial_joints_3d=self.initial_joints[window],
-            )
+            arguments = {
+                "joints_3d": joints,
+                "joints_2d": joints_2d,
+                "flow": flow,
+                "keypoints": keypoints.to(dtype),
+                "confidence": confidence,
+                "initial_joints_3d": self.initial_joints[window],
+            }
+            residuals[name] = term.compute_residual(arguments).cpu()
+            _check_time_axis(residuals[name], len(joints), term.where)
         return {name: self._drop_cuts(item, start, len(joints)) for name, item in residuals.items()}
 
     def _drop_cuts(self, residual: Tensor, start: int, n_frames: int) -> Tensor:
@@ -224,6 +230,17 @@ class PaperEnergy2D:
         prior_term = self._weights.prior * _smooth_l1(joints_2d - self._keypoints)
         flow_term = self._weights.flow * _smooth_l1(flow_residual[has_flow])
         return {"prior": prior_term / len(joints_2d), "flow": flow_term / len(joints_2d)}
+
+
+def _check_time_axis(residual: Tensor, n_frames: int, where: str) -> None:
+    """Raise an InputError unless the first axis of a user's residual can be the time."""
+    min_rows = max(0, n_frames - _MAX_DIFFERENCES)
+    problem = (
+        f"the residual has the shape {tuple(residual.shape)}, but its first axis must be the "
+        f"time, with {min_rows} to {n_frames} rows for these {n_frames} frames"
+    )
+    remedy = "do not average over the frames; to leave out frames, fill their rows with zeros"
+    check(residual.ndim and min_rows <= len(residual) <= n_frames, where, problem, remedy)
 
 
 def _choose_confidence(clip: InitialEstimate) -> Weights:

@@ -8,24 +8,27 @@ Changing the code of this module makes the Snakemake workflow repeat all finetun
 docstrings, comments or messages does not.
 """
 
-import io
 import threading
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from tempfile import TemporaryFile, gettempdir
 
 import numpy as np
 
 from flowpose._utils.streams import LazyStream
-from flowpose.arrays import File, Flow, Flows, Frames, Losses
+from flowpose.arrays import File, Flow, Flows, Frames, Losses, Weights
 from flowpose.errors import check
-from flowpose.flow.networks.fast_weights import mark
+from flowpose.flow.networks.fast_weights import FAST_MODE, FITS_FRAMES, mark
 from flowpose.flow.networks.network import Network
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import wrap_disk_full
-from flowpose.paper.targets import draw_target
+from flowpose.paper.supervision import Supervision
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.paper.training.finetuning import plan_steps, train
+from flowpose.paper.training.objective import Objective
+from flowpose.paper.training.trained_weights import train_only_chosen
+from flowpose.paper.user_functions import UserFunctions, load_functions
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.types.pose import Pose
 from flowpose.types.spans import find_usable_spans
@@ -56,6 +59,10 @@ def finetune(
     options: TrainingOptions,
     flows: Flows | None = None,
     header: FramesHeader | None = None,
+    *,
+    functions: UserFunctions | None = None,
+    confidence: Weights | None = None,
+    sequence: str = "",
 ) -> Losses:
     """Finetune a flow network on one video, so that its flow follows the motion of a pose.
 
@@ -77,65 +84,80 @@ def finetune(
             "train".
         header: Holds the scale from the original video to `frames`, for converting a bone width
             that is given in pixels of the video. None means a scale of 1.
+        functions: The user's terms and target, from `load_functions`. None loads them here.
+        confidence: The detector's confidence in each joint for these functions, shape (T, 14).
+        sequence: The video's name for the user's target.
 
     Returns:
         The loss before each training step, shape (epochs, T-1), indexed by epoch and frame pair. If
         the training stops in the middle of an epoch, the remaining entries are NaN.
 
     Raises:
-        FlowposeError: No frame has a pose, the network cannot be trained, the training has
-            diverged, or the disk is full.
+        FlowposeError: No frame has a pose, the network cannot be trained, a user's function is
+            wrong, the training has diverged, or the disk is full.
     """
     has_person = np.isfinite(pose.joints_2d[pose.estimated]).any()
     problem = "no frame has a pose, so there is no motion for the network to learn"
     check(has_person, "finetuning", problem, "exclude this video, or use another pose estimator")
     usable = np.flatnonzero(find_usable_spans(pose, header, 2)[: len(frames) - 1])
     check(len(usable), "finetuning", "no two consecutive frames are in one shot", "check `cuts`")
+    functions, is_fast = functions or load_functions(settings), settings.mode == "fast"
+    plan = plan_steps(len(usable), settings, network.fast_learning_rate)
+    plan = plan._replace(order=usable[plan.order].tolist())
     network.model.eval()
     if settings.batch_norm == "train":
         network.train_batch_norm()
         flows = None
     # The fast mode runs this pass only without gradients, so that its memory needs no limit.
-    memory_mb = options.memory_mb if settings.mode == "exact" else None
-    forward, pairs = network.make_exact_pass(frames, memory_mb), range(len(frames) - 1)
-    with TemporaryFile(dir=options.scratch, buffering=0) as file:
+    forward = network.make_exact_pass(frames, None if is_fast else options.memory_mb)
+    pairs = range(len(frames) - 1)
+    with ExitStack() as stack:
+
+        def spool(fields: Iterable[Flow]) -> Flows:
+            return stack.enter_context(_spool(fields, options.scratch))
+
+        if plan.order:
+            stack.enter_context(train_only_chosen(network, settings))
         own_flows: Flows = [] if flows is None else flows
         if flows is None and not options.is_finished:
             estimated = zip(options.progress(pairs), forward.estimate(pairs), strict=True)
-            own_flows = _spool((flow for _, flow in estimated), file, options.scratch)
-        if is_fast := settings.mode == "fast":
+            own_flows = spool(flow for _, flow in estimated)
+        if is_fast:
             forward = network.make_fast_pass(frames, own_flows)
 
-        def load_target(t: int) -> Flow:
-            scale = float(header.scales[t].mean()) if header else 1
-            return draw_target(own_flows[t], pose, t, settings.limb_width, scale, clips=is_fast)
-
-        targets = LazyStream(load_target, pairs)
-        plan = plan_steps(len(usable), settings, network.fast_learning_rate)
-        plan = plan._replace(order=usable[plan.order].tolist())
-        losses = train(forward, plan, targets, settings.loss, options, settings.seed)
-    if is_fast and network.has_fast_pass and plan.order:
-        mark(network.model)
+        supervision = Supervision(frames, pose, own_flows, settings, header, confidence, sequence)
+        targets = LazyStream(supervision.get_built_in_target, pairs)
+        if (target := functions.target) and not options.is_finished:
+            # A user's function may be slow, or unsafe in the threads that load the steps.
+            rows = {t: row for row, t in enumerate(sorted(set(plan.order)))}
+            made = spool(target.compute(supervision, t).astype(forward.dtype) for t in rows)
+            targets = LazyStream(lambda t: made[rows[t]], pairs)
+        objective = Objective(settings, functions.terms, supervision)
+        losses = train(forward, plan, targets, objective, options, settings.seed)
+    if plan.order and is_fast and network.has_fast_pass:
+        mark(network.model, FAST_MODE)
+    if plan.order and objective.compares_frames:
+        mark(network.model, FITS_FRAMES)
     return losses
 
 
-def _spool(flows: Iterable[Flow], file: io.RawIOBase, folder: File | None) -> Flows:
-    """Write flow fields to a temporary file, and return a sequence that reads them on access.
+@contextmanager
+def _spool(flows: Iterable[Flow], folder: File | None) -> Iterator[Flows]:
+    """Write flow fields to a temporary file in a folder, and yield a sequence that reads them.
 
-    The flows of a long video may take gigabytes, too much to hold in memory. `file` must stay open
-    while the result is used. `folder` is the location of the file, which is only named in the error
-    message if the disk is full.
+    The flows of a long video may take gigabytes, too much to hold in memory.
     """
     starts, lock = [], threading.Lock()
-    with wrap_disk_full(Path(folder or gettempdir(), "temporary flows")):
-        for flow in flows:
-            starts.append(file.tell())
-            np.save(file, flow)
+    with TemporaryFile(dir=folder, buffering=0) as file:
+        with wrap_disk_full(Path(folder or gettempdir(), "temporary flows")):
+            for flow in flows:
+                starts.append(file.tell())
+                np.save(file, flow)
 
-    def load(t: int) -> Flow:
-        # Several threads load training examples at once, and share the position in the file.
-        with lock:
-            file.seek(starts[t])
-            return np.load(file)
+        def load(t: int) -> Flow:
+            # Several threads load training examples at once, and share the position in the file.
+            with lock:
+                file.seek(starts[t])
+                return np.load(file)
 
-    return LazyStream(load, range(len(starts)))
+        yield LazyStream(load, range(len(starts)))

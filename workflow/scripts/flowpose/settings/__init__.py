@@ -32,6 +32,7 @@ from flowpose.settings.estimates import (
 from flowpose.settings.extraction import Export, ExtractionSettings
 from flowpose.settings.fields import Count, FilePath, FolderPath, Positive, Text
 from flowpose.settings.flow import FinetuningSettings, FlowSettings, is_checkpoint_name
+from flowpose.settings.functions import TermSettings
 from flowpose.settings.merging import fill_in_step, merge
 from flowpose.settings.pose import (
     EnergySettings,
@@ -39,6 +40,5 @@ from flowpose.settings.pose import (
     PaperSettings,
     PaperWeights,
     PoseSettings,
-    TermSettings,
 )
 from flowpose.settings.video import ALTERNATIVES, FrameSettings, VideoSettings

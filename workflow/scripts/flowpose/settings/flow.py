@@ -5,19 +5,36 @@ finetunings under the key `finetunings`.
 """
 
 import re
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import BeforeValidator, Field, model_validator
 
-from flowpose._utils.validation import Model, expects
+from flowpose._utils.validation import Model, expects, make_error
 from flowpose.errors import check
 from flowpose.limits import MAX_SIDE_PX
 from flowpose.settings.downloads import DOWNLOADS
-from flowpose.settings.fields import Count, FilePath, Index, Positive, Seed, Width
+from flowpose.settings.fields import (
+    Count,
+    FilePath,
+    Index,
+    NonNegative,
+    Positive,
+    Seed,
+    Width,
+    is_function,
+)
 from flowpose.settings.flow_kinds import CUSTOM, FLOW_KINDS, FOLDER, FlowKind, parse_model
+from flowpose.settings.functions import (
+    Function,
+    FunctionSettings,
+    TermName,
+    TermSettings,
+    check_names_of_terms,
+)
 
 # The finetuning recipe of the paper's authors, which gives the defaults of `mode: exact`.
 _AUTHORS = {"epochs": 8, "max_steps": None, "learning_rate": 1e-5, "batch_norm": "train"}
+OPTIONAL_KEYS = "seed", "weights", "terms", "target", "trained"
 
 FlowModel = Annotated[
     str,
@@ -26,6 +43,21 @@ FlowModel = Annotated[
 ]
 # A network runs, and is finetuned, either as by the paper's authors ("exact") or with shortcuts.
 Mode = Literal["fast", "exact"]
+
+
+def _spell_out_function(value: Any) -> Any:
+    is_short = callable(value) or (isinstance(value, str) and is_function(value))
+    return {"function": value} if is_short else value
+
+
+Target = Annotated[
+    Literal["pose", "initial_flow"] | FunctionSettings,
+    BeforeValidator(
+        _spell_out_function,
+        json_schema_input_type=Literal["pose", "initial_flow"] | Function | FunctionSettings,
+    ),
+    expects("pose, initial_flow, FILE.py:FUNCTION, or {function: FILE.py:FUNCTION, files: [FILE]}"),
+]
 
 
 class FlowSettings(Model):
@@ -195,6 +227,18 @@ def is_checkpoint_name(weights: object) -> bool:
     return not {".", "/"} & set(str(weights))
 
 
+class FinetuningWeights(Model):
+    """The weights of the built-in terms of a finetuning's loss. The defaults are the paper's."""
+
+    target: NonNegative = 1.0
+    """Weight of the distance between the flow and its target."""
+
+    photometric: NonNegative = 0.0
+    """Weight of [the difference in colour](../docs/explanations/images.md) between a frame and the
+    next frame, warped by the flow.
+    """
+
+
 class FinetuningSettings(Model):
     """Settings for finetuning an optical flow network on one video.
 
@@ -234,7 +278,22 @@ class FinetuningSettings(Model):
     """
 
     loss: Literal["smooth_l1", "l1", "l2"] = "smooth_l1"
-    """Loss on the flow: `smooth_l1`, `l1`, or `l2` (the squared distance)."""
+    """The loss on each term's residual: `smooth_l1`, `l1`, or `l2` (the square)."""
+
+    weights: FinetuningWeights = Field(default_factory=FinetuningWeights)
+    terms: dict[TermName, TermSettings] = {}
+    """[Further terms of the loss](../docs/reference/terms.md#terms-of-a-finetuning), by name."""
+
+    target: Target = "pose"
+    """The flow that the network should learn. `pose` draws the pose's motion over the initial flow,
+    `initial_flow` draws nothing, and `FILE.py:FUNCTION` is [your
+    own](../docs/reference/terms.md#the-target).
+    """
+
+    trained: list[str] = ["*"]
+    """Patterns such as `"*.bias"`, which [choose by
+    name](../docs/reference/terms.md#the-trained-weights) among the parameters that the mode trains.
+    """
 
     limb_width: Width = "3 %"
     """Width of the limbs that are drawn into the target flow, in % of the frame's longer side or in
@@ -242,14 +301,36 @@ class FinetuningSettings(Model):
     """
 
     seed: Seed = 0
-    """The seed of the order of the pairs in fast mode, and of whatever your own network draws from
-    the global generators of PyTorch, NumPy or Python when it is built or trained. A list gives
+    """The seed of the order of the pairs in fast mode, and of whatever your own network, terms or
+    target draw from the global generators of PyTorch, NumPy or Python. A list gives
     [one row with the mean and the standard deviation](../docs/reference/results.md#seeds).
     """
 
+    @property
+    def functions(self) -> dict[str, FunctionSettings]:
+        """The user's functions that the finetuning calls, by keys such as "terms.smooth"."""
+        terms = {f"terms.{name}": term for name, term in self.terms.items() if term.weight}
+        return {**terms} if isinstance(self.target, str) else {**terms, "target": self.target}
+
     def dump_for_reruns(self) -> dict[str, Any]:
-        """List the values that identify a stored finetuning, which name a seed unless it is 0."""
-        return self.model_dump(mode="json", exclude=None if self.seed else {"seed"})
+        """List the values that identify a stored finetuning.
+
+        The keys in `OPTIONAL_KEYS` count only if they have an effect, so that a training has the
+        same name as before those keys existed.
+        """
+        values, defaults = (each.model_dump(mode="json") for each in (self, FinetuningSettings()))
+        values["terms"] = {name: term for name, term in values["terms"].items() if term["weight"]}
+        idle = {key for key in OPTIONAL_KEYS if values[key] == defaults[key]}
+        return {key: value for key, value in values.items() if key not in idle}
+
+    @model_validator(mode="after")
+    def _check_terms(self) -> Self:
+        check_names_of_terms(self.terms, FinetuningWeights)
+        weights = [*dict(self.weights).values(), *(term.weight for term in self.terms.values())]
+        if self.max_steps != 0 and not any(weights):
+            problem = "every term has the weight 0 (for a control, set max_steps: 0 instead)"
+            raise make_error([(("weights",), problem)])
+        return self
 
     @model_validator(mode="before")
     @classmethod

@@ -18,9 +18,13 @@ FLOWS: dict[str, dict[str, Any]] = {
     "raft-exact": {"inference": "exact", "precision": "float32"},
     "dis": {"model": "dis"},
 }
+_WITH_IMAGES = {"weights": {"photometric": 1}, "learning_rate": 6e-4}
 FINETUNINGS: dict[str, dict[str, Any]] = {
     "fast": {},
     "exact": {"mode": "exact"},
+    # flowpose's own loss, and its control without the pose's motion (docs/explanations/images.md).
+    "pose-and-images": _WITH_IMAGES,
+    "images-only": {**_WITH_IMAGES, "target": "initial_flow"},
     # Control experiments, which run the same cycles without any optimiser step.
     "no-steps": {"max_steps": 0},
     "exact-no-steps": {"mode": "exact", "max_steps": 0},

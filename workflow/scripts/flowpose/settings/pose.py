@@ -8,14 +8,13 @@
 A config file holds named sets of these settings under the key `refinements`.
 """
 
-from collections.abc import Callable
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import Field, model_validator
-from pydantic.json_schema import SkipJsonSchema
 
-from flowpose._utils.validation import Model, expects, make_error
+from flowpose._utils.validation import Model, expects
 from flowpose.settings.fields import Count, FilePath, NonNegative, Positive
+from flowpose.settings.functions import TermName, TermSettings, check_names_of_terms
 
 
 class EnergySettings(Model):
@@ -146,33 +145,6 @@ class PaperWeights(Model):
     """Weight of the gap between the joints' 2D motion and the flow."""
 
 
-class TermSettings(Model):
-    """Settings of a loss term that the user adds to the objective of the pose refinement.
-
-    The user writes a Python function that computes the term's residual; see
-    docs/tutorials/extend.md. Only the refinement from the paper takes such terms.
-    """
-
-    function: Annotated[
-        Annotated[str, Field(pattern=r"^[^{}]+\.py:\w+$")] | SkipJsonSchema[Callable[..., Any]],
-        expects("FILE.py:FUNCTION"),
-    ]
-    """The function that computes the residual, such as `my_terms.py:acceleration`. In Python, you
-    can pass the function itself.
-    """
-
-    weight: NonNegative
-    """Weight of the term in the energy; 0 switches it off."""
-
-    files: list[FilePath] = []
-    """Files or folders that the function reads; if one changes, the pose is refined again."""
-
-
-TermName = Annotated[
-    str, Field(pattern=r"^[\w-]+$"), expects("a name of letters, digits and dashes")
-]
-
-
 class PaperSettings(Model):
     """Settings for refining a pose as in the paper.
 
@@ -192,8 +164,5 @@ class PaperSettings(Model):
 
     @model_validator(mode="after")
     def _check_names_of_terms(self) -> Self:
-        """Reject a user-defined energy term that has the name of a built-in term."""
-        problem = "the paper's energy already has a term of this name (choose another name)"
-        if taken := [name for name in self.terms if name in PaperWeights.model_fields]:
-            raise make_error([(("terms", name), problem) for name in taken])
+        check_names_of_terms(self.terms, PaperWeights)
         return self

@@ -68,6 +68,7 @@ def draw_cycles(
     path: File,
     *,
     sequence: str,
+    target_weight: float = 1,
 ) -> None:
     """Draw the pose and the flow before and after the paper's method, and the error of each cycle.
 
@@ -82,6 +83,7 @@ def draw_cycles(
         errors: Their errors in one or more sequences, from `read_errors`.
         path: The image file to write.
         sequence: The name of the example's sequence.
+        target_weight: The weight of the target in the loss, which is shown unless it is 1.
     """
     (_, before), (name, after) = example.methods.items()
     assert before.flow is not None and after.flow is not None
@@ -93,7 +95,8 @@ def draw_cycles(
         frame, *panels, change, plot = figure.subplots(2, 3).flat
         draw_pose(frame, example.image, poses, crop)
         _label_poses(frame, poses)
-        flows = {"flow before": before.flow, "target of cycle 1": target, "flow after": after.flow}
+        of_target = "target of cycle 1" + f", weight {target_weight:g}" * (target_weight != 1)
+        flows = {"flow before": before.flow, of_target: target, "flow after": after.flow}
         draw_flows(panels, [flow[crop] for flow in flows.values()])
         for panel, heading in zip(panels, flows, strict=True):
             panel.set_title(heading)

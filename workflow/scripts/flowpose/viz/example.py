@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
 
@@ -9,13 +10,13 @@ from flowpose.arrays import File, Flow, Frame, Pixels
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.io.storage.flow_file import read_pairs
+from flowpose.io.storage.flow_file import open_flows, read_pairs
 from flowpose.io.storage.frames_file import open_frames, read_header
-from flowpose.io.storage.pose_file import read_pose
+from flowpose.io.storage.pose_file import read_keypoints, read_pose
 from flowpose.io.storage.true_flow_file import open_true_flow
 from flowpose.io.storage.truth_file import read_truth
 from flowpose.labels.head import match_head
-from flowpose.paper.targets import draw_target
+from flowpose.paper.supervision import Supervision
 from flowpose.settings import FinetuningSettings
 from flowpose.types.bad_frames import choose_starting_pose
 from flowpose.types.ground_truth import GroundTruth
@@ -125,24 +126,32 @@ def read_example(
 
 
 def read_target(
-    frames: File, pose: File, flow: File, pair: int, settings: FinetuningSettings
+    frames: File, pose: File, flow: File, keypoints: File, pair: int, settings: FinetuningSettings
 ) -> Flow:
-    """Draw the target of the first finetuning again, for one pair of frames.
+    """Make the target of the first finetuning again, for one pair of frames.
 
     Args:
         frames: The HDF5 file of the sequence's frames.
         pose: The HDF5 file of the initial pose.
         flow: The HDF5 file of the initial flow.
+        keypoints: The HDF5 file of the detected keypoints.
         pair: The index of the pair's first frame.
-        settings: The finetuning's settings, of which `limb_width` and `mode` shape the target.
+        settings: The finetuning's settings.
 
     Returns:
         The target, shape (H, W, 2), in the units of `Estimate.flow`.
     """
-    header = read_header(frames)
-    start, scale = choose_starting_pose(read_pose(pose), header.time), header.scales[pair].mean()
-    own, is_fast = read_pairs(flow, [pair])[pair], settings.mode == "fast"
-    target = draw_target(own, start, pair, settings.limb_width, float(scale), clips=is_fast)
+    header, confidence = read_header(frames), read_keypoints(keypoints).confidence
+    start, name = choose_starting_pose(read_pose(pose), header.time), Path(frames).parent.name
+    with open_frames(frames) as images, open_flows(flow) as flows:
+        supervision = Supervision(images, start, flows, settings, header, confidence, name)
+        if own := settings.functions.get("target"):
+            # Only a user's target needs PyTorch.
+            from flowpose.paper.user_functions import UserTarget
+
+            target = UserTarget(own.function).compute(supervision, pair)
+        else:
+            target = supervision.get_built_in_target(pair)
     return _convert_flow(target, header, pair)
 
 

@@ -227,7 +227,8 @@ def _photometric_error(case: FlowCase) -> np.ndarray:
     """Mean colour difference on the person between a frame and the flow-warped next frame.
 
     No ground truth is needed. The method `guided` prefers flow vectors with a low colour difference
-    by design, so a low value does not prove that its flow is more accurate.
+    by design, so a low value does not prove that its flow is more accurate. A flow whose
+    finetuning has compared the frames has no value.
     """
     return case.pair_errors["photometric"]
 

@@ -7,8 +7,11 @@ import re
 
 # The settings that have no effect in a finetuning with `max_steps: 0`.
 IDLE_WITHOUT_STEPS = {
-    f"finetuning.{key}" for key in ("epochs", "learning_rate", "limb_width", "seed")
+    *(f"finetuning.{key}" for key in ("epochs", "learning_rate", "limb_width", "seed")),
+    *(f"finetuning.weights.{key}" for key in ("target", "photometric")),
 }
+# The algorithms that only draw a pose's motion over the initial flow.
+DRAWN = "drawn", "drawn-paper"
 
 
 def is_control(name: str, algorithm: str, max_steps: int | None) -> bool:
@@ -18,8 +21,8 @@ def is_control(name: str, algorithm: str, max_steps: int | None) -> bool:
 
     Args:
         name: The row's name. That of a control begins with the word "control" or "ablation".
-        algorithm: The row's algorithm. `drawn` is always a control.
+        algorithm: The row's algorithm. Those that only draw a pose are always controls.
         max_steps: The step limit of the row's finetuning, if any. 0 is always a control.
     """
     is_named = re.match(r"(?i)(control|ablation)\b", name) is not None
-    return is_named or algorithm == "drawn" or max_steps == 0
+    return is_named or algorithm in DRAWN or max_steps == 0

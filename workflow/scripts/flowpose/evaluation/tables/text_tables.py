@@ -37,6 +37,7 @@ from flowpose.evaluation.tables.columns import (
     name_sequences,
     state_counts,
 )
+from flowpose.evaluation.tables.controls import DRAWN
 from flowpose.evaluation.tables.csv_tables import PARTS
 from flowpose.evaluation.tables.latex import format_latex_table
 from flowpose.evaluation.tables.study import (
@@ -236,7 +237,7 @@ def _select_main_rows(
     hidden -= {row.compared_with for row in own}
     is_ablation = 2 * len(hidden) >= len(study.compared) - len(own)
     if any(metric.name in ("epe_px", "epe_reference") for metric in metrics):
-        hidden -= {row.name for row in study.controls if row.algorithm == "drawn"}
+        hidden -= {row.name for row in study.controls if row.algorithm in DRAWN}
     return summary if is_ablation else summary[~summary["method"].isin(hidden)]
 
 
@@ -544,6 +545,12 @@ def _describe_errors(
             yield sentence.format(_format_range(means[column]))
     if "epe_px" in means and any(row.algorithm == TRUTH for row in study.methods.values()):
         yield "Even the true flow has an EPE at the joints, which move differently from the skin."
+    if {"photometric_error", "pose_flow_px"} <= set(means):
+        # Both need only a flow, so one alone is missing on purpose.
+        counts = means[["photometric_error", "pose_flow_px"]].groupby("method").count()
+        is_left_out = (counts["photometric_error"] == 0) & (counts["pose_flow_px"] > 0)
+        if is_left_out.any() and METRICS_BY_NAME["photometric_error"] in metrics:
+            yield "A flow that was trained to match the frames gets no photometric error."
     if all(metric.name in WITHOUT_TRUTH for metric in metrics):
         yield "There is no ground truth, so these metrics only show how plausible the results are."
     if study.note:

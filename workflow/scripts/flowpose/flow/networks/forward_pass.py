@@ -48,7 +48,7 @@ class ForwardPass(ABC):
                 flow = self.predict(self.load(t))
             yield as_array(flow)
 
-    def load_step(self, t: int, target: Flow) -> tuple[Any, Float[np.ndarray, "_ _ 2"]]:
+    def load_step(self, t: int, *targets: Flow) -> tuple[Any, Float[np.ndarray, "_ _ 2"]]:
         """Load one frame pair for training, and crop the target flow to match the prediction.
 
         A subclass may train on only a part of the frame. This base implementation uses the whole
@@ -56,14 +56,21 @@ class ForwardPass(ABC):
 
         Args:
             t: The index of the first frame of the pair.
-            target: The flow that the network should learn, for the whole frame, in pixels, shape
-                (H, W, 2).
+            *targets: The flow that the network should learn, for the whole frame, in pixels, shape
+                (H, W, 2). Any further flows only help a subclass to choose its part.
 
         Returns:
-            The inputs for the method `predict`, and the part of `target` that the predicted flow
-            will cover.
+            The inputs for the method `predict`, and the part of the first target that the predicted
+            flow will cover.
         """
-        return self.load(t), target
+        return self.load(t), targets[0]
+
+    def locate(self, inputs: Any) -> tuple[int, int]:
+        """Return the frame's row and column at which the flow for `load_step`'s inputs begins.
+
+        They are negative if that flow begins in the frame's padding.
+        """
+        return 0, 0
 
     @abstractmethod
     def load(self, t: int) -> Any:

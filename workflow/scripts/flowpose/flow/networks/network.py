@@ -35,6 +35,7 @@ from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.weight_files import copy_module
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.settings import FlowSettings
+from flowpose.settings.flow import Mode
 
 # Most of PyTorch's settings are global, so the networks of several threads take turns.
 _TORCH_LOCK = RLock()
@@ -123,6 +124,10 @@ class Network(ABC):
             An object that loads frame pairs and predicts their flow with gradients.
         """
         return self.make_exact_pass(frames)
+
+    def list_trainable(self, mode: Mode) -> list[str]:
+        """List the names of the parameters that a mode of finetuning trains."""
+        return [name for name, weights in self.model.named_parameters() if weights.requires_grad]
 
     def estimate_exactly(self, frames: Frames) -> Iterator[Flow]:
         """Estimate the optical flow between consecutive frames, without any shortcuts for speed.

@@ -3,7 +3,7 @@
 Arrays have their channels last, and tensors have them first.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
 import numpy as np
@@ -76,3 +76,16 @@ def preserve_buffers(module: object) -> Iterator[None]:
     finally:
         for buffer, value in zip(buffers, values, strict=True):
             buffer.data.copy_(value)
+
+
+@contextmanager
+def freeze(parameters: Iterable[Tensor]) -> Iterator[None]:
+    """Give some weights no gradient from what is computed inside the `with` block."""
+    weights = [weight for weight in parameters if weight.requires_grad]
+    for weight in weights:
+        weight.requires_grad_(False)
+    try:
+        yield
+    finally:
+        for weight in weights:
+            weight.requires_grad_()

@@ -47,6 +47,13 @@ class Snapshot:
         self._state = read_state(given) if isinstance(given, Path) else ()
         self.fps, self.rotate, self._hashes = fps, rotate, self._hash_files()
 
+    @property
+    def name(self) -> str:
+        """The name of the file without its suffix, or of the folder. Images in memory have none."""
+        if isinstance(self._given, ImageArray):
+            return ""
+        return self._given.name if self._given.is_dir() else self._given.stem
+
     @cached_property
     def listed(self) -> VideoInput:
         """The video as an argument for `open_video`, in a form that is fast to open repeatedly.

@@ -39,12 +39,14 @@ class FlowReader:
         fb_errors: A lazy sequence with the forward-backward error map of each frame pair, in
             pixels. None if the file has no such maps.
         doubts: The known reasons why the flow may be wrong.
+        fits_frames: Whether the network was finetuned on a loss that compares the frames.
     """
 
     def __init__(self, h5: h5py.File) -> None:
         self.precision = hdf5.read_text_attribute(h5, "precision")
         self.device = hdf5.read_text_attribute(h5, "device")
         self.doubts = hdf5.get_doubts(h5)
+        self.fits_frames = bool(hdf5.read_attributes(h5)["fits_frames"])
         self._flows = hdf5.read_stream(h5, "flow")
         self._units_px = hdf5.read(h5, "flow_unit")
         self.fb_errors: Stream[FbErrorMap] | None = None
@@ -111,6 +113,7 @@ def write_flows(
     device: str = "cpu",
     header: FramesHeader | None = None,
     threads: int = 1,
+    fits_frames: bool = False,
 ) -> None:
     """Write the dense optical flow of a sequence to an HDF5 file, one frame pair at a time.
 
@@ -129,6 +132,7 @@ def write_flows(
             with a flag for each pair that spans a cut. Use this if no other file describes the
             frames.
         threads: The number of flows that are compressed at the same time.
+        fits_frames: Whether the network was finetuned on a loss that compares the frames.
 
     Raises:
         InputError: A flow contains NaN or infinite values.
@@ -158,6 +162,7 @@ def write_flows(
         hdf5.add(h5, "flow_unit", units, axes="pair", unit="px")
         hdf5.write_text_attribute(h5, "precision", precision)
         hdf5.write_text_attribute(h5, "device", device)
+        h5.attrs["fits_frames"] = fits_frames
         if header:
             add_header(h5, header)
             hdf5.add(h5, "is_cut", header.is_cut, axes="pair")

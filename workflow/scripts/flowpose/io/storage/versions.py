@@ -9,7 +9,7 @@ a function of this module, and then sees the current layout.
 * Format 4 adds doubts to an entry. It turns a pose from a crop's axes, and adds the unturned one as
   the group `crop_axes`. pose.npz gains the arrays `details` and `face`.
   A finished checkpoint may have its weights in a second file. A sequence has fewer settings files.
-* Format 5 adds the scale of the loss to an unfinished checkpoint.
+* Format 5 adds the scale and the terms of the loss to a checkpoint, and `fits_frames` to a flow.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """
@@ -77,8 +77,8 @@ def check_version(path: Path | str, content: Mapping[str, Any]) -> Content:
 
 def upgrade_attributes(path: Path | str, attributes: Mapping[str, Any]) -> Content:
     """Return the attributes of an HDF5 file with those that an older format lacks."""
-    added = {"doubts": b"[]", "has_given_height": False, "has_doubtful_slope": False}
-    return added | check_version(path, attributes)
+    flags = dict.fromkeys(("has_given_height", "has_doubtful_slope", "fits_frames"), False)
+    return {"doubts": b"[]"} | flags | check_version(path, attributes)
 
 
 def upgrade_pose_export(path: Path, arrays: Mapping[str, Any]) -> Content:

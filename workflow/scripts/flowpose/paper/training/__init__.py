@@ -5,6 +5,8 @@
 * `fingerprint` hashes the inputs of a finetuning, to name its checkpoint.
 * `checkpoints` saves the state after each epoch, and resumes or reuses an earlier training.
 * `schedule` counts the optimiser steps.
+* `trained_weights` freezes the weights that are not to be trained.
+* `objective` computes the terms of the loss, one of which is in `photometric`.
 * `step` takes one optimiser step.
 * `finetuning` plans the steps and runs the loop.
 * `loss_log` reports the loss, and stops a training that diverges or trains no weights.

@@ -42,12 +42,14 @@ class Checkpoint:
             the finetuning as finished.
         untrained_losses: The loss of the network before the training, on the frame pairs of the
             training's last steps.
+        terms: If the loss has several terms, the weighted value of each in each step, by name.
     """
 
     weights: Mapping[str, Tensor]
     losses: list[float]
     optimizer: dict[str, Any] = field(default_factory=dict)
     untrained_losses: list[float] = field(default_factory=list)
+    terms: dict[str, list[float]] = field(default_factory=dict)
 
     def restore(self, model: nn.Module, trainer: Trainer) -> None:
         """Load the checkpoint's weights into a network, and the rest into the network's trainer.

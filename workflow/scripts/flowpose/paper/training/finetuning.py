@@ -10,22 +10,22 @@ import math
 from copy import deepcopy
 from dataclasses import replace
 from functools import partial
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 import torch
-from torch import Tensor
 
 from flowpose._utils.seeding import seeded
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flows, Losses
 from flowpose.errors import check, describe_full_gpu
 from flowpose.flow.networks.forward_pass import ForwardPass
-from flowpose.flow.networks.tensors import preserve_buffers, upload
+from flowpose.flow.networks.tensors import preserve_buffers
 from flowpose.paper.training.checkpoints import Checkpoint, TrainingOptions
 from flowpose.paper.training.loss_log import LossLog, check_gradients
+from flowpose.paper.training.objective import Example, Objective
 from flowpose.paper.training.schedule import count_steps
-from flowpose.paper.training.step import LOSSES, Trainer
+from flowpose.paper.training.step import Trainer
 from flowpose.settings import FinetuningSettings
 
 # In the fast mode, the learning rate rises during this fraction of the steps.
@@ -58,7 +58,7 @@ def train(
     forward: ForwardPass,
     plan: StepPlan,
     targets: Flows,
-    loss_name: str,
+    objective: Objective,
     options: TrainingOptions,
     seed: int = 0,
 ) -> Losses:
@@ -73,19 +73,19 @@ def train(
             on a frame pair. The network is trained in place, and is left in evaluation mode.
         plan: The frame pair and the learning rate of each optimiser step.
         targets: The target flow of each frame pair in pixels, each of shape (H, W, 2).
-        loss_name: The loss between the predicted and the target flow: "smooth_l1", "l1" or "l2".
+        objective: The terms of the loss.
         options: The checkpoint to resume from, and how to save checkpoints and report progress.
-        seed: The seed of any random numbers that the network draws in a step.
+        seed: The seed of any random numbers that the network or a term draws in a step.
 
     Returns:
         The loss before each step, shape (epochs, pairs), indexed by epoch and frame pair. If the
         training stops in the middle of an epoch, the remaining pairs of that epoch are NaN.
 
     Raises:
-        FlowposeError: The network has no parameters, fewer than 1 % of them get a gradient, a loss
-            or a weight is not finite, or the disk is full.
+        FlowposeError: Fewer than 1 % of the unfrozen weights get a gradient, a user's term is
+            wrong, a loss or a weight is not finite, or the disk is full.
     """
-    take_steps = partial(_take_steps, forward, plan, targets, loss_name, seed)
+    take_steps = partial(_take_steps, forward, plan, targets, objective, seed)
     if forward.recompute is not False:
         return take_steps(options)
     # A failed step has changed BatchNorm's statistics, and Adam works on the tensors of a restored
@@ -114,26 +114,21 @@ def _take_steps(
     forward: ForwardPass,
     plan: StepPlan,
     targets: Flows,
-    loss_name: str,
+    objective: Objective,
     seed: int,
     options: TrainingOptions,
 ) -> Losses:
     """Run the training loop of `train`, from the checkpoint in `options` if there is one."""
     model, checkpoint = forward.model, options.resume_from
-    problem = "the network has no parameters to finetune"
-    check(list(model.parameters()), "flow.model", problem, "choose a trainable PyTorch network")
     device = next(model.parameters()).device
     n_pairs, order, learning_rates = plan
     earlier_losses = checkpoint.losses if checkpoint else []
     steps = range(len(earlier_losses), len(order))
-    log = LossLog(order, n_pairs, earlier_losses, options)
-    trainer = Trainer(forward, loss_name)
+    log = LossLog(order, n_pairs, list(objective.weights), options)
+    trainer = Trainer(forward, objective)
 
-    def load_example(step: int) -> tuple[Any, Tensor]:
-        t = order[step]
-        target = targets[t].astype(forward.dtype, copy=False)
-        inputs, target_window = forward.load_step(t, target)
-        return inputs, upload(target_window, device).permute(2, 0, 1)[None]
+    def load_example(step: int) -> Example:
+        return objective.load(forward, order[step], targets[order[step]])
 
     untrained_losses: list[float] = []
     if checkpoint:
@@ -141,17 +136,17 @@ def _take_steps(
         untrained_losses = checkpoint.untrained_losses
     if steps and not earlier_losses:
         # The first steps cannot serve as the start: they see other pairs, or a changed network.
-        with torch.no_grad(), preserve_buffers(model):
+        with torch.no_grad(), preserve_buffers(model), seeded(seed, device):
             compared = map(load_example, steps[-_N_COMPARED_STEPS:])
-            before = [trainer.compute_loss(*example) for example in compared]
+            before = [trainer.compute_terms(example).sum() for example in compared]
         untrained_losses = torch.stack(before).cpu().tolist()
 
     # A GPU may finish a step faster than a single thread can load the next example.
     threads = 1 if device.type == "cpu" else torch.get_num_threads()
     examples = prefetch_map(load_example, steps, threads=threads)
-    for step, (inputs, target) in zip(log.show(steps), examples, strict=True):
+    for step, example in zip(log.show(steps), examples, strict=True):
         with seeded(seed, device, step):
-            log.add(trainer.step(inputs, target, learning_rates[step]))
+            log.add(trainer.step(example, learning_rates[step]))
         if log.ends_epoch(step):
             log.check_weights(model)
             if trainer.has_only_overflowed():
@@ -159,11 +154,13 @@ def _take_steps(
                 check(step != steps[-1], "flow.precision", problem, "train longer, or use tf32")
             elif step < n_pairs and any(log.losses):
                 check_gradients(model, trainer.adam)
+                objective.check_gradients()
             # After the last step, only the weights are needed.
             optimizer = trainer.state_dict() if step != steps[-1] else {}
-            options.save(Checkpoint(model.state_dict(), log.losses, optimizer, untrained_losses))
+            weights = model.state_dict()
+            options.save(Checkpoint(weights, log.losses, optimizer, untrained_losses, log.terms))
     if untrained_losses:
-        harmless_loss = LOSSES[loss_name](torch.tensor(_HARMLESS_ERROR_PX), torch.tensor(0.0))
+        harmless_loss = objective.loss(torch.tensor(_HARMLESS_ERROR_PX), torch.tensor(0.0))
         log.warn_of_rise(untrained_losses, float(harmless_loss), max(learning_rates))
     model.eval()
     losses = np.full((math.ceil(len(order) / n_pairs), len(targets)), np.nan)

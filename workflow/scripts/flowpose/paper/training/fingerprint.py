@@ -44,6 +44,7 @@ def compute_fingerprint(
     network: Network,
     flow_settings: FlowSettings,
     settings: FinetuningSettings,
+    user_inputs: Mapping[str, object] | None = None,
 ) -> str:
     """Hash the arrays, weights and settings that determine the result of finetuning a flow network.
 
@@ -64,6 +65,8 @@ def compute_fingerprint(
             and the attributes of its layers.
         flow_settings: The network's name, number of iterations and precision.
         settings: The settings of the finetuning.
+        user_inputs: If the finetuning has functions of the user's, the hashes of their files, and
+            whatever else only they read.
 
     Returns:
         The hash as 32 hexadecimal digits.
@@ -85,6 +88,7 @@ def compute_fingerprint(
         "network": Path(flow_settings.model).name,
         "inference": flow_settings.model_dump(include={"iterations", "precision"}),
         "finetuning": _describe_settings(flow_settings, settings),
+        **(user_inputs or {}),
     }
     return hashlib.sha256(json.dumps(inputs, default=_hash_array).encode()).hexdigest()[:32]
 

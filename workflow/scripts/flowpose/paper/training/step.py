@@ -7,15 +7,10 @@ import torch
 from jaxtyping import Float
 from torch import Tensor
 from torch.amp import GradScaler
-from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 from torch.optim import Adam
 
 from flowpose.flow.networks.forward_pass import ForwardPass
-
-LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
-
-Target = Float[Tensor, "1 2 H W"]
-Loss = Float[Tensor, ""]
+from flowpose.paper.training.objective import Example, Objective
 
 
 class Trainer:
@@ -26,34 +21,34 @@ class Trainer:
 
     Args:
         forward: The forward pass of the network, which is trained in place.
-        loss_name: A key of `LOSSES`.
+        objective: The terms of the loss.
 
     Attributes:
         adam: The optimiser.
     """
 
-    def __init__(self, forward: ForwardPass, loss_name: str) -> None:
-        self._forward, self._loss = forward, LOSSES[loss_name]
+    def __init__(self, forward: ForwardPass, objective: Objective) -> None:
+        self._forward, self._objective = forward, objective
         weights = list(forward.model.parameters())
         self._scaler = GradScaler(weights[0].device.type, enabled=forward.scales_loss)
         # Only the fused Adam can skip a step without waiting for the GPU's verdict on it.
         self.adam = Adam(weights, fused=forward.scales_loss or None)
 
-    def compute_loss(self, inputs: Any, target: Target) -> Loss:
-        """Compute the loss between the predicted flow and a target, both in pixels."""
-        return self._loss(self._forward.predict(inputs).to(target.dtype), target)
+    def compute_terms(self, example: Example) -> Float[Tensor, "terms"]:
+        """Predict the flow of an example, and compute the weighted terms of its loss."""
+        return self._objective.compute(self._forward.predict(example.inputs), example)
 
-    def step(self, inputs: Any, target: Target, learning_rate: float) -> Loss:
-        """Train on the inputs from `ForwardPass.load_step`, and return the loss before the step."""
+    def step(self, example: Example, learning_rate: float) -> Float[Tensor, "terms"]:
+        """Train on an example, and return the weighted terms of the loss before the step."""
         self.adam.zero_grad()
-        loss = self.compute_loss(inputs, target)
+        loss = (terms := self.compute_terms(example)).sum()
         if loss.requires_grad:
             self._scaler.scale(loss).backward()
             self._scaler.unscale_(self.adam)
             self.adam.param_groups[0]["lr"] = learning_rate
             self._scaler.step(self.adam)
             self._scaler.update()
-        return loss.detach()
+        return terms.detach()
 
     def has_only_overflowed(self) -> bool:
         """Tell whether there were steps, and all of them were skipped. This waits for a GPU."""

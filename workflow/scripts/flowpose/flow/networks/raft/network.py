@@ -13,6 +13,9 @@ from flowpose.flow.networks.raft.encoders import Encoders
 from flowpose.flow.networks.raft.torch_estimator import TorchEstimator
 from flowpose.flow.networks.raft.training import ExactPass, FastPass
 from flowpose.flow.networks.raft.weights import load_raft
+from flowpose.settings.flow import Mode
+
+_ENCODERS = "feature_encoder.", "context_encoder.", "update_block.motion_encoder."
 
 
 class RaftNetwork(Network):
@@ -42,6 +45,11 @@ class RaftNetwork(Network):
         """
         assert weights is not None
         return load_raft(weights, name)
+
+    def list_trainable(self, mode: Mode) -> list[str]:
+        """List the names of the parameters that a mode trains. The fast mode trains no encoder."""
+        names = super().list_trainable(mode)
+        return [name for name in names if mode == "exact" or not name.startswith(_ENCODERS)]
 
     def make_encoders(self) -> Encoders:
         """Create a frozen version of RAFT's feature and context encoders that caches its outputs.

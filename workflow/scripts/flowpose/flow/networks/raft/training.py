@@ -7,14 +7,12 @@ RAFT's coarse grid, and covers 8 x 8 pixels.
 Changing the code of this module makes the Snakemake workflow repeat all finetunings of RAFT.
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 import numpy as np
 import torch
 from jaxtyping import Float
-from torch import Tensor, nn
+from torch import Tensor
 from torch.nn.functional import avg_pool2d
 from torchvision.models.optical_flow import RAFT
 
@@ -28,7 +26,7 @@ from flowpose.flow.networks.raft.encoders import Encoders, FeatureMap, PaddedFra
 from flowpose.flow.networks.raft.estimator import CONTEXT_CELLS, CONTINUED_ITERATIONS
 from flowpose.flow.networks.raft.parts import split_raft
 from flowpose.flow.networks.raft.recomputation import call, should_recompute
-from flowpose.flow.networks.tensors import as_images, pad_image, upload
+from flowpose.flow.networks.tensors import as_images, freeze, pad_image, upload
 
 Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
 
@@ -133,7 +131,7 @@ class FastPass(ForwardPass):
         """
         return self._load(t, self._flows[t])
 
-    def load_step(self, t: int, target: Flow) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
+    def load_step(self, t: int, *targets: Flow) -> tuple[FastInputs, Float[np.ndarray, "_ _ 2"]]:
         """Load the inputs of one finetuning step of RAFT, with a window around the person.
 
         The training target is RAFT's own flow from before the finetuning, with the pixels along the
@@ -142,18 +140,26 @@ class FastPass(ForwardPass):
 
         Args:
             t: The index of the first frame of the pair.
-            target: The target flow of the whole frame in pixels, shape (H, W, 2).
+            *targets: The target flow of the whole frame in pixels, shape (H, W, 2). The window also
+                covers what is drawn in any further target.
 
         Returns:
-            The inputs for `predict`, and the target cropped to the window. If the target equals
-            RAFT's own flow everywhere, the window is the whole frame.
+            The inputs for `predict`, and the first target cropped to the window. If all targets
+            equal RAFT's own flow everywhere, the window is the whole frame.
         """
-        flow = self._flows[t]
-        is_drawn = np.any(pad(target != flow), axis=-1)
+        flow, target = self._flows[t], targets[0]
+        is_drawn = np.any([pad(each != flow) for each in targets], axis=(0, -1))
         if not is_drawn.any():
             return self._load(t, flow), target
         window = find_window(is_drawn, CONTEXT_CELLS)
         return self._load(t, flow, window), pad(target)[in_px(window)]
+
+    def locate(self, inputs: FastInputs) -> tuple[int, int]:
+        """Return the row and the column of the window's first pixel in the unpadded frame."""
+        if not inputs.window:
+            return 0, 0
+        (rows, columns), (top, left) = in_px(inputs.window), locate_image(self._shape)
+        return rows.start - top.start, columns.start - left.start
 
     def predict(self, inputs: FastInputs) -> Float[Tensor, "1 2 H W"]:
         """Predict the optical flow with a few recurrent iterations of RAFT, from an initial flow.
@@ -178,7 +184,7 @@ class FastPass(ForwardPass):
         )
         # The cells of the window may move to any place in the next frame.
         pyramid = parts.correlate(features.float(), next_features.float())
-        with self._raft.autocast(), _freeze(self.model.update_block.motion_encoder):
+        with self._raft.autocast(), freeze(self.model.update_block.motion_encoder.parameters()):
             hidden_state, *context_terms = parts.prepare(encoded)
             constants = grid, *pyramid, *context_terms
             # The iterations before the last one only fill the hidden state.
@@ -255,15 +261,3 @@ def _locate_cells(features: FeatureMap) -> Positions:
     """Return the x and y of each cell of a feature map, with the map's dtype."""
     y, x = (torch.arange(n, device=features.device) for n in features.shape[-2:])
     return torch.stack(torch.meshgrid(x, y, indexing="xy"))[None].to(features.dtype)
-
-
-@contextmanager
-def _freeze(module: nn.Module) -> Iterator[None]:
-    """Give a module's weights no gradient from what is computed inside the `with` block."""
-    weights = [weight for weight in module.parameters() if weight.requires_grad]
-    module.requires_grad_(False)
-    try:
-        yield
-    finally:
-        for weight in weights:
-            weight.requires_grad_()
