@@ -34,7 +34,7 @@ nav:
       - As a module: docs/how-to/module.md
   - Explanations:
       - The paper's method: docs/explanations/paper.md
-      - Pose and images: explanations/images.md
+      - Pose and images: docs/explanations/images.md
       - The guided method: docs/explanations/method.md
       - The tracker: docs/explanations/tracker.md
       - The fusion network: docs/explanations/fusion.md
@@ -47,7 +47,7 @@ nav:
       - The keys of a config: docs/reference/config.md
       - Input files: docs/reference/inputs.md
       - Models of your own: docs/reference/models.md
-      - Terms of your own: docs/reference/terms.md
+      - Terms and targets of your own: docs/reference/terms.md
       - The files of a run: results/README.md
       - Tables and metrics: docs/reference/results.md
       - The command: docs/reference/command.md

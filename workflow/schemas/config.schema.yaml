@@ -1066,12 +1066,47 @@ $defs:
         type: string
       loss:
         default: smooth_l1
-        description: 'Loss on the flow: `smooth_l1`, `l1`, or `l2` (the squared distance).'
+        description: 'The loss on each term''s residual: `smooth_l1`, `l1`, or `l2` (the square).'
         enum:
         - smooth_l1
         - l1
         - l2
         type: string
+      weights:
+        $ref: '#/$defs/FinetuningWeights'
+      terms:
+        default: {}
+        description: '[Further terms of the loss](../docs/reference/terms.md#terms-of-a-finetuning), by
+          name.'
+        patternProperties:
+          ^[\w-]+$:
+            $ref: '#/$defs/TermSettings'
+        type: object
+      target:
+        anyOf:
+        - enum:
+          - pose
+          - initial_flow
+          type: string
+        - pattern: ^[^{}]+\.py:\w+$
+          type: string
+        - $ref: '#/$defs/FunctionSettings'
+        default: pose
+        description: 'The flow that the network should learn. `pose` draws the pose''s motion over the
+          initial flow,
+
+          `initial_flow` draws nothing, and `FILE.py:FUNCTION` is [your
+
+          own](../docs/reference/terms.md#the-target).'
+      trained:
+        default:
+        - '*'
+        description: 'Patterns such as `"*.bias"`, which [choose by
+
+          name](../docs/reference/terms.md#the-trained-weights) among the parameters that the mode trains.'
+        items:
+          type: string
+        type: array
       limb_width:
         anyOf:
         - pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
@@ -1098,12 +1133,42 @@ $defs:
             type: integer
           minItems: 1
         default: 0
-        description: 'The seed of the order of the pairs in fast mode, and of whatever your own network
-          draws from
+        description: 'The seed of the order of the pairs in fast mode, and of whatever your own network,
+          terms or
 
-          the global generators of PyTorch, NumPy or Python when it is built or trained. A list gives
+          target draw from the global generators of PyTorch, NumPy or Python. A list gives
 
           [one row with the mean and the standard deviation](../docs/reference/results.md#seeds).'
+    type: object
+  FinetuningWeights:
+    additionalProperties: false
+    description: The weights of the built-in terms of a finetuning's loss. The defaults are the paper's.
+    properties:
+      target:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
+        default: 1.0
+        description: Weight of the distance between the flow and its target.
+      photometric:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
+        default: 0.0
+        description: 'Weight of [the difference in colour](../docs/explanations/images.md) between a frame
+          and the
+
+          next frame, warped by the flow.'
     type: object
   FlowSettings:
     additionalProperties: false
@@ -1330,6 +1395,27 @@ $defs:
           do.'
         type: boolean
     type: object
+  FunctionSettings:
+    additionalProperties: false
+    description: A user's function, with the files whose change repeats the jobs that call it.
+    properties:
+      function:
+        description: 'The function, such as `my_terms.py:acceleration`. In Python, you can pass the function
+
+          itself.'
+        pattern: ^[^{}]+\.py:\w+$
+        type: string
+      files:
+        default: []
+        description: Files or folders that the function reads; if one changes, the function's jobs run
+          again.
+        items:
+          pattern: ^[^{}]+$
+          type: string
+        type: array
+    required:
+    - function
+    type: object
   Human36m:
     additionalProperties: false
     description: 'The config section `human36m`: the paths of Human3.6M, and the recordings to use.'
@@ -1430,7 +1516,7 @@ $defs:
             type: string
           minItems: 1
           type: array
-        description: '`guided`, `paper`, `filter`, `drawn`, or `initial` (no refinement).'
+        description: '`guided`, `paper`, `filter`, `drawn`, `drawn-paper`, or `initial` (no refinement).'
       estimator:
         anyOf:
         - minLength: 1
@@ -1938,6 +2024,44 @@ $defs:
     required:
     - video
     type: object
+  TermSettings:
+    additionalProperties: false
+    description: 'Settings of a term that the user adds to the loss of a finetuning, or to the paper''s
+      energy.
+
+
+      The user writes a Python function that computes the term''s residual; see
+
+      docs/tutorials/extend.md.'
+    properties:
+      function:
+        description: 'The function, such as `my_terms.py:acceleration`. In Python, you can pass the function
+
+          itself.'
+        pattern: ^[^{}]+\.py:\w+$
+        type: string
+      files:
+        default: []
+        description: Files or folders that the function reads; if one changes, the function's jobs run
+          again.
+        items:
+          pattern: ^[^{}]+$
+          type: string
+        type: array
+      weight:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: array
+          items:
+            minimum: 0
+            type: number
+          minItems: 1
+        description: Weight of the term; 0 switches it off.
+    required:
+    - function
+    - weight
+    type: object
   ThreeDpw:
     additionalProperties: false
     description: 'The config section `threedpw`: the folder of the 3DPW data set, and the videos to use.'
@@ -2043,43 +2167,6 @@ $defs:
           minItems: 1
         default: 0.01
         description: Weight of the gap between the joints' 2D motion and the flow.
-    type: object
-  TermSettings:
-    additionalProperties: false
-    description: 'Settings of a loss term that the user adds to the objective of the pose refinement.
-
-
-      The user writes a Python function that computes the term''s residual; see
-
-      docs/tutorials/extend.md. Only the refinement from the paper takes such terms.'
-    properties:
-      function:
-        description: 'The function that computes the residual, such as `my_terms.py:acceleration`. In
-          Python, you
-
-          can pass the function itself.'
-        pattern: ^[^{}]+\.py:\w+$
-        type: string
-      weight:
-        anyOf:
-        - minimum: 0
-          type: number
-        - type: array
-          items:
-            minimum: 0
-            type: number
-          minItems: 1
-        description: Weight of the term in the energy; 0 switches it off.
-      files:
-        default: []
-        description: Files or folders that the function reads; if one changes, the pose is refined again.
-        items:
-          pattern: ^[^{}]+$
-          type: string
-        type: array
-    required:
-    - function
-    - weight
     type: object
 additionalProperties: false
 description: 'The complete, validated config of the Snakemake workflow.
