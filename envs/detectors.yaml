@@ -33,7 +33,7 @@ dependencies:
       - gdown==7.0.1
       - pooch==1.9.0
       - pydantic==2.14.4
-      - filelock==4.7.0
+      - filelock==4.8.0
       - psutil==7.2.2
       - timm==1.1.0
       - transformers==5.27.1

@@ -56,7 +56,7 @@ use rule * from flowpose as flowpose_*
 """
 # The switches that edit flowpose: the stage, its old text, and the new one.
 EDITS = {
-    "training code": ("paper/finetune", "return draw_target(", "return 2 * draw_target("),
+    "training code": ("paper/supervision", "return draw_target(", "return 2 * draw_target("),
     "training message": ("paper/finetune", 'problem = "', 'problem = "reworded: '),
     "harmless training code": (
         "paper/finetune",

@@ -157,7 +157,7 @@ def test_texts_and_python_values_are_converted(name, given, expected):
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
     wrong, unknown = problems(finetuning={"epochs": "-1", "stpes": 1})
     assert re.fullmatch(r"finetuning.epochs: .*\b1\b.*-1", wrong)
-    allowed = "mode, epochs, max_steps, learning_rate, batch_norm, loss, limb_width"
+    allowed = "mode, epochs, max_steps, learning_rate, batch_norm, loss, weights"
     assert unknown.startswith("finetuning.stpes: ") and allowed in unknown
 
 

@@ -116,7 +116,7 @@ def serve_random_weights(server) -> str:
 
 def test_these_are_the_documented_commands():
     page = " ".join((ROOT / "docs/how-to/reproduce.md").read_text().replace("\\\n", "").split())
-    for command, cores in (CHECK, 2), (TRIAL, 2), (PAPER, 4):
+    for command, cores in (CHECK, 2), (PAPER, 4):
         assert f"snakemake --cores {cores} {command} " in page
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
     commands = [f"\t$(SNAKEMAKE) {target} {FAST} $(SET_KEYS)" for target in ("check", TABLE)]

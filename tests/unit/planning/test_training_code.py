@@ -68,7 +68,7 @@ def test_messages_and_other_modules_cost_no_training(trains_again, edit):
     [
         ("paper/finetune", 'batch_norm == "train"', 'batch_norm == "frozen"'),
         ("paper/finetune", "check(has_person", "check(not has_person"),
-        ("paper/training/step", '"l1": l1_loss', '"l1": mse_loss'),
+        ("paper/training/objective", '"l1": l1_loss', '"l1": mse_loss'),
         ("../stages/finetune", "options, flows, header)", "options, None, header)"),
         ("geometry/camera", "import numpy as np", "import numpy as np, os"),
         ("flow/networks/padding", '"edge"', '"reflect"'),
