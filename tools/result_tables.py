@@ -180,7 +180,7 @@ def describe_seeds() -> Iterator[Part]:
 
 def describe_sintel() -> Iterator[Part]:
     """The flow in those scenes of MPI-Sintel that are there."""
-    table = read_table("sintel-small").dropna(subset="epe_everywhere_px")
+    table = read_table("sintel-small").dropna(subset="epe_background_px")
     scenes = list(table.index.unique("sequence").drop("mean"))
     titles = {
         "initial estimate, raft-small": "RAFT-small",
@@ -225,19 +225,6 @@ def describe_long_scenes() -> Iterator[Part]:
     changes = ([scene, *list_changes(scene)] for scene in table.index.unique("sequence"))
     tables = tabulate_cycles("long-scenes", names), make_table(heading, changes)
     yield "errors", "\n\n".join(tables)
-    yield "images", tabulate_teachers(table, names)
-
-
-def tabulate_teachers(table: pd.DataFrame, names: Sequence[str]) -> str:
-    """Make the table of each method's mean errors, relative to the control without training."""
-    means, rows = table.loc["mean"], []
-    for method in means.index.drop(["initial estimate", f"{_FAST}, 1 cycle", _UNTRAINED]):
-        if method != "true flow":
-            ratios = (means.loc[method, name] / means.loc[_UNTRAINED, name] for name in names)
-            changes = (f"{100 * (ratio - 1):+.1f} %" for ratio in ratios)
-            rows.append([method, *changes, format_time(means.loc[method])])
-    heading = ["EPE against 2 cycles without training", "on the person", "on the background"]
-    return make_table([*heading, "at the joints", _TIME_HEADING], rows)
 
 
 def score_repaired_pose() -> pd.Series:

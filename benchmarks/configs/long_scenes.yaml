@@ -46,7 +46,3 @@ frames: {first: 0, step: 1}
 methods:
   - {name: "the paper's method, fast mode", algorithm: paper, cycles: [1, 2]}
   - {name: "control: fast mode without training", algorithm: paper, finetuning: no-steps, compared_with: "the paper's method, fast mode, 2 cycles"}
-  - {name: "control: the paper's pose, drawn", algorithm: drawn-paper, compared_with: "the paper's method, fast mode, 2 cycles"}
-  - {name: the pose and the images, algorithm: paper, finetuning: pose-and-images, compared_with: "the paper's method, fast mode, 2 cycles"}
-  - {name: "control: the images alone", algorithm: paper, finetuning: images-only, compared_with: the pose and the images}
-  - {name: "control: that row's pose, drawn", algorithm: drawn-paper, finetuning: pose-and-images, compared_with: the pose and the images}
