@@ -24,6 +24,7 @@ from flowpose.estimates.tracking.colours import compare_colours
 from flowpose.estimates.tracking.identity import ColouredTracklet, measure_slip
 from flowpose.estimates.tracking.keyframes import VideoFrame
 from flowpose.estimates.tracking.observation import Observation, is_on_body
+from flowpose.estimates.tracking.pose_score import MIN_SCORE
 from flowpose.flow.sparse.joint_tracker import JointTracker
 from flowpose.geometry.boxes import box_centre, box_size, enclose
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
@@ -34,6 +35,9 @@ from flowpose.geometry.skeletons import (
     convert_confidence,
     convert_joints,
 )
+
+# A track counts as lost if this many of its last poses all have low confidence.
+_N_LAST_POSES = 3
 
 
 @dataclass(frozen=True)
@@ -217,6 +221,9 @@ class _Recording:
         }
         columns |= self.joint_tracker.result(self._flow_rows)
         frames = np.array(self.frames)
+        # The video may end before the tracker gives up a track that has drifted onto an object.
+        if not columns["is_detected"][-1]:
+            has_ended |= bool((columns["scores"][-_N_LAST_POSES:] < MIN_SCORE).all())
         kept = slice(np.searchsorted(frames, self.confirmed, "right") if has_ended else None)
         return Track(self.start, self.first, frames, columns).select_rows(kept)
 
