@@ -24,7 +24,7 @@ from flowpose.settings.functions import FunctionSettings
 from flowpose.settings.merging import flatten, merge
 from flowpose.settings.parts import FINETUNINGS, FLOWS, NONE, REFINEMENTS
 from planning.configuration import Config, MethodEntry
-from planning.sweeps import Sweep, read_values
+from planning.sweeps import Sweep, is_same_value, read_values
 from planning.swept_rows import SEED, describe_values, list_swept_rows, list_values_in_effect
 
 # The algorithm that changes nothing. Its rows are the initial estimates.
@@ -218,8 +218,22 @@ class Study:
 
     def find_closest(self, method: Method, rows: list[Method]) -> Method:
         """Choose the first of the rows of a sweep that has the most swept values of `method`."""
+        # A swept value comes first, also if it is that of the other flow.
         own = self._list_values(method)
-        return max(rows, key=lambda row: sum(item in own.items() for item in row.swept.items()))
+        values = _add_other_flow(own) | _add_other_flow(method.swept)
+        return max(rows, key=lambda row: len(_list_agreeing(row.swept, values)))
+
+    def _match_sweep(self, method: Method, rows: list[Method]) -> Method:
+        """Choose a method's baseline among the rows of a sweep.
+
+        Raises:
+            InputError: Both sweep a key, and none of the rows has the method's value.
+        """
+        own, closest = _add_other_flow(method.swept), self.find_closest(method, rows)
+        for key in closest.swept.keys() & own.keys() - _list_agreeing(closest.swept, own):
+            problem = f"no row of {closest.stem!r} has the value {own[key]} for {key}"
+            check(False, f"{method.name}: compared_with", problem, _offer(rows))
+        return closest
 
     def list_names(self, *parts: str) -> list[str]:
         """List the distinct values that the config's `methods` choose for the given options.
@@ -497,7 +511,7 @@ class Study:
         The config key `compared_with` selects another method as the baseline, by its name. A
         shortened name, such as "paper" for "paper, 2 cycles", is accepted if it matches exactly
         one method with the same pose estimator as `method`. If that method is a sweep, its row with
-        the same values is taken, or else its first row.
+        the same values is taken. For a key that `method` does not sweep, the first value stands in.
         """
         name, where = method.compared_with, f"{method.name}: compared_with"
         if not name:
@@ -507,7 +521,7 @@ class Study:
             return exact[0]
         others = [row for row in others if row.stem != method.stem]
         if sweep := [row for row in others if row.stem == name]:
-            return self.find_closest(method, sweep)
+            return self._match_sweep(method, sweep)
         grid = [row for row in others if row.label == name]
         if method.label == name:
             # Rows that are all compared with their own label are not compared with each other.
@@ -518,7 +532,7 @@ class Study:
         check(rows, where, f"no row of {name!r} has the estimator {estimator}", _offer(grid))
         is_one = len({row.stem for row in rows}) == 1
         check(is_one, where, f"{name!r} stands for several rows", _offer(rows))
-        return self.find_closest(method, rows)
+        return self._match_sweep(method, rows)
 
     def _find_shown(self, name: str) -> Method:
         """Find the method called `name`, or raise an InputError that lists the valid names.
@@ -542,6 +556,21 @@ def describe_preset(kind: str, name: str, keys: Mapping[str, Any]) -> list[str]:
     values = (value if isinstance(value, str) else json.dumps(value) for value in keys.values())
     listed = ", ".join(f"{key}: {value}" for key, value in zip(keys, values, strict=True))
     return [f"{kind} {name} ({listed})"] if keys else []
+
+
+def _add_other_flow(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Let a value such as "flow.iterations" also stand for "crop_flow.iterations", and back."""
+    others = {
+        key.removeprefix("crop_") if key.startswith("crop_") else f"crop_{key}": value
+        for key, value in values.items()
+        if key.startswith(("flow.", "crop_flow."))
+    }
+    return others | dict(values)
+
+
+def _list_agreeing(swept: Mapping[str, Any], values: Mapping[str, Any]) -> set[str]:
+    """List the keys of `swept` that have the same value in `values`."""
+    return {key for key in swept.keys() & values.keys() if is_same_value(swept[key], values[key])}
 
 
 def _offer(rows: Iterable[Method]) -> str:

@@ -136,6 +136,11 @@ def read_values(settings: Model) -> dict[str, Any]:
     return dict(flatten(settings.model_dump(mode="json")))
 
 
+def is_same_value(first: Any, second: Any) -> bool:
+    """Tell whether two values of a list are equal, such as "5%" and "5.0 %"."""
+    return _spell(first) == _spell(second)
+
+
 def check_combinations(count: int, where: str) -> None:
     """Raise an InputError if the lists of a preset or of a method have too many combinations."""
     problem = f"the lists give {count} combinations, which is past the limit of {MAX_COMBINATIONS}"
