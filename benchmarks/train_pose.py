@@ -34,7 +34,7 @@ def format_errors(joints: Joints3D, clip: Clip, true: Joints3D) -> list[str]:
         clip: The clip of these frames, which says where the crop is.
         true: The true joints in all frames, in the camera's axes.
     """
-    joints = rotate_from_crop_camera(joints, clip.pose.root_translation)
+    joints = rotate_from_crop_camera(joints, clip.pose.in_estimator_axes().root_translation)
     # MediaPipe has neither the neck nor the head of Human3.6M.
     joints[:, [NECK, HEAD]] = np.nan
     errors = [metric(joints, true[: len(joints)]) for metric in (steps.mpjpe, steps.pa_mpjpe)]
@@ -50,7 +50,7 @@ def main(folder: Path) -> None:
 
     def score(network: PoseNetwork) -> list[str]:
         whole = example.load_clip(video, network, frames=FRAMES, **VIDEO_KEYS)
-        return format_errors(whole.pose.joints_3d, whole, true)
+        return format_errors(whole.pose.in_estimator_axes().joints_3d, whole, true)
 
     first_half = FRAMES | {"count": N_TRAINED_FRAMES}
     clip = example.load_clip(video, PoseNetwork(), frames=first_half, **VIDEO_KEYS)
@@ -59,7 +59,7 @@ def main(folder: Path) -> None:
     paper, guided = example.refine_as_paper(clip, flows), example.refine_as_guided(clip, flows)
     losses = {
         "control: the network's own pose as the target": example.make_target_loss(
-            clip.pose.joints_3d
+            clip.pose.in_estimator_axes().joints_3d
         ),
         "the energy as the loss": example.make_energy_loss(clip, flows),
         "control: the energy without flow": example.make_energy_loss(clip, flows, {"flow": 0}),

@@ -64,7 +64,7 @@ _MEMBERS = {
         *("angles", "angle_error", "uncertain", "save"),
     ],
     "Clip": ["from_video", "from_arrays", "to_skeleton"],
-    "Pose": ["joints_camera", "joints_world", "estimated", "in_camera_axes"],
+    "Pose": ["joints_camera", "joints_world", "estimated", "crop_axes"],
     "losses.PaperEnergy": ["__call__"],
 }
 _TITLES = {"returns": "Returns", "yields": "Yields"}

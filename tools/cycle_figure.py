@@ -18,7 +18,7 @@ FLOWS = "flows/quick-raft/flow_0.h5", "paper/mediapipe.quick-raft.fast/flow_1.h5
 def main() -> None:
     """Draw the training target again, and write the figure."""
     header = read_header(SEQUENCE / "frames.h5")
-    pose = read_pose(SEQUENCE / "estimators/mediapipe/pose_0.h5")
+    pose = read_pose(SEQUENCE / "estimators/mediapipe/pose_0.h5").in_estimator_axes()
     t = (len(header.time) - 1) // 2
     with (
         open_frames(SEQUENCE / "frames.h5") as frames,

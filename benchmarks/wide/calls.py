@@ -73,6 +73,18 @@ def load() -> None:
     assert len(np.array(result.flows)) == len(result.pose.joints_2d) - 1
 
 
+def score_arrays(function: str) -> None:
+    """Score a row's own joints and flows as arrays, with `evaluate` or as a row of its study."""
+    study: Any = flowpose.load("results/paper")
+    result = study["clip"][study.table.index[-1]]
+    joints, pixels, flows = result.pose.joints_camera, result.pose.joints_2d, np.array(result.flows)
+    if function == "evaluate":
+        flowpose.evaluate(result.clip, joints, joints_2d=pixels, axes="camera", flows=flows)
+        return
+    arrays = {"joints": {"clip": joints}, "joints_2d": {"clip": pixels}, "flows": {"clip": flows}}
+    assert "mine" in study.with_method("mine", **arrays, axes="camera").table.index
+
+
 def extract() -> None:
     """Estimate the poses of a data set."""
     flowpose.steps.extract_videos(flowpose.steps.list_videos("clips"), "api/out", {"page": False})

@@ -98,6 +98,13 @@ TASKS = [
         ("torchvision's RAFT, untrained", _call("run_raft")),
     ),
     Task("`flowpose.load`", None, _call("load"), None),
+    Task(
+        "a row of own arrays",
+        None,
+        _call("score_arrays", "with_method"),
+        None,
+        ("`evaluate`", _call("score_arrays", "evaluate")),
+    ),
     Task("a sweep's further value", None, None, _workflow("sweep", "results/paper/sweep.png")),
     Task("a row of whole frames", None, None, _workflow("whole", "results/table.csv"), _DIS),
     *(

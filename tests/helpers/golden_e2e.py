@@ -81,9 +81,11 @@ class Run:
         video_file = h36m / subject / "Videos" / f"{video}.mp4"
         header, images = decode(video_file, range(FIRST, sys.maxsize, STEP)[:n])
         timeline = Timeline(header, {"first": FIRST, "step": STEP})
-        self._metro, self._keypoints = assemble_checked(
+        metro, self._keypoints = assemble_checked(
             read_dcpose(detections, timeline), read_metro(estimates, timeline), header
         )
+        # The authors' code never turns a pose into the camera's axes.
+        self._metro = metro.in_estimator_axes()
         labels = read_pickled(h36m / "data_2d_h36m_gt.npz", "positions_2d")[subject]
         self._labels = subsample(labels[video.rpartition(".")[0]][CAMERA], n)
         truth = read_pickled(workspace / "data" / "data_3d_h36m.npz", "positions_3d")[subject]
@@ -130,7 +132,7 @@ class Run:
 
     def _refine(self, flow: np.ndarray) -> Pose:
         steps = int(self._case["pose_steps"])
-        return refine_as_paper(self._metro, self._keypoints, flow, steps)
+        return refine_as_paper(self._metro, self._keypoints, flow, steps).in_estimator_axes()
 
     def _golden(self, name: str) -> np.ndarray:
         return self._case[self._prefix + name]

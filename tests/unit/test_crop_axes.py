@@ -44,9 +44,8 @@ def test_an_exact_pose_has_no_error_wherever_its_origin_is(origin):
     assert errors["mpjpe_reference"] == pytest.approx(UNTURNED_MM, abs=0.01) and UNTURNED_MM > 50
     np.testing.assert_allclose(clip.pose.joints_camera, TRUE, atol=1e-3)
     # A pose network is trained in its own axes.
-    np.testing.assert_allclose(
-        np.diff(clip.pose.joints_3d, axis=1), np.diff(IN_CROP, axis=1), 0, 1e-4
-    )
+    for pose, expected in (clip.pose, TRUE), (clip.pose.crop_axes, IN_CROP):
+        np.testing.assert_allclose(np.diff(pose.joints_3d, 1, 1), np.diff(expected, 1, 1), 0, 1e-4)
 
 
 def test_the_filter_scores_as_with_a_pose_in_the_cameras_axes(clip):
@@ -63,20 +62,45 @@ def test_the_papers_pose_is_turned_and_keeps_its_own_projection(clip):
     pose = flowpose.steps.refine_pose_paper(clip, flows, refinement={"steps": 1})
     errors = evaluate(clip, pose).iloc[1]
     assert errors["mpjpe_mm"] < 5 and errors["mpjpe_reference"] == pytest.approx(UNTURNED_MM, abs=5)
-    np.testing.assert_array_equal(pose.in_camera_axes().joints_2d, pose.joints_2d)
+    np.testing.assert_array_equal(pose.crop_axes.joints_2d, pose.joints_2d)
+    assert flowpose.steps.mpjpe(pose.joints_3d, TRUE).mean() < 5
 
 
 @pytest.mark.parametrize("axes", ["crop", "camera"])
 def test_the_guided_pose_has_no_error_in_the_authors_protocol(axes):
     clip = make_clip(IN_CROP if axes == "crop" else TRUE - HIPS, axes)
     pose = flowpose.refine_pose(clip)
-    assert pose.in_camera_axes() is pose
+    assert pose.crop_axes is None
     assert evaluate(clip, pose)["mpjpe_reference"].isna().tolist() == [False, True]
 
 
-def test_a_pose_that_a_user_has_turned_is_not_turned_again(clip):
-    errors = evaluate(clip, clip.pose.in_camera_axes()).iloc[1]
-    assert errors["mpjpe_mm"] < 0.1 and np.isnan(errors["mpjpe_reference"])
+@pytest.mark.parametrize("in_place", [False, True])
+def test_joints_that_a_user_has_changed_are_the_ones_that_count(in_place):
+    clip = make_clip()
+    pose = clip.pose if in_place else replace(clip.pose, joints_3d=clip.pose.joints_3d.copy())
+    pose.joints_3d[:, 13, 0] += 0.14
+    errors = evaluate(clip, pose).iloc[1]
+    assert errors["mpjpe_mm"] == pytest.approx(10, abs=0.1) and pose.crop_axes is None
+    smooth = flowpose.steps.filter_pose(replace(clip, pose=pose))
+    assert flowpose.steps.mpjpe(smooth.joints_3d, TRUE)[:, 13].mean() == pytest.approx(140, abs=5)
+
+
+def test_pixels_that_a_user_has_changed_reach_the_steps(clip):
+    pose = replace(clip.pose, joints_2d=clip.pose.joints_2d + 3)
+    np.testing.assert_array_equal(pose.crop_axes.joints_2d, pose.joints_2d)
+    np.testing.assert_array_equal(pose.crop_axes.joints_3d, clip.pose.crop_axes.joints_3d)
+
+
+def test_unstated_axes_are_asked_for_only_if_the_labels_contradict_the_cameras():
+    clip = make_clip(TRUE - HIPS, None)
+    assert evaluate(clip, clip.pose)["mpjpe_mm"].max() < 0.01
+    with pytest.raises(flowpose.InputError, match=r"^the pose: `axes` is missing"):
+        evaluate(clip, IN_CROP)
+    with pytest.raises(flowpose.InputError, match=r"^the initial estimate: `axes` is missing"):
+        evaluate(clip := make_clip(IN_CROP, None), clip.pose)
+    # The labels never choose the axes.
+    errors = evaluate(clip := make_clip(IN_CROP, "camera"), clip.pose)["mpjpe_mm"]
+    assert errors.tolist() == pytest.approx([UNTURNED_MM] * 2, abs=0.01)
 
 
 def test_a_shot_that_is_too_short_for_the_guided_method_is_turned_too():
@@ -101,10 +125,13 @@ def test_the_file_has_the_cameras_axes_and_returns_the_pose_unchanged(clip, tmp_
     pose = read_pose(path)
     for name in "joints_3d", "root_translation", "joints_2d", "joints_camera":
         np.testing.assert_array_equal(getattr(pose, name), getattr(clip.pose, name))
+    with h5py.File(path) as h5:
+        np.testing.assert_array_equal(h5["joints_3d"], pose.joints_3d)
+        np.testing.assert_array_equal(h5["crop_axes/joints_3d"], clip.pose.crop_axes.joints_3d)
 
 
 def test_a_frame_without_a_usable_shape_stays_finite_and_spoils_no_other(clip):
-    placed = clip.pose.joints_3d + clip.pose.root_translation[:, None]
+    placed = clip.pose.crop_axes.joints_3d + clip.pose.crop_axes.root_translation[:, None]
     placed[0] = HIPS[0]
     placed[1] = HIPS[1] + np.linspace(-0.9, 0.9, 14)[:, None] * [0.01, 0, 1]
     placed[2] = np.nan

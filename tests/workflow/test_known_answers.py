@@ -127,7 +127,7 @@ def test_the_table_has_the_known_errors(way, request):
     # The repaired keypoints are the true joints.
     assert refined["pose_detections_px"] == pytest.approx(refined["error_2d_px"], rel=0.01)
 
-    for name in ("epe_person_px", "epe_background_px", "epe_everywhere_px"):
+    for name in ("epe_person_px", "epe_background_px", "crop_epe_px"):
         assert refined[name] == pytest.approx(1, abs=2e-3)
     flows = [scene.move_with_camera(PIXELS[t], t) + FLOW_ERROR for t in range(T - 1)]
     at_joints = np.linalg.norm(flows - np.diff(PIXELS, axis=0), axis=-1).mean()
@@ -141,7 +141,7 @@ def test_both_tables_are_the_same(in_python, in_workflow):
     found = in_workflow.loc["refined", expected.index].astype(float)
     # The percentage below 1 px is a matter of rounding, as the error is just that.
     pd.testing.assert_series_equal(
-        *(row.drop("epe_below_1_percent") for row in (found, expected)), rtol=2e-3, atol=1e-3
+        *(row.drop("crop_epe_below_1_percent") for row in (found, expected)), rtol=2e-3, atol=1e-3
     )
 
 

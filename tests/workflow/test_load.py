@@ -77,10 +77,10 @@ def test_the_tutorial_runs(finished, tmp_path, monkeypatch):
     code = re.sub('"the paper\'s method.*?"', '"paper"', code).replace('"jump"', '"right"')
     monkeypatch.chdir(tmp_path)
     exec(code.replace("results/study", f"{finished.folder}/results/toy"), names := {})
-    errors = names["table"]["mpjpe_mm"]
+    errors = names["mine"].table["mpjpe_mm"]
     # The toy's joints hardly move, so the median filter changes little.
     assert errors["my method"] == pytest.approx(errors["initial estimate"], rel=0.02)
     assert errors["my method"] != errors["initial estimate"]
-    assert {"result.png", "jump.bvh", "jump_flow", "jump.pth"} == {
+    assert {"result.png", "jump.bvh", "jump_flow", "jump.pth", "for_paper"} == {
         path.name for path in tmp_path.iterdir()
     }

@@ -6,9 +6,12 @@ import shutil
 from collections import Counter
 from pathlib import Path
 
+import h5py
+import numpy as np
 import pytest
 import torch
 from history import make_methods
+from scipy.ndimage import median_filter
 from toy import CONFIG, GUIDED, NETWORK_RULES, PAPER, TABLE
 
 LIBRARY = "workflow/scripts/flowpose"
@@ -307,6 +310,25 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
     assert planned == own | {"estimate_flow": 1}
     project.edit("workflow/scripts/stages/measure_speed.py", "str(", "repr(")
     assert project.planned(target=target) == own
+
+
+@pytest.mark.slow
+def test_an_algorithm_of_ones_own_filters_the_estimators_joints(project):
+    """It is the example in the README of the rules."""
+    page = (project.folder / "workflow/rules/README.md").read_text()
+    rule, script = re.findall("(?s)```python\n(.*?)```", page.partition("## An algorithm")[2])[:2]
+    (project.folder / "workflow/rules/median.smk").write_text(rule)
+    (project.folder / "workflow/scripts/stages/median_pose.py").write_text(script)
+    line = 'include: "workflow/rules/filter.smk"\n'
+    project.edit("Snakefile", line, line + line.replace("filter", "median"))
+    project.set("methods", [{"algorithm": "median", "estimator": "toy"}])
+    target = f"{RIGHT}/median/toy.median/pose.h5"
+    run = project.snakemake(target=target)
+    assert run.ok, run.text
+    with h5py.File(project.folder / RIGHT / "estimators/toy/pose_0.h5") as h5:
+        expected = median_filter(h5["crop_axes/joints_3d"], size=(5, 1, 1), mode="nearest")
+    with h5py.File(project.folder / target) as h5:
+        np.testing.assert_array_equal(h5["crop_axes/joints_3d"], expected)
 
 
 @pytest.mark.slow

@@ -114,7 +114,7 @@ def test_the_row_of_the_filter_is_the_smoothed_initial_estimate(finished):
     estimate = read_pose(folder / "estimators/toy/pose_0.h5")
     truth = read_truth(folder / "truth.h5")
     sigma_frames = 0.1 / np.diff(truth.time).mean()
-    smoothed = gaussian_filter1d(estimate.joints_3d, sigma_frames, axis=0, mode="nearest")
+    smoothed = gaussian_filter1d(estimate.crop_axes.joints_3d, sigma_frames, axis=0, mode="nearest")
     row = finished.read_table().query("method == 'filter'").iloc[-1]
     assert row["mpjpe_reference"] == pytest.approx(mpjpe(smoothed, truth.joints_3d).mean(), 1e-4)
     assert np.isnan(row["epe_px"])

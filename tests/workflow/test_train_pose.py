@@ -50,6 +50,15 @@ def test_the_network_in_pytorch_is_mediapipes(project, rng):
     np.testing.assert_allclose(joints[6], landmarks[16] - landmarks[23:25].mean(0), atol=1e-4)
 
 
+def test_the_targets_have_the_networks_own_axes(project):
+    example = runpy.run_path(str(EXAMPLE / "finetune_jointly.py"))
+    clip = example["load_clip"]("my.mp4", example["PoseNetwork"](), frames=FRAMES)
+    output = clip.joints.joints_3d
+    assert example["measure_loss"](example["make_target_loss"](output), clip) < 1e-9
+    refined = example["refine_as_paper"](clip, steps.estimate_flow(clip, flow="dis"))
+    assert steps.mpjpe(refined, output).mean() < steps.mpjpe(refined, clip.pose.joints_3d).mean()
+
+
 def test_both_networks_learn_and_the_pose_network_enters_a_study(project, monkeypatch, capsys):
     options = ["my.mp4", "--loss", "energy", "--cycles", "1", "--steps", "10", "--end", "0.4"]
     monkeypatch.setattr(sys, "argv", ["finetune_jointly.py", *options])

@@ -4,7 +4,7 @@ GATHERED = f"{SEQUENCE}/scores/.gathered"
 COPIED_TABLES = "table.csv", "table.md", "sequences.csv"
 COPIES = [f"{CONFIG.results}/{name}" for name in COPIED_TABLES]
 BY_ACTION = ["by_action.csv", "by_action.md"] if CONFIG.human36m else []
-TABLES = *COPIED_TABLES, "main_table.md", "table.tex", *BY_ACTION
+TABLES = *COPIED_TABLES, "main_table.md", "table.tex", "table.json", *BY_ACTION
 
 
 rule score:
@@ -101,6 +101,7 @@ rule make_tables:
             category="Dataset",
             labels={"shows": "the main table as LaTeX"},
         ),
+        description=f"{DATASET}/table.json",
         by_action=[f"{DATASET}/{name}" for name in BY_ACTION],
     log:
         f"{DATASET_LOGS}/make_tables.log",

@@ -2925,7 +2925,7 @@ properties:
   metrics:
     anyOf:
     - items:
-        pattern: ^(mpjpe_mm|pa_mpjpe_mm|n_mpjpe_mm|accel_mm|accel_m_s2|path_mm|pck_150_percent|auc_150_percent|flexion_deg|motion_px|error_2d_px|pck_2d_percent|pose_detections_px|bone_sd_mm|pose_accel_m_s2|pose_jerk_m_s3|mpjpe_reference|epe_person_px|epe_border_px|epe_background_px|epe_everywhere_px|epe_matched_px|epe_unmatched_px|epe_below_1_percent|epe_below_3_percent|epe_below_5_percent|fl_percent|epe_px|photometric_error|epe_reference|pose_flow_px)$
+        pattern: ^(mpjpe_mm|pa_mpjpe_mm|n_mpjpe_mm|accel_mm|accel_m_s2|path_mm|pck_150_percent|auc_150_percent|flexion_deg|motion_px|error_2d_px|pck_2d_percent|pose_detections_px|bone_sd_mm|pose_accel_m_s2|pose_jerk_m_s3|mpjpe_reference|epe_person_px|epe_border_px|epe_background_px|epe_everywhere_px|epe_matched_px|epe_unmatched_px|epe_below_1_percent|epe_below_3_percent|epe_below_5_percent|fl_percent|epe_px|photometric_error|epe_reference|pose_flow_px|crop_epe_px|crop_epe_matched_px|crop_epe_unmatched_px|crop_epe_below_1_percent|crop_epe_below_3_percent|crop_epe_below_5_percent|crop_fl_percent)$
         type: string
       minItems: 1
       type: array

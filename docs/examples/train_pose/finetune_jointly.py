@@ -47,7 +47,7 @@ def make_target_loss(target):
 
 def refine_as_paper(clip, flows):
     """Return the joints that minimise the paper's energy."""
-    return steps.refine_pose_paper(clip, flows).joints_3d
+    return steps.refine_pose_paper(clip, flows).crop_axes.joints_3d
 
 
 def refine_as_guided(clip, flows):
@@ -76,7 +76,8 @@ def train_pose_network(network, clip, loss, n_steps):
     device, random = next(network.parameters()).device, np.random.default_rng(0)
     adam = torch.optim.Adam(network.parameters(), LEARNING_RATE)
     schedule = torch.optim.lr_scheduler.LinearLR(adam, 1, 0, n_steps)
-    low, high = clip.pose.joints_2d.min(1), clip.pose.joints_2d.max(1)
+    pixels = clip.pose.crop_axes.joints_2d
+    low, high = pixels.min(1), pixels.max(1)
     n_frames = min(WINDOW_FRAMES, len(clip.frames))
 
     def draw_crop(t):
@@ -97,7 +98,7 @@ def train_pose_network(network, clip, loss, n_steps):
 
 def measure_loss(loss, clip):
     """Return the loss of the network's pose in all frames of a clip."""
-    joints = torch.tensor(clip.pose.joints_3d, dtype=torch.float32)
+    joints = torch.tensor(clip.pose.crop_axes.joints_3d, dtype=torch.float32)
     return float(loss(joints, slice(0, len(joints))))
 
 

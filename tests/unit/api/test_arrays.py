@@ -158,7 +158,9 @@ def test_a_large_rotation_against_the_stated_axes_gets_a_warning(axes, degrees, 
     to_axes = look_at_rotation(hips).mT if axes == "crop" else np.eye(3)
     given = tilt(TRUE - hips[:, None], degrees) @ to_axes
     clip = make_clip(joints=given, axes=axes)
-    np.testing.assert_allclose(clip.pose.joints_3d, given[:, MAIN], atol=1e-6)
+    np.testing.assert_allclose(
+        (clip.pose.crop_axes or clip.pose).joints_3d, given[:, MAIN], atol=1e-6
+    )
     warned = re.search(r"joints_3d: .*\b(\d+) degrees.*axes: world", caplog.text)
     assert int(warned[1]) == pytest.approx(degrees, abs=1) if degrees > 10 else not caplog.text
 
@@ -276,7 +278,7 @@ def test_an_array_is_scored_like_the_estimate_of_a_clip(clip, axes):
         pose_skeleton="h36m17",
         axes=axes,
     )
-    names = ["mpjpe_mm", "pa_mpjpe_mm", "path_mm", "n_interpolated"]
+    names = ["mpjpe_mm", "pa_mpjpe_mm", "n_interpolated"]
     assert table.loc["refined", names].tolist() == pytest.approx(expected[names].tolist(), 1e-4)
     assert table["pa_mpjpe_mm"]["refined"] < 0.7 * table["pa_mpjpe_mm"]["initial estimate"]
 

@@ -193,7 +193,7 @@ def test_a_model_may_yield_a_row_for_each_person_in_any_order(person):
     is_seen = np.arange(T) != 5
     found = clip.header.crop.to_video(clip.keypoints.joints_2d)
     np.testing.assert_allclose(found[is_seen], keypoints[is_seen, person - 1], atol=0.05)
-    for joints in clip.pose.joints_3d, clip.to_skeleton(clip.pose):
+    for joints in clip.pose.crop_axes.joints_3d, clip.to_skeleton(clip.pose):
         offsets = (joints - poses[:, person - 1])[is_seen]
         assert np.ptp(offsets, axis=1).max() < 0.001
 

@@ -68,8 +68,8 @@ def test_the_errors_at_the_joints(crop):
 def test_the_dense_errors_and_their_thresholds(crop):
     """In px of the fixed frames, the error would be 1.2."""
     found = score(crop, list(map(GroundTruthFlow, make_flows(crop, [5.4, 0.4]))))
-    assert found["epe_everywhere_px"] == pytest.approx(np.hypot(1.6, 3.6))
-    assert (found["epe_below_3_percent"], found["fl_percent"]) == (0, 100)
+    assert found["crop_epe_px"] == pytest.approx(np.hypot(1.6, 3.6))
+    assert (found["crop_epe_below_3_percent"], found["crop_fl_percent"]) == (0, 100)
 
 
 @pytest.mark.parametrize("crop", [FIXED, TRACKING])

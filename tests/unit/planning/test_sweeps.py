@@ -202,3 +202,34 @@ def test_show_needs_a_value_only_if_the_list_has_several():
     assert shown.name == "paper, learning_rate 0.001"
     with pytest.raises(InputError, match="several rows"):
         read(PAPER, fast={"learning_rate": RATES}, show="paper")
+
+
+@pytest.mark.parametrize(("flow", "n_runs"), [("raft", 1), ("mine", 2)])
+def test_a_control_keeps_its_seeds_if_the_seed_builds_the_network(flow, n_runs):
+    keys = {
+        "flows": {"mine": {"model": "my.py:build"}},
+        "finetunings": {"no-steps": {"seed": [1, 2]}},
+    }
+    control = read(PAPER | {"flow": flow, "finetuning": "no-steps"}, **keys).study.methods[-1]
+    assert len(control.runs) == n_runs
+
+
+def test_a_baseline_is_found_by_the_parsed_value_and_in_the_other_flow():
+    baselines = list_baselines(
+        PAPER | {"flow": "raft-int8"},
+        PAPER
+        | {"name": "tight", "flow": "raft-int8", "finetuning": "own", "compared_with": "paper"},
+        {"algorithm": "guided", "flow": "dis", "crop_flow": "raft"},
+        CONTROL | {"compared_with": "guided"},
+        flows={"raft": {"iterations": [3, 6]}},
+        finetunings={"fast": {"limb_width": ["1 %", "5 %"]}, "own": {"limb_width": ["5.0%"]}},
+    )
+    assert baselines["tight, limb_width 5.0%"] == "paper, limb_width 5 %"
+    assert baselines["control, iterations 6"] == "guided, iterations 6"
+
+
+def test_sweeps_without_a_common_value_are_not_compared():
+    own = PAPER | {"name": "mine", "finetuning": "own", "compared_with": "paper"}
+    finetunings = {"fast": {"epochs": [1, 2]}, "own": {"epochs": [2, 3]}}
+    with pytest.raises(InputError, match=r'mine, epochs 3.*"paper, epochs 1", "paper, epochs 2"'):
+        read(PAPER, own, finetunings=finetunings)

@@ -29,11 +29,11 @@ if TYPE_CHECKING:
     from flowpose.api.paper import load_raft as load_raft
     from flowpose.api.paper import refine_pose_paper as refine_pose_paper
     from flowpose.api.paper import save_raft as save_raft
+    from flowpose.api.pose_errors import mpjpe as mpjpe
+    from flowpose.api.pose_errors import pa_mpjpe as pa_mpjpe
     from flowpose.command.finished import report_finished as report_finished
     from flowpose.command.video import extract_video as extract_video
     from flowpose.command.videos import extract_videos as extract_videos
-    from flowpose.evaluation.metrics.pose import mpjpe as mpjpe
-    from flowpose.evaluation.metrics.pose import pa_mpjpe as pa_mpjpe
     from flowpose.frames.video.search import list_videos as list_videos
     from flowpose.io.storage.shots_file import read_first_frames as read_first_frames
 
@@ -52,8 +52,8 @@ _MODULES = {
     "report_finished": "command.finished",
     "extract_video": "command.video",
     "extract_videos": "command.videos",
-    "mpjpe": "evaluation.metrics.pose",
-    "pa_mpjpe": "evaluation.metrics.pose",
+    "mpjpe": "api.pose_errors",
+    "pa_mpjpe": "api.pose_errors",
     "list_videos": "frames.video.search",
     "read_first_frames": "io.storage.shots_file",
 }

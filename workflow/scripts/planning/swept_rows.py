@@ -11,7 +11,7 @@ from itertools import product
 from typing import Any
 
 from flowpose._utils.validation import Model
-from flowpose.evaluation.tables.controls import IDLE_WITHOUT_STEPS
+from flowpose.evaluation.tables.controls import list_idle_without_steps
 from flowpose.flow.learning_rates import find_learning_rate
 from flowpose.settings import FinetuningSettings, FlowSettings
 from planning.sweeps import Sweep, check_combinations, read_values
@@ -69,7 +69,9 @@ def _choose_variants(
         values = chosen[sweep.section, sweep.name]
         flow = row.variants["flow"][1] if "flow" in row.variants else None
         in_effect = list_values_in_effect(sweep.vary(values)[1], flow)
-        idle = IDLE_WITHOUT_STEPS if in_effect.get("max_steps") == 0 else _IDLE_ON_FRAMES
+        idle = _IDLE_ON_FRAMES
+        if in_effect.get("max_steps") == 0 and isinstance(flow, FlowSettings):
+            idle = list_idle_without_steps(flow.model, flow.weights)
         values = {key: in_effect[key] for key in values if f"{part}.{key}" not in idle}
         for key, value in values.items():
             if (sweep.section, sweep.name, key) not in used:

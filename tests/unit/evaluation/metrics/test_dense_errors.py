@@ -122,7 +122,7 @@ def test_rates_of_small_errors_and_of_outliers():
 def test_without_a_person_all_pixels_are_background(person):
     errors = dense_errors(np.ones((1, HEIGHT, WIDTH, 2), np.float32), [static_flow(None)])
     assert errors["epe_everywhere_px"] == pytest.approx(np.sqrt(2))
-    assert list(errors) == [
+    assert [name for name in errors if not name.startswith("crop_")] == [
         "epe_background_px",
         "epe_everywhere_px",
         "epe_below_1_percent",

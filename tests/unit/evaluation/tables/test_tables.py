@@ -21,6 +21,7 @@ from studies import (
 from flowpose.doubts import Doubt
 from flowpose.errors import InputError
 from flowpose.evaluation.metrics.sequence import METRICS, WITHOUT_TRUTH, read_scores, write_scores
+from flowpose.evaluation.tables.columns import format_means
 from flowpose.evaluation.tables.csv_tables import (
     COUNTS,
     PARTS,
@@ -28,10 +29,10 @@ from flowpose.evaluation.tables.csv_tables import (
     build_summary,
     build_table,
 )
+from flowpose.evaluation.tables.latex import format_main_latex
 from flowpose.evaluation.tables.study import read_means
 from flowpose.evaluation.tables.text_tables import (
     format_all_tables,
-    format_main_latex,
     format_main_table,
 )
 from flowpose.io.storage.tables import read_csv, write_csv
@@ -255,7 +256,7 @@ def test_latex_marks_only_a_difference_whose_interval_excludes_zero(
 ):
     tex = tabulate(*write_study(compare(change, ["mpjpe_mm"]))).tex
     assert r"estimate & 40.0 \\" in tex and rf"guided & {cell} \\" in tex and "textbf" not in tex
-    assert re.search(r"\\caption{.*downarrow.* 95 .*excludes zero", tex)
+    assert bool(re.search(r"\\caption{.*downarrow.* 95 ", tex)) == ("arrow" in cell)
     assert re.findall(r"\\label{(.*)}", tex) == ["tab:my-set-means"]
 
 
@@ -497,13 +498,13 @@ def test_sequences_without_scores_are_rows_with_their_reason(write_study, tabula
     assert list(result.table)[-2] == "missing" and ",2,run,S9,Run," in result.csv.read_text()
     assert re.match(r"\*\*INCOMPLETE.* run\*\*\n", result.md)
     assert re.search(r"\bsit\b", result.prose)
-    assert len(re.findall(r"\\caption{INCOMPLETE[^.]* run\b", result.tex)) == 1
+    assert re.match(r"(?s)% INCOMPLETE[^.]* run\b.*\\caption{INCOMPLETE", result.tex)
 
 
 def test_an_excluded_sequence_is_named_but_makes_no_table_incomplete(write_study, tabulate):
     result = tabulate(*write_study(compare(-6), missing={"run": "excluded"}, excluded=["run"]))
     assert result.md.startswith("**The config excludes run**")
-    assert "caption{The config excludes run. " in result.tex
+    assert re.match(r"(?s)% The config excludes run\..*caption{[^}]* excluded", result.tex)
     assert "INCOMPLETE" not in result.md + result.tex
 
 
@@ -593,3 +594,27 @@ def test_a_doubt_about_one_seed_marks_that_seed_and_its_row(write_study, tabulat
         [1, "a"]
     ]
     assert list(result.summary["doubts"]) == ["", "loss", "", ""]
+
+
+def test_the_longest_caption_is_short_and_the_rest_is_a_comment(write_study, tabulate):
+    rows, runs = make_sweep("exact")
+    study, files = write_study(runs)
+    note = "A long note.\n\\end{document} " * 30
+    keys = {"missing": {"d": "no video"}, "warnings": ["doubtful"], "note": note}
+    tex = tabulate(replace(study, methods=rows, **keys), files).tex
+    code = re.sub(r"(?m)^%.*\n", "", tex)
+    (caption,) = re.findall(r"\\caption{(.*)}", code)
+    assert "INCOMPLETE" in caption and "WARNING" in caption and r"$\pm$" in caption
+    # The marks for a clear difference and for a partial mean would add 21 words.
+    assert len(caption.split()) + 21 < 50 and not re.search(r"\.md|finetuning", code)
+    assert "& learning rate &" in code and "A long note." in tex and "document" not in code
+
+
+@pytest.mark.parametrize(
+    ("deviation", "cell"),
+    [(0.26, "40.0 ± 0.3"), (0.026, "40.0 ± 0.03"), (1e-5, "40.0"), (np.nan, "40.0")],
+)
+def test_no_deviation_is_printed_as_zero(deviation, cell):
+    values = {"": 40.0, "_sd": deviation, "_partial": False, "_n_sequences": 3}
+    summary = pd.DataFrame([values]).add_prefix("mpjpe_mm")
+    assert format_means(summary, METRICS[0], "mpjpe_mm").cells == [cell]

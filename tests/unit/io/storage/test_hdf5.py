@@ -71,7 +71,7 @@ def assert_same(actual, expected):
 
 def test_a_pose_survives_a_round_trip(tmp_path, provenance, refined):
     write_pose(tmp_path / "pose.h5", refined, provenance)
-    assert_same(read_pose(tmp_path / "pose.h5"), replace(refined, loss=None))
+    assert_same(read_pose(tmp_path / "pose.h5").in_estimator_axes(), replace(refined, loss=None))
     assert_same(read_pose(tmp_path / "pose.h5").repairs, refined.repairs)
     with h5py.File(tmp_path / "pose.h5") as h5:
         np.testing.assert_array_equal(h5["loss"], np.arange(9))
@@ -115,7 +115,7 @@ def test_a_reader_of_the_format_of_hdf5_1_8_reads_all(tmp_path, provenance, refi
 
 def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
     path = tmp_path / "pose.h5"
-    write_pose(path, refined.in_camera_axes(), provenance)
+    write_pose(path, replace(refined, traits=EstimateTraits()), provenance)
     with h5py.File(path, "r+") as h5:
         origin = h5["root_translation"][:5]
         del h5["root_translation"]

@@ -118,12 +118,12 @@ def test_the_people_and_their_poses_open(version):
 
     pose = read_pose(path := PAPER / "paper/pose_1.h5")
     crop = pose.paper.weak_camera.crop
-    turned, crops = pose.in_camera_axes(), np.column_stack([crop.scale, crop.start])
-    unread = list_unread(path, [pose, turned, pose.estimated, crops])
+    own, crops = pose.in_estimator_axes(), np.column_stack([crop.scale, crop.start])
+    unread = list_unread(path, [pose, own, pose.estimated, crops])
     # `read_pose` leaves out the course of the optimisation.
     assert {name.partition("/")[0] for name in unread} == {"loss", "terms"}
     name = "crop_axes/joints_3d" if version >= 4 else "joints_3d"
-    assert np.array_equal(pose.joints_3d, read_with_h5py(path)[name])
+    assert np.array_equal(pose.crop_axes.joints_3d, read_with_h5py(path)[name])
     assert not pose.has_given_height and not pose.has_doubtful_slope
 
 

@@ -11,7 +11,8 @@ def to_numpy(value: Any, name: str) -> np.ndarray:
     """Convert an array, a PyTorch tensor on any device, or a nested list of them to a NumPy array.
 
     Args:
-        value: The value to convert. A NumPy array is not copied, and bfloat16 becomes float32.
+        value: The value to convert. A NumPy array is not copied, and bfloat16 becomes float32. The
+            masked values of a masked array become NaN.
         name: What to call the value in an error message, such as "detector".
 
     Returns:
@@ -29,4 +30,6 @@ def to_numpy(value: Any, name: str) -> np.ndarray:
         if len(shapes := {item.shape for item in value}) > 1:
             found = " and ".join(map(str, sorted(shapes)[:2]))
             raise InputError(f"{name}: expected items of one shape, found {found}")
+    if np.ma.is_masked(value) and value.dtype.kind in "fiub":
+        return np.where(value.mask, np.nan, value.data)
     return np.asarray(value)

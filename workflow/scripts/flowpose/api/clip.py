@@ -353,21 +353,6 @@ class Clip(InitialEstimate):
         given[np.isin(self.header.index, joints.frames)] = joints.joints_3d[is_used]
         return retarget_pose(given, joints.skeleton, self.pose, pose, self.header.time)
 
-    def check_owns(self, pose: Pose) -> None:
-        """Check that an argument is a `Pose` of this clip's video, frames and crop.
-
-        Args:
-            pose: The value that the user has passed as a pose of this clip.
-
-        Raises:
-            InputError: The value is not a `Pose`, or was made for another clip.
-        """
-        problem = f"expected a Pose, found {type(pose).__name__}"
-        check(isinstance(pose, Pose), "pose", problem, "use the result of refine_pose")
-        problem = f"the pose has {len(pose.joints_2d)} frames, but the clip has {len(self.frames)}"
-        check(len(pose.joints_2d) == len(self.frames), "pose", problem, "use a pose of this clip")
-        self.check_origin(pose)
-
 
 def _make_clip(
     snapshot: Snapshot,

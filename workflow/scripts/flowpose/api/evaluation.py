@@ -3,28 +3,23 @@
 The metrics are computed by the same code as those in the tables of the Snakemake workflow.
 """
 
-from dataclasses import replace
-from typing import get_args
-
 import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
-from flowpose._utils.tensors import to_numpy
 from flowpose.api.array_checks import SkeletonLike, parse_skeleton, to_floats
-from flowpose.api.clip import Clip
+from flowpose.api.clip import Clip, StudyLabels
 from flowpose.api.flows import OpticalFlow, check_origin, parse_fields
+from flowpose.api.own_pose import assemble_own_pose
 from flowpose.api.video_pixels import on_cropped_frames
 from flowpose.doubts import add_doubts, collect_doubts, name_kinds, override_verdicts
 from flowpose.errors import check
-from flowpose.estimates.assemble_estimates import assemble_estimates
-from flowpose.estimates.sources.conversion import make_people
 from flowpose.evaluation.metrics.metric import Scores
 from flowpose.evaluation.metrics.names import METRIC_NAMES
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS
 from flowpose.evaluation.score import score
 from flowpose.evaluation.tables.study import average_scores
-from flowpose.flow.flow_folder import convert_true_flow
+from flowpose.flow.flow_folder import convert_true_flow, mask_unknown_flow
 from flowpose.flow.import_flow import check_flow_size
 from flowpose.formats import PoseAxes
 from flowpose.geometry.skeletons import METRO_14, Skeleton
@@ -43,6 +38,7 @@ def evaluate(
     pose: Pose | ArrayLike,
     truth: ArrayLike | None = None,
     *,
+    joints_2d: ArrayLike | None = None,
     truth_2d: ArrayLike | None = None,
     skeleton: SkeletonLike | None = None,
     pose_skeleton: SkeletonLike | None = None,
@@ -64,13 +60,14 @@ def evaluate(
             `Clip.from_video` or `Clip.from_arrays`.
         pose: The pose to score: a `Pose`, such as the result of `refine_pose`, or your own 3D
             joints in m with any origin. Their shape is (T, J, 3) for the clip's frames, or (F, J,
-            3) for all frames of the video. They are scored as a study scores an estimator: frames
-            with NaN are interpolated, and the 2D errors and the path are those of the joints after
-            a shift onto the clip's keypoints.
+            3) for all frames of the video. Frames with NaN are interpolated. Without `joints_2d`,
+            such an array gets no 2D errors and no path.
         truth: The true 3D joints in all F frames of the original video, shape (F, J, 3), with NaN
             for unknown ones. The joints are in m from the camera's centre or from the hips, with x
             right, y down and z forward. If the camera moves, each frame has the axes of the camera
             at that time.
+        joints_2d: The joints of an array `pose` in pixels of the original video, shape (T, J, 2) or
+            (F, J, 2). They also give the path of 3D joints that are relative to the body.
         truth_2d: The true 2D joints in pixels of the original video, shape (F, J, 2).
         skeleton: The names and the order of the J true joints: "coco17", "h36m17", "smpl24",
             "metro14" or "mediapipe33", or a list with the name of each joint, such as "left_hip".
@@ -85,7 +82,8 @@ def evaluate(
             `flows` is a result of `bootstrap`, `estimate_finetuned_flow` or `adapt_flow`, the
             default is that function's flow from before its improvement.
         true_flows: The true dense flow between the clip's frames, shape (T-1, H, W, 2), in pixels
-            of either the original video or the clip's frames. Unknown vectors are NaN.
+            of either the original video or the clip's frames. Unknown vectors are NaN, masked, or
+            at least 1e9 as in Middlebury's format.
         trust_inputs: Whether to score joints and use labels that a heuristic refuses
             (docs/reference/doubts.md), as for a clip that was made with this argument.
 
@@ -98,7 +96,8 @@ def evaluate(
 
     Raises:
         InputError: A shape or a unit is wrong, or the pose is of another clip. Also if the joints
-            or the labels do not fit the video, unless they are trusted.
+            or the labels do not fit the video, unless they are trusted, or if `axes` is missing and
+            the labels suggest those of a crop.
 
     Examples:
         >>> import numpy as np
@@ -113,54 +112,51 @@ def evaluate(
     names = clip.joints.skeleton if clip.joints else METRO_14
     if skeleton is not None:
         names = parse_skeleton(skeleton, "skeleton")
-    is_trusting = trust_inputs or clip.settings.trust_inputs
-    if isinstance(pose, Pose):
-        clip.check_owns(pose)
-        for name, value in ("pose_skeleton", pose_skeleton), ("axes", axes):
-            check(value is None, name, "no effect, as a Pose describes itself", "leave it out")
-    else:
-        own = names if pose_skeleton is None else parse_skeleton(pose_skeleton, "pose_skeleton")
-        pose = _assemble_pose(clip, pose, own, axes, is_trusting)
-    stored = clip.read_labels() if clip.read_labels else None
     remedy = "also pass the estimated flow to score, as the argument `flows`"
     check(flows is not None or true_flows is None, "true_flows", "no effect without flows", remedy)
     if initial_flows is None and isinstance(flows, OpticalFlow):
         initial_flows = flows.source.initial
-    with override_verdicts(is_trusting):
-        with collect_doubts(flows) as of_refined:
-            refined = None if flows is None else parse_fields(clip, flows)
-        with collect_doubts(initial_flows) as of_initial:
-            name = "initial_flows"
-            initial = None if initial_flows is None else parse_fields(clip, initial_flows, name)
-        with collect_doubts() as of_labels:
-            if stored and truth is None and truth_2d is None:
-                labels = stored.joints
-                of_labels += stored.joint_doubts
-            else:
-                labels = _assemble_labels(clip, truth, truth_2d, names)
-        with collect_doubts(true_flows) as of_true:
-            if stored and true_flows is None:
-                true = stored.flows
-                of_true += stored.flow_doubts
-            else:
-                true = None if true_flows is None else _parse_true_flows(clip, true_flows)
-        scores, person = [], stored.person if stored else None
-        for own_pose, given, fields, of_flow in (
-            (clip.pose, initial_flows, initial, of_initial),
-            (pose, flows, refined, of_refined),
-        ):
-            item = score(
-                own_pose,
-                clip,
-                labels,
-                flows=fields,
-                frames=clip.frames,
-                true_flows=true,
-                person=person,
-                fits_frames=isinstance(given, OpticalFlow) and given.source.fits_frames,
-            )
-            scores.append(add_doubts(item, *of_labels, *of_flow, *(of_true if fields else ())))
-    return tabulate_scores(dict(zip(["initial estimate", "refined"], scores, strict=True)))
+    with override_verdicts(is_trusting := trust_inputs or clip.settings.trust_inputs):
+        if isinstance(pose, Pose):
+            clip.check_owns(pose)
+            of_arrays = {"joints_2d": joints_2d, "pose_skeleton": pose_skeleton, "axes": axes}
+            for name, value in of_arrays.items():
+                check(value is None, name, "no effect, as a Pose describes itself", "leave it out")
+        else:
+            own = names if pose_skeleton is None else parse_skeleton(pose_skeleton, "pose_skeleton")
+            pose = assemble_own_pose(clip, pose, joints_2d, own, axes, is_trusting=is_trusting)
+        labels = _gather_labels(clip, truth, truth_2d, true_flows, names)
+        refined = score_result(clip, pose, flows, labels)
+        initial = score_result(clip, clip.pose, initial_flows, labels, "initial_flows")
+    return tabulate_scores({"initial estimate": initial, "refined": refined})
+
+
+def score_result(
+    clip: Clip, pose: Pose, flows: ArrayLike | None, labels: StudyLabels, name: str = "flows"
+) -> Scores:
+    """Score a pose and a user's flows, as the workflow scores a row.
+
+    Args:
+        clip: The clip, in pixels of its cropped frames.
+        pose: The pose in those pixels.
+        flows: The flows in any form that `evaluate` takes, or None.
+        labels: The ground truth.
+        name: What to call the flows in messages.
+    """
+    with collect_doubts(flows) as of_flows:
+        fields = None if flows is None else parse_fields(clip, flows, name)
+    scores = score(
+        pose,
+        clip,
+        labels.joints,
+        flows=fields,
+        frames=clip.frames,
+        true_flows=labels.flows,
+        person=labels.person,
+        fits_frames=isinstance(flows, OpticalFlow) and flows.source.fits_frames,
+    )
+    of_true_flows = labels.flow_doubts if fields else ()
+    return add_doubts(scores, *labels.joint_doubts, *of_flows, *of_true_flows)
 
 
 def tabulate_scores(scores: dict[str, Scores]) -> pd.DataFrame:
@@ -172,39 +168,25 @@ def tabulate_scores(scores: dict[str, Scores]) -> pd.DataFrame:
     return table.assign(doubts=kinds) if any(kinds) else table
 
 
-def _assemble_pose(
-    clip: Clip, joints: ArrayLike, names: Skeleton, axes: PoseAxes | None, is_trusting: bool
-) -> Pose:
-    """Check a user's 3D joints, shape (T, J, 3) or (F, J, 3), and place them as an estimator's."""
-    problem = f"expected camera, crop or world, found {axes!r}"
-    check(axes in (None, *get_args(PoseAxes)), "axes", problem)
-    header, values = clip.header, to_numpy(joints, "pose")
-    problem = f"expected a Pose or an array of 3D joints, found {type(joints).__name__}"
-    check(values.ndim and values.dtype.kind in "fiu", "pose", problem)
-    n_used, n_all = len(header.index), header.video.n_frames
-    problem = f"the array has {len(values)} frames, but the clip has {n_used} and its video {n_all}"
-    check(len(values) in (n_used, n_all), "pose", problem, "give the joints of either")
-    problem = f"the array has the shape {values.shape}, but the skeleton has {len(names)} joints"
-    remedy = "give x, y and z of each joint, and name the joints with pose_skeleton"
-    check(values.shape[1:] == (len(names), 3), "pose", problem, remedy)
-    values = (values[header.index] if len(values) == n_all else values).astype(float)
-    check(np.isfinite(values).any(), "pose", "no joint is known in the clip's frames")
-    # As in a study, one person is followed across all cuts.
-    uncut, detected = header.with_cuts([]), clip.keypoints
-    poses = make_people("pose", uncut, header.index, names, joints_3d=values, axes=axes)
-    keypoints = make_people(
-        "the clip's keypoints",
-        uncut,
-        header.index,
-        METRO_14,
-        joints_2d=header.crop.to_video(detected.joints_2d),
-        confidence=detected.confidence.astype(float),
-    )
-    # The keypoints were checked with the clip. The header has the camera, scaled to the video.
-    keypoints = replace(keypoints, needs_checks=False)
-    keys = {"person": "largest", "trust_inputs": is_trusting, "intrinsics": None}
-    settings = clip.settings.model_copy(update=keys)
-    return assemble_estimates(keypoints, poses, settings, header=header).pose
+def _gather_labels(
+    clip: Clip,
+    truth: ArrayLike | None,
+    truth_2d: ArrayLike | None,
+    true_flows: ArrayLike | None,
+    names: Skeleton,
+) -> StudyLabels:
+    """Check the ground truth that a user has passed, and take the rest from the clip's study."""
+    labels = clip.read_labels() if clip.read_labels else None
+    if not labels or truth is not None or truth_2d is not None:
+        with collect_doubts() as doubts:
+            joints = _assemble_labels(clip, truth, truth_2d, names)
+        labels = labels or StudyLabels(joints, None, None, (), ())
+        labels = labels._replace(joints=joints, joint_doubts=tuple(doubts))
+    if true_flows is not None:
+        with collect_doubts(true_flows) as doubts:
+            flows = _parse_true_flows(clip, true_flows)
+        labels = labels._replace(flows=flows, flow_doubts=tuple(doubts))
+    return labels
 
 
 def _assemble_labels(
@@ -233,10 +215,11 @@ def _parse_true_flows(clip: Clip, true_flows: ArrayLike) -> list[GroundTruthFlow
     name, header = "true_flows", clip.header
     if isinstance(true_flows, OpticalFlow):
         check_origin(true_flows, clip, name)
-    given = to_floats(true_flows, name, len(clip.frames) - 1, "H", "W", 2).astype(np.float32)
+    shape = len(clip.frames) - 1, "H", "W", 2
+    given = to_floats(true_flows, name, *shape).astype(np.float32, copy=False)
     check_flow_size(given[0], header, name)
-    flows = list(given)
+    flows = list(map(mask_unknown_flow, given))
     if given[0].shape[1::-1] == header.video.size:
-        flows = [convert_true_flow(flow, header, t, name) for t, flow in enumerate(given)]
+        flows = [convert_true_flow(flow, header, t, name) for t, flow in enumerate(flows)]
     check_true_flows(flows, clip.frames, header, name)
     return list(map(GroundTruthFlow, flows))

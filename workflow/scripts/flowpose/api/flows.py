@@ -22,6 +22,7 @@ from flowpose.doubts import Doubt, collect_doubts
 from flowpose.errors import check, format_count
 from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.consistency import find_occlusions
+from flowpose.flow.flow_folder import mask_unknown_flow
 from flowpose.flow.import_flow import check_flow_size, convert_given_flows
 from flowpose.frames.video.snapshot import Snapshot
 from flowpose.geometry.crop_flow import uncrop_flow
@@ -420,7 +421,7 @@ def parse_flows(clip: Clip, flows: ArrayLike, name: str = "flows") -> list[FlowR
     check_flow_size(fields[0], header, name)
 
     def complete(t: int) -> Flow:
-        flow = fields[t]
+        flow = mask_unknown_flow(fields[t])
         if flow.shape[1::-1] == header.video.size and not np.isfinite(flow).all():
             # A loaded flow is unknown outside the crop, where no method reads it.
             x, y, width, height = header.crop.at(t).box

@@ -111,8 +111,7 @@ def _crop_pose(pose: Pose, cropped: Clip) -> Pose:
 def _convert_pose(pose: Pose, convert: _Convert, origin: str) -> Pose:
     """Convert all pixels of a pose, which then belongs to the frames that `origin` identifies."""
     return replace(
-        pose,
-        joints_2d=convert(pose.joints_2d),
+        pose.convert_joints_2d(convert),
         fused_2d=None if pose.fused_2d is None else convert(pose.fused_2d),
         paper=replace(pose.paper, keypoints=_convert_rows(pose.paper.keypoints, convert)),
         origin=origin,

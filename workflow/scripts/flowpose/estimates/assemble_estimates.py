@@ -83,7 +83,7 @@ def assemble_estimates(
     header = _add_intrinsics(header, settings, calibrated_size)
     with collect_doubts(keypoints, poses) as doubts, override_verdicts(settings.trust_inputs):
         estimate = _assemble(keypoints, poses, settings, header, video, has_height, progress)
-    return replace(estimate, pose=add_doubts(estimate.pose, *doubts))
+    return replace(estimate, pose=add_doubts(estimate.pose.in_camera_axes(), *doubts))
 
 
 def _assemble(

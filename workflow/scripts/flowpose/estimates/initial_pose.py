@@ -172,7 +172,9 @@ def _fit_given_pose(person: People, poses: People, header: FramesHeader) -> Pose
         placement.translation,
         camera.project(joints_3d + placement.translation[:, None]),
         missing=tuple(np.flatnonzero(missing).tolist()),
-        traits=EstimateTraits(poses.axes == "crop", poses.needs_lifting),
+        traits=EstimateTraits(
+            poses.axes == "crop", poses.needs_lifting, has_unstated_axes=poses.axes == "unstated"
+        ),
     )
     if weak_camera:
         # The paper's method starts from METRO's own projection, so it replaces the pinhole one.

@@ -109,7 +109,8 @@ def check_axes(joints_3d: Joints3D, pixels: Joints2D, header: FramesHeader, pose
     # This import is slow, and the poses of flowpose's tracker do not need it.
     from flowpose.geometry.orientation import solve_rotation
 
-    camera, axes, where = PinholeCamera.from_header(header), poses.axes, poses.source
+    camera, where = PinholeCamera.from_header(header), poses.source
+    axes = "camera" if poses.axes == "unstated" else poses.axes
     if axes == "crop":
         joints_3d = turn_from_crop_camera(joints_3d, pixels, camera, header.time)
     rotation = solve_rotation(joints_3d, pixels, camera)

@@ -14,8 +14,8 @@ from flowpose.doubts import passes_doubts, report_doubt
 from flowpose.errors import check
 from flowpose.estimates.shift import warn_of_shift
 from flowpose.evaluation.metrics.flow import score_flow
-from flowpose.evaluation.metrics.metric import Scores
-from flowpose.evaluation.metrics.pose import score_pose
+from flowpose.evaluation.metrics.metric import MetricValues, Scores
+from flowpose.evaluation.metrics.pose import mpjpe, score_pose
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME
 from flowpose.geometry.vectors import is_finite, is_root_relative
 from flowpose.io.joints.conventions import FRAME_COUNT_TOLERANCE
@@ -25,6 +25,10 @@ from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.pose import Pose
 from flowpose.types.spans import find_usable_spans
+
+# Other axes fit the labels clearly better if they lower the MPJPE by this fraction and this much.
+_MIN_AXES_GAIN = 0.1
+_MIN_AXES_GAIN_MM = 3
 
 
 @passes_doubts("pose", "initial", "flows")
@@ -64,11 +68,14 @@ def score(
 
     Raises:
         InputError: The pose, the flows and the ground truth differ in their number of frames, the
-            pose lacks joints, or the ground truth has the wrong scale or axes.
+            pose lacks joints, the ground truth has the wrong scale or axes, or it contradicts the
+            assumed axes of the initial estimate.
     """
     header, truth = initial.header, match_head(truth, initial.pose)
     scores = score_pose(pose, initial.pose, truth, initial.keypoints, header.crop, header.shot)
     _check_end(initial.pose, truth)
+    _check_unstated_axes(initial.pose, truth, "the initial estimate")
+    _check_unstated_axes(pose, truth, "the pose")
     warn_of_shift(
         initial.keypoints.detected_joints(), truth.metro_joints_2d(), header, "the labels"
     )
@@ -90,6 +97,30 @@ def score(
         if span := METRICS_BY_NAME[name].span:
             item.values[~find_usable_spans(initial.pose, header, span)] = np.nan
     return scores
+
+
+def _check_unstated_axes(pose: Pose, truth: GroundTruth, where: str) -> None:
+    """Ask for a pose's axes if none were stated, and the labels show that it has those of a crop.
+
+    The labels never choose the axes, as a score must not depend on a fit to its own ground truth.
+
+    Raises:
+        InputError: The MPJPE would be clearly lower with the axes of a crop.
+    """
+    if not pose.traits.has_unstated_axes:
+        return
+    as_crop = replace(pose, traits=replace(pose.traits, in_crop_camera=True))
+    camera_mm, crop_mm = (
+        MetricValues(mpjpe(item.joints_camera, truth.joints_3d)[pose.estimated]).mean()
+        for item in (pose, as_crop)
+    )
+    is_doubtful = camera_mm - crop_mm > max(_MIN_AXES_GAIN_MM, _MIN_AXES_GAIN * camera_mm)
+    problem = (
+        f"`axes` is missing, and the MPJPE is {camera_mm:.0f} mm with the camera's axes, but "
+        f"{crop_mm:.0f} mm with those of a crop"
+    )
+    remedy = "set `axes` to crop if the estimator sees only a crop of the person, or else to camera"
+    check(not is_doubtful, where, problem, remedy)
 
 
 def _check_end(estimate: Pose, truth: GroundTruth) -> None:

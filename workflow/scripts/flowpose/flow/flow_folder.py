@@ -229,8 +229,13 @@ def _read_flo(path: Path) -> Flow:
     problem = "truncated, or longer than its header in Middlebury's format says"
     check(is_complete, path, problem, "write or copy the file again")
     flow = np.frombuffer(content, "<f4", offset=header_size).reshape(height, width, 2)
-    valid = (np.abs(flow) < _FLO_INVALID_PX).all(-1, keepdims=True)
-    return np.where(valid, flow, np.float32(np.nan))
+    return mask_unknown_flow(flow)
+
+
+def mask_unknown_flow(flow: Flow) -> Flow:
+    """Copy a flow (H, W, 2), with NaN where a vector is infinite or has Middlebury's mark."""
+    is_known = np.abs(flow) < _FLO_INVALID_PX
+    return np.where(is_known[..., :1] & is_known[..., 1:], flow, np.float32(np.nan))
 
 
 def _read_kitti(path: Path) -> Flow:

@@ -9,6 +9,7 @@ from flowpose.errors import Message, check
 from flowpose.geometry.skeletons import (
     BODY_25,
     FEET,
+    HEAD,
     HUMAN36M_17,
     MEDIAPIPE_33,
     METRO_14,
@@ -77,6 +78,11 @@ def names_a_limb(name: str) -> bool:
     return meaning is not None and meaning[1].partition("_")[2] in _LIMB_JOINTS
 
 
+def find_head_top(names: Sequence[str]) -> int | None:
+    """Find the index of the joint `head_top` in any spelling, or return None."""
+    return next((n for n, name in enumerate(names) if squash(name) == "headtop"), None)
+
+
 def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
     """Create a skeleton from the joint names that a user or another tool has given.
 
@@ -90,7 +96,7 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
 
     Returns:
         The skeleton with names in flowpose's style ("l_hip"). A missing neck and head are derived
-        from the shoulders and the ears, if possible.
+        from the shoulders and the ears, if possible. Otherwise, "head_top" is the head.
 
     Raises:
         InputError: Two names mean the same joint, or none of flowpose's 14 joints is among them.
@@ -114,6 +120,10 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
             is_displaced = meaning and meaning[0] == _PLAIN
             joints.append(_normalise(name) + ("_marker" if is_displaced else ""))
     unknown = tuple(name for name, meaning in zip(names, meanings, strict=True) if not meaning)
+    top = find_head_top(joints)
+    if top is not None and not find_sources(Skeleton.with_midpoints(tuple(joints)), METRO_14)[HEAD]:
+        joints[top] = "head"
+    unknown = tuple(name for name in unknown if squash(name) != "headtop")
     skeleton = replace(Skeleton.with_midpoints(tuple(joints)), unknown=unknown)
 
     sources = find_sources(skeleton, METRO_14)

@@ -283,7 +283,7 @@ def _resample_pose(pose: Pose, own: FramesHeader, header: FramesHeader) -> Pose:
         confidences. A frame is listed in `missing` if it was interpolated from a frame without an
         estimate.
     """
-    pose = pose.in_moving_camera()
+    pose = pose.in_estimator_axes().in_moving_camera()
 
     def resample(values: np.ndarray) -> np.ndarray:
         return resample_linear(values, own.index.astype(float), header.index.astype(float))

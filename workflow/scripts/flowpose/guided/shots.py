@@ -31,21 +31,23 @@ def refine_each_shot(
 
     Args:
         initial: One person's estimate in T frames.
-        refine: Refines the estimate of one shot. It also gets the indices of that shot's pairs.
+        refine: Refines the estimate of one shot, which has the estimator's axes. It also gets the
+            indices of that shot's pairs.
 
     Returns:
         The pose in all T frames. The world is that of the longest shot, so the camera counts as
         travelling in the other shots.
     """
+    initial = replace(initial, pose=initial.pose.in_estimator_axes())
     shots = initial.header.split_at_cuts()
     if len(shots) == 1:
-        return refine(initial, shots[0][:-1])
+        return refine(initial, shots[0][:-1]).in_camera_axes()
     poses = []
     for shot in shots:
         part = _select(initial, shot)
         is_usable = len(shot) >= _MIN_FRAMES and part.pose.estimated.any()
         poses.append(refine(part, shot[:-1]) if is_usable else part.pose)
-    return _join(poses, shots, initial.pose)
+    return _join(poses, shots, initial.pose).in_camera_axes()
 
 
 def _select(initial: InitialEstimate, shot: range) -> InitialEstimate:
@@ -112,4 +114,5 @@ def _join(poses: Sequence[Pose], shots: Sequence[range], estimate: Pose) -> Pose
         camera_estimate=CameraEstimate(rotation, main.camera_estimate.focal_length_px, travels),
         repairs=repairs,
         traits=replace(main.traits, bad_frames=(), steady_frames=()),
+        _unturned=None,
     )

@@ -9,21 +9,24 @@ from functools import partial
 
 import numpy as np
 
-from flowpose.arrays import Frames
+from flowpose.arrays import Frames, Points3D
 from flowpose.doubts import VerdictError, report_doubt
 from flowpose.errors import check
 from flowpose.formats import FORMATS, SourceKeys, read_source
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.joint_names import find_head_top
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.geometry.vectors import mask_points
+from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.io.joints.conventions import check_first_image, check_row_count, is_detected
 from flowpose.io.joints.plausibility import check_size
 from flowpose.io.joints.timeline import Timeline
 from flowpose.labels.datasets.joint_labels import read_no_labels
-from flowpose.labels.head import find_head_top
 from flowpose.labels.truth_check import check_truth
 from flowpose.types.ground_truth import GroundTruth, Labels
+
+# No joint is this far from the middle of its body, even with raised arms.
+_MAX_REACH_M = 2.0
 
 _log = logging.getLogger(__name__)
 
@@ -98,7 +101,7 @@ def assemble_truth(
     remedy = "use the dataset's original video; to process smaller frames, set frames.width"
     check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
     labels_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
-    labels_3d, top = resample(labels.joints_3d), find_head_top(labels.skeleton_3d.joints)
+    labels_3d, top = resample(_mask_placeholders(labels)), find_head_top(labels.skeleton_3d.joints)
     joints_3d = convert_joints(labels_3d, labels.skeleton_3d, METRO_14)
     check_size(joints_3d, labels.source)
     joints_2d = header.crop.to_frame(resample(labels_2d))
@@ -107,6 +110,23 @@ def assemble_truth(
     truth = GroundTruth(joints_3d, joints_2d, names_2d, header.time, head_top)
     check_truth(truth, header, frames, labels.source)
     return truth
+
+
+def _mask_placeholders(labels: Labels) -> Points3D:
+    """Return the 3D labels (F, J, 3), with NaN for each joint that is far from its body.
+
+    For example, a missing joint was (0, 0, 0) until someone subtracted the hips from all joints.
+    """
+    joints, is_known = labels.joints_3d, is_finite(labels.joints_3d)
+    is_far, used = np.zeros_like(is_known), is_known.any(1)
+    is_far[used] = norm(joints[used] - np.nanmedian(joints[used], 1, keepdims=True)) > _MAX_REACH_M
+    # If most joints are far, the unit is wrong, which `check_size` explains.
+    is_far &= 2 * is_far.sum(1, keepdims=True) < is_known.sum(1, keepdims=True)
+    if is_far.any():
+        row, joint = np.argwhere(is_far)[0]
+        message = "%s: %d labels are too far from their body to be scored, such as %s in row %d"
+        _log.warning(message, labels.source, is_far.sum(), labels.skeleton_3d.joints[joint], row)
+    return mask_points(joints, ~is_far)
 
 
 def assemble_scored_truth(labels: Labels, header: FramesHeader, frames: Frames) -> GroundTruth:

@@ -9,18 +9,13 @@ from dataclasses import replace
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.geometry.joint_names import squash
+from flowpose.geometry.joint_names import find_head_top
 from flowpose.geometry.skeletons import HEAD, HIPS, SHOULDERS
 from flowpose.geometry.vectors import norm
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Pose
 
 _Joints = Float[np.ndarray, "T 14 d"]
-
-
-def find_head_top(names: tuple[str, ...]) -> int | None:
-    """Find the index of the joint `head_top` in any spelling, or return None."""
-    return next((n for n, name in enumerate(names) if squash(name) == "headtop"), None)
 
 
 def match_head(truth: GroundTruth, estimate: Pose) -> GroundTruth:

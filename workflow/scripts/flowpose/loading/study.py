@@ -1,15 +1,33 @@
 """The class `Study`, which finds a study's results by the names of its sequences and rows."""
 
+import tempfile
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 
 import pandas as pd
+from numpy.typing import ArrayLike
 
+from flowpose.api.array_checks import SkeletonLike, parse_skeleton
+from flowpose.arrays import Folder
 from flowpose.errors import InputError, check, format_count
+from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, select_main_metrics
+from flowpose.evaluation.tables.csv_tables import build_summary, build_table
+from flowpose.evaluation.tables.study import (
+    ARRAYS,
+    INITIAL,
+    TRUTH,
+    MethodRow,
+    StudyDescription,
+    read_means,
+)
+from flowpose.formats import PoseAxes
 from flowpose.io.storage.atomic import wrap_read_errors
-from flowpose.io.storage.tables import read_csv
-from flowpose.io.storage.versions import upgrade_rows
-from flowpose.loading.lineage import SETTINGS, read_values
+from flowpose.io.storage.tables import read_csv, write_csv
+from flowpose.io.storage.versions import upgrade_description, upgrade_rows
+from flowpose.loading.lineage import SETTINGS, StoredFile, read_values
+from flowpose.loading.own_row import OwnRow, score_arrays
 from flowpose.loading.result import Result
 
 _TEXTS = "method", "sequence", "dataset", "changes", "partial", "missing", "doubts", "compared_with"
@@ -55,19 +73,137 @@ class Study(Mapping[str, "SequenceResults"]):
         >>> flowpose.load("results/study").table["epe_px"]  # doctest: +SKIP
     """
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, folder: Path, own: Mapping[str, OwnRow] | None = None) -> None:
+        self.folder, self._own = folder, dict(own or {})
 
     @property
     def table(self) -> pd.DataFrame:
         """The table.csv of the last run that has made one, with the methods' names as its index.
 
+        The rows of `with_method` follow the study's own.
+
         Raises:
             InputError: No run has written the table yet.
         """
+        if not self._own:
+            return _read_table(self._locate_table()).set_index("method")
+        study, means = self._means
+        # The statistics of all other metrics would take most of the time.
+        shown = {metric.name for metric in select_main_metrics(list(means), study.metrics)}
+        means = means.drop(columns=list(METRICS_BY_NAME.keys() - shown), errors="ignore")
+        # Through a file, so that the types and the digits are those of a stored table.
+        with tempfile.TemporaryDirectory() as folder:
+            path = Path(folder, "table.csv")
+            write_csv(build_table(study, build_summary(study, means)), path)
+            return _read_table(path).set_index("method")
+
+    def with_method(
+        self,
+        name: str,
+        *,
+        joints: Mapping[str, ArrayLike] | None = None,
+        joints_2d: Mapping[str, ArrayLike] | None = None,
+        flows: Mapping[str, ArrayLike] | None = None,
+        skeleton: SkeletonLike = "metro14",
+        axes: PoseAxes | None = None,
+        compared_with: str | None = None,
+        trust_inputs: bool = False,
+    ) -> "Study":
+        """Score your own results as a further row, with its paired differences.
+
+        `joints`, `joints_2d` and `flows` map the names of sequences to arrays or tensors, which are
+        scored as by `evaluate`. The row has only the metrics of what you give. If the row lacks a
+        sequence, its means are marked as partial. The study's folder does not change.
+
+        Args:
+            name: The name of the new row.
+            joints: The 3D joints in m, shape (T, J, 3) for the frames `clip.header.index`, or (F,
+                J, 3) for all frames of the video.
+            joints_2d: The 2D joints in pixels of the video, shape (T, J, 2) or (F, J, 2).
+            flows: The flows between the T frames, shape (T-1, H, W, 2), in pixels of the video. If
+                the study has scaled its frames, an array is resampled like a folder of flows, which
+                smooths it slightly. An `OpticalFlow` of the same frames is scored as it is.
+            skeleton: The J joints, such as "h36m17", or a list of their names.
+            axes: The axes of `joints`: "camera", "crop" or "world".
+            compared_with: The name of the baseline's row. The default is the initial estimate.
+            trust_inputs: Whether to score arrays that a heuristic refuses.
+
+        Returns:
+            A new `Study`, whose `table` and `save` have the row.
+
+        Raises:
+            InputError: The study has no table, a name is taken or unknown, or an array is wrong.
+        """
+        study, names = self._description, parse_skeleton(skeleton, "skeleton")
+        is_free = isinstance(name, str) and name.strip() and name not in study.methods
+        check(
+            is_free, "name", f"expected a new name, found {name!r}", _offer("rows", study.methods)
+        )
+        baseline = _choose_baseline(study, compared_with)
+        reference = self._own[baseline].reference if baseline in self._own else baseline
+        row = MethodRow(f"{ARRAYS}.{name}", name, name, ARRAYS, compared_with=baseline)
+        scores = []
+        given = {"joints": joints, "joints_2d": joints_2d, "flows": flows}
+        for sequence, arrays in _group_by_sequence(study, given).items():
+            try:
+                item = score_arrays(self[sequence][reference], arrays, names, axes, trust_inputs)
+            except InputError as error:
+                raise InputError(f"{sequence}: {error}") from error
+            scores.append(replace(item, method=row.id, sequence=sequence))
+        return Study(self.folder, self._own | {name: OwnRow(row, scores, reference)})
+
+    def save(self, folder: Folder) -> None:
+        """Write the tables as CSV, Markdown and LaTeX, and their bars as bars.png and bars.pdf.
+
+        Args:
+            folder: A folder outside the study. Files of the same names are replaced.
+
+        Raises:
+            InputError: The folder belongs to a study, or the study has no table.
+        """
+        # Matplotlib is slow to import.
+        from flowpose.evaluation.tables.files import write_tables
+        from flowpose.viz.methods_figure import draw_bars
+
+        path = Path(folder).expanduser().resolve()
+        is_ours = path.is_relative_to(self.folder) or path == self.folder.parent or is_study(path)
+        problem = "the workflow writes its own tables there"
+        check(not is_ours, folder, problem, "choose another folder, such as for_paper")
+        check(path.is_dir() or not path.exists(), folder, "expected a folder, found a file")
+        study, means = self._means
+        write_tables(study, means, path, by_action=(self.folder / "by_action.csv").exists())
+        draw_bars(study, means, path / "bars.png", path / "bars.pdf")
+
+    def _locate_table(self) -> Path:
+        """Return the path of the stored table.csv, or raise an InputError if there is none."""
         path, remedy = self.folder / "table.csv", "a run writes it last. Each Result has its scores"
         check(path.is_file(), self.folder, "the study has no table yet", remedy)
-        return _read_table(path).set_index("method")
+        return path
+
+    @cached_property
+    def _description(self) -> StudyDescription:
+        """The rows and the sequences of the stored tables, with the user's own rows."""
+        self._locate_table()
+        with wrap_read_errors(self.folder / "table.json"):
+            contents = upgrade_description(self.folder, read_values(self.folder, "tables"))
+        study = StudyDescription.from_dict(contents)
+        own = {name: item.row for name, item in self._own.items()}
+        return replace(study, methods={**study.methods, **own})
+
+    @cached_property
+    def _means(self) -> tuple[StudyDescription, pd.DataFrame]:
+        """The description with the doubts of all scores, and each row's means in each sequence."""
+        study, files = self._description, []
+        stored = [row for row in study.methods.values() if row.algorithm != ARRAYS]
+        for folder in (self.folder / name for name in study.sequences):
+            for row in stored:
+                paths = [folder / f"scores/{key}.h5" for key in row.ids]
+                # A sequence need not have a true flow.
+                paths = [path for path in paths if row.algorithm != TRUTH or path.exists()]
+                files += [StoredFile(path, folder).check_current() for path in paths]
+        own = [scores for item in self._own.values() for scores in item.scores]
+        means = read_means(study, files, own)
+        return study.with_doubts(means), means
 
     def __iter__(self) -> Iterator[str]:
         excluded = read_values(self.folder, "tables").get("exclude", [])
@@ -91,8 +227,9 @@ class Study(Mapping[str, "SequenceResults"]):
         return open_sequence(self.folder / name)
 
     def __repr__(self) -> str:
+        rows = [*_list_rows(self.folder), *self._own]
         lines = [f"Study of {format_count(len(self), 'sequence')} in {self.folder}"]
-        lines += [f"  {_offer('sequences', self)}", f"  {_offer('rows', _list_rows(self.folder))}"]
+        lines += [f"  {_offer('sequences', self)}", f"  {_offer('rows', rows)}"]
         return "\n".join(lines)
 
 
@@ -135,6 +272,39 @@ class SequenceResults(Mapping[str, Result]):
 
     def __repr__(self) -> str:
         return f"Results in {self._folder}\n  {_offer('finished rows', self)}"
+
+
+def _choose_baseline(study: StudyDescription, name: str | None) -> str:
+    """Check the name of an own row's baseline. Without one, find the only initial estimate."""
+    rows = [row.name for row in study.methods.values() if row.algorithm != TRUTH]
+    initial = [row for row in rows if study.methods[row].algorithm == INITIAL]
+    if name is None:
+        problem = "the study has several initial estimates, so name a row"
+        check(len(initial) == 1, "compared_with", problem, _offer("rows", rows))
+        return initial[0]
+    if name not in rows:
+        raise UnknownNameError(f"compared_with: there is no row {name!r} ({_offer('rows', rows)})")
+    return name
+
+
+def _group_by_sequence(
+    study: StudyDescription, given: Mapping[str, Mapping[str, ArrayLike] | None]
+) -> dict[str, dict[str, ArrayLike]]:
+    """Turn the arguments of `with_method` into the arrays of each sequence that has any."""
+    known = {*study.sequences, *study.missing, *study.left_out}
+    grouped: dict[str, dict[str, ArrayLike]] = {name: {} for name in study.sequences}
+    for kind, arrays in given.items():
+        problem = f"expected a dictionary from sequences to arrays, found {type(arrays).__name__}"
+        check(arrays is None or isinstance(arrays, Mapping), kind, problem)
+        for name, array in (arrays or {}).items():
+            if name not in known:
+                offer = _offer("sequences", study.sequences)
+                raise UnknownNameError(f"{kind}: there is no sequence {name!r} ({offer})")
+            if name in grouped and array is not None:
+                grouped[name][kind] = array
+    problem, remedy = "there is nothing to score", "pass joints, joints_2d or flows of a sequence"
+    check(any(grouped.values()), "with_method", problem, remedy)
+    return {name: arrays for name, arrays in grouped.items() if arrays}
 
 
 def _list_rows(study: Path) -> dict[str, str]:

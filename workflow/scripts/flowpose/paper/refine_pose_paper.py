@@ -47,5 +47,5 @@ def refine_pose_paper(
         return initial.pose
     if initial.pose.paper.keypoints is not None:
         pose = choose_starting_pose(initial.pose, initial.header.time)
-        return refine_joints_2d(pose, flows, initial.header, settings, progress)
-    return refine_joints_3d(initial, flows, settings, progress)
+        return refine_joints_2d(pose, flows, initial.header, settings, progress).in_camera_axes()
+    return refine_joints_3d(initial, flows, settings, progress).in_camera_axes()

@@ -92,14 +92,14 @@ class Person:
     """
 
     def __init__(self, clip: InitialEstimate, pose: Pose) -> None:
-        clip.check_origin(pose)
+        clip.check_owns(pose)
         self.pose, self.header, self.track = pose, clip.header, clip.track
         self.time, self.estimated = clip.header.time, clip.pose.estimated
         self.doubts = gather_doubts(clip, pose)
         self.is_refined = pose is not clip.pose
         self.is_lifted = clip.pose.traits.needs_lifting
 
-        initial, refined = (_to_single_precision(p).in_camera_axes() for p in (clip.pose, pose))
+        initial, refined = map(_to_single_precision, (clip.pose, pose))
         self.initial_joints_2d = _project_to_video(initial, clip.header)
         self.joints_2d = _project_to_video(refined, clip.header)
         if initial.camera_estimate.rotation is None:
@@ -409,10 +409,11 @@ def _to_single_precision(pose: Pose) -> Pose:
     The 3D joints stay accurate to about a micrometre. The copy omits the optional attribute
     `fused_2d`, which `Person` does not need.
     """
+    pose = pose.in_estimator_axes()
     names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
     arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
     single = {name: array.astype(np.float32, copy=False) for name, array in arrays.items()}
-    return replace(pose, fused_2d=None, **single)
+    return replace(pose, fused_2d=None, **single).in_camera_axes()
 
 
 def _project_to_video(pose: Pose, header: FramesHeader) -> Points2D:

@@ -41,6 +41,7 @@ def retarget_pose(
         The corrected joints in m, shape (T, J, 3), with the same axes and the same midpoint of the
         hips as `given`.
     """
+    estimate, refined = estimate.in_estimator_axes(), refined.in_estimator_axes()
     is_used = estimate.estimated & refined.estimated
     given = mask_points(given, is_used[:, None])
     hips = convert_joints(given, skeleton, METRO_14)[:, HIPS].mean(1, keepdims=True)

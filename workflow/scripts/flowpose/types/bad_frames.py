@@ -23,8 +23,10 @@ def choose_starting_pose(estimate: Pose, time: Times) -> Pose:
         time: The time of each frame in seconds, shape (T,).
 
     Returns:
-        The result of `bridge_bad_frames`, or `estimate` itself if `interpolate_bad_poses` is off.
+        The pose in the estimator's axes, after `bridge_bad_frames` unless `interpolate_bad_poses`
+        is off.
     """
+    estimate = estimate.in_estimator_axes()
     return estimate if estimate.traits.keeps_bad_frames else bridge_bad_frames(estimate, time)
 
 

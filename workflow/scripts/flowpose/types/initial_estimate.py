@@ -14,7 +14,7 @@ from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.types.flow import BackgroundFlow, JointFlow
-from flowpose.types.pose import Keypoints, Pose
+from flowpose.types.pose import Keypoints, PlacedJoints, Pose
 
 
 @dataclass(frozen=True)
@@ -76,8 +76,25 @@ class InitialEstimate:
         """The pinhole camera that projects 3D points to pixels of the frames."""
         return PinholeCamera.from_header(self.header)
 
-    def check_origin(self, pose: Pose) -> None:
-        """Raise an InputError if a pose is known to be of another video, other frames or crop."""
+    def check_owns(self, pose: Pose) -> None:
+        """Check that a user's argument is a `Pose` of this estimate's video, frames and crop.
+
+        Raises:
+            InputError: The value is not a `Pose`, has a wrong array, or was made for another clip.
+        """
+        problem = f"expected a Pose, found {type(pose).__name__}"
+        check(isinstance(pose, Pose), "pose", problem, "use the result of refine_pose")
+        n_frames = len(self.header.index)
+        problem = f"the pose has {len(pose.joints_2d)} frames, but the clip has {n_frames}"
+        check(len(pose.joints_2d) == n_frames, "pose", problem, "use a pose of this clip")
+        for name in PlacedJoints._fields:
+            array, shape = getattr(pose, name), getattr(self.pose, name).shape
+            # The steps would ignore the mask of a masked array.
+            is_plain = isinstance(array, np.ndarray) and not np.ma.is_masked(array)
+            found = f"{type(array).__name__} of shape {tuple(np.shape(array))}"
+            problem = f"expected an ndarray of shape {shape}, found {found}"
+            remedy = "`evaluate` takes other skeletons, masks and tensors in place of a Pose"
+            check(is_plain and array.shape == shape, f"pose.{name}", problem, remedy)
         origins = {pose.origin, self.pose.origin} - {""}
         problem = "the pose was made for another video, for other frames, or for another crop"
         check(len(origins) < 2, "pose", problem, "use a pose of this clip")

@@ -5,7 +5,7 @@ readers of other tools' files. Later steps therefore need not know which tool th
 """
 
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import numpy as np
 from jaxtyping import Float, Shaped
@@ -64,7 +64,8 @@ class People:
             that hold only one person.
         axes: The coordinate axes of `joints_3d`. "camera" means the camera of each frame. "crop"
             means a virtual camera that looks straight at the person, as for an estimator that saw
-            only a crop. "world" means any axes that are fixed in the scene.
+            only a crop. "world" means any axes that are fixed in the scene. "unstated" is read as
+            "camera", until labels contradict that.
         weak_camera: The estimator's own weak-perspective camera for each row, which projects
             `joints_3d` into the image. Only METRO's files have one.
         needs_checks: Whether the data must be checked for mistakes such as a wrong unit, wrong axes
@@ -112,7 +113,7 @@ class People:
     joints_3d: Float[np.ndarray, "n J 3"]
     scores: Float[np.ndarray, "n"]
     tool_ids: Shaped[np.ndarray, "n"] | None = None
-    axes: PoseAxes = "camera"
+    axes: PoseAxes | Literal["unstated"] = "camera"
     weak_camera: WeakCamera | None = None
     needs_checks: bool = True
     clamped_to_image: bool = True

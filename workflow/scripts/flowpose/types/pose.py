@@ -4,8 +4,10 @@
 other classes are attributes of a `Pose`.
 """
 
-from collections.abc import Mapping
+import zlib
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 import numpy as np
 from jaxtyping import Bool, Float
@@ -67,8 +69,9 @@ class EstimateTraits:
 
     Attributes:
         in_crop_camera: Whether the joints are in the axes of a virtual camera that looks straight
-            at the person, because the estimator saw only a crop. `Pose.in_camera_axes` turns them
-            into the real camera's axes.
+            at the person, because the estimator saw only a crop. Such a pose exists only within a
+            step, between `Pose.in_estimator_axes` and `Pose.in_camera_axes`.
+        has_unstated_axes: Whether the camera's axes are only assumed, as the user has named none.
         needs_lifting: Whether the depth of the joints must be predicted from the 2D keypoints by a
             2D-to-3D lifting network. This is the case for MediaPipe's joints, and for joints that
             were detected only in 2D.
@@ -88,6 +91,15 @@ class EstimateTraits:
     keeps_bad_frames: bool = False
     steady_frames: tuple[int, ...] = ()
     n_after_end: int = 0
+    has_unstated_axes: bool = False
+
+
+class PlacedJoints(NamedTuple):
+    """The three arrays of a `Pose` that depend on its axes."""
+
+    joints_3d: Joints3D
+    root_translation: Vectors
+    joints_2d: Joints2D
 
 
 @dataclass(frozen=True)
@@ -170,14 +182,9 @@ class Pose:
     head. Camera coordinates have x to the right, y down and z forward. Pixels are those of the
     cropped and scaled frames. For joint angles and exports, use `flowpose.Person(clip, pose)`.
 
-    MediaPipe and METRO estimate a pose in the axes of a crop. The filter and the paper's method
-    keep these axes in `joints_3d`, and place and project the pose as it is. To compare a pose with
-    labels or with another pose, use `joints_camera` or `in_camera_axes()`.
-
     Attributes:
-        joints_3d: The joints relative to the root in metres, shape (T, 14, 3). They have the axes
-            of a crop if `traits.in_crop_camera` is true, and otherwise the camera's. Joints that
-            were never estimated are NaN.
+        joints_3d: The joints relative to the root in metres, shape (T, 14, 3), in the camera's
+            axes. Joints that were never estimated are NaN.
         root_translation: The position of the root, a point near the hips, in camera coordinates in
             metres, shape (T, 3).
         joints_2d: The 3D joints projected into the frames, in pixels, shape (T, 14, 2).
@@ -249,6 +256,9 @@ class Pose:
     has_doubtful_slope: bool = False
     origin: str = ""
     doubts: tuple[Doubt, ...] = ()
+    # The arrays in a crop's axes, and the checksums of those that they were turned into. The
+    # checksums reveal that a user has replaced or edited an array since.
+    _unturned: tuple[PlacedJoints, list[int]] | None = None
 
     def __repr__(self) -> str:
         lines = [
@@ -263,10 +273,24 @@ class Pose:
         """The absolute joint positions in camera coordinates, in metres, shape (T, 14, 3).
 
         x points right, y down and z forward. These are the root-relative joints plus the position
-        of the root, after `in_camera_axes()`.
+        of the root.
         """
         placed = self.joints_3d + self.root_translation[:, None]
         return turn_placed_joints(placed) if self.traits.in_crop_camera else placed
+
+    @property
+    def crop_axes(self) -> PlacedJoints | None:
+        """`joints_3d`, `root_translation` and `joints_2d` before they were turned, or None.
+
+        MediaPipe and METRO estimate a pose in the axes of a crop, and the filter and the paper's
+        method work in these axes. `pose.crop_axes.joints_3d` is what such a network should learn.
+        """
+        own = self.in_estimator_axes()
+        return own._placed if own.traits.in_crop_camera else None
+
+    @property
+    def _placed(self) -> PlacedJoints:
+        return PlacedJoints(self.joints_3d, self.root_translation, self.joints_2d)
 
     @property
     def joints_and_feet(self) -> Float[np.ndarray, "T _ 3"]:
@@ -335,7 +359,7 @@ class Pose:
     def in_camera_axes(self) -> "Pose":
         """Turn a pose that has the axes of a crop into the axes of the camera.
 
-        All errors, exports and pictures are those of this pose.
+        Each step returns its pose in this form.
 
         Returns:
             A copy with the turned `joints_3d`, and with the `root_translation` and the `joints_2d`
@@ -346,14 +370,47 @@ class Pose:
         placed, turned = self.joints_3d + self.root_translation[:, None], self.joints_camera
         root = self.root_translation + (turned - placed)[:, HIPS].mean(1)
         # The feet stay, because they are fitted to `joints_camera`.
-        return replace(
+        pose = replace(
             self,
             joints_3d=(turned - root[:, None]).astype(self.joints_3d.dtype),
             root_translation=root,
             joints_2d=project_again(self.joints_2d, placed, turned),
             traits=replace(self.traits, in_crop_camera=False),
-            paper=replace(self.paper, weak_camera=None),
         )
+        return pose._keep_unturned(self._placed)
+
+    def in_estimator_axes(self) -> "Pose":
+        """Undo `in_camera_axes`, for a step that continues from the estimator's own numbers.
+
+        A pose that was never turned, or whose 3D joints have changed since, keeps its axes.
+        """
+        if self._unturned is None:
+            return self
+        own, checksums = self._unturned
+        *is_same_3d, is_same_2d = np.equal(checksums, self._compute_checksums())
+        if not all(is_same_3d):
+            return replace(self, paper=replace(self.paper, weak_camera=None), _unturned=None)
+        return replace(
+            self,
+            joints_3d=own.joints_3d,
+            root_translation=own.root_translation,
+            joints_2d=own.joints_2d if is_same_2d else self.joints_2d,
+            traits=replace(self.traits, in_crop_camera=True),
+            _unturned=None,
+        )
+
+    def convert_joints_2d(self, convert: Callable[[Joints2D], Joints2D]) -> "Pose":
+        """Copy the pose with `joints_2d` in other pixels, also in its `crop_axes`."""
+        own = self.crop_axes if self._unturned else None
+        pose = replace(self, joints_2d=convert(self.joints_2d))
+        return pose._keep_unturned(own._replace(joints_2d=convert(own.joints_2d))) if own else pose
+
+    def _keep_unturned(self, unturned: PlacedJoints) -> "Pose":
+        """Copy the pose, and note that its arrays were turned from these."""
+        return replace(self, _unturned=(unturned, self._compute_checksums()))
+
+    def _compute_checksums(self) -> list[int]:
+        return [zlib.crc32(np.ascontiguousarray(array).data) for array in self._placed]
 
     def in_first_camera(self, camera: CameraEstimate) -> "Pose":
         """Express the 3D joints of all frames in the camera axes of the first frame.

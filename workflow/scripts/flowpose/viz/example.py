@@ -107,10 +107,7 @@ def read_example(
         The pair's first frame, with the ground truth and the result of each method.
     """
     header, true = read_header(frames), read_truth(truth)
-    poses = {
-        name: read_pose(file).in_camera_axes().in_moving_camera()
-        for name, (file, _) in methods.items()
-    }
+    poses = {name: read_pose(file).in_moving_camera() for name, (file, _) in methods.items()}
     true = match_head(true, initial := next(iter(poses.values())))
     t = choose_pair(initial, true, header)
     scale, estimates, field = header.scales[t + 1], {}, None

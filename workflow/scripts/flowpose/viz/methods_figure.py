@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
-from matplotlib.figure import SubFigure
+from matplotlib.figure import Figure, SubFigure
 from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
@@ -76,30 +76,57 @@ def draw_methods(
         trained: The name of the method to which the losses belong.
     """
     title = f"{study.dataset}: {sequence} at {example.time:.2f} s"
-    kinds = {name: _classify(study, name) for name in means.index.unique("method")}
     has_losses = any(np.isfinite(loss).any() for loss in losses)
-    # The names of a sweep's rows would leave no room for the bars.
-    names = [textwrap.fill(name, _NAME_WIDTH) for name in kinds]
-    n_lines = len(names) * max(name.count("\n") + 1 for name in names)
-    heights = 1.6 + 16 / max(3, len(example.methods)), max(4.5, 0.3 * n_lines)
+    heights = 1.6 + 16 / max(3, len(example.methods)), _measure_bars(means)
     with create_figure(paths, title, (16, sum(heights))) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False, height_ratios=heights).flat
         _draw_example(upper, example)
         panels = lower.subplots(1, len(_PANEL_METRICS) + has_losses)
-        for panel, candidates in zip(panels, _PANEL_METRICS, strict=False):
-            _draw_means(panel, candidates, means, kinds)
-        if any(PARTIAL in text.get_text() for panel in panels for text in panel.texts):
-            lower.supxlabel(ABOUT_PARTIAL_MEANS, fontsize=11, color="0.3")
-        panels[0].set_yticks(range(len(kinds)), names)
+        shown = _draw_charts(lower, panels, study, means)
         if has_losses:
             draw_losses(panels[-1], losses)
             _name_trained(panels[-1], trained)
-        shown = set(kinds.values())
         if np.isfinite(example.truth.joints_2d).any():
             shown.add("ground truth")
-        handles = [Patch(label=kind, **style) for kind, style in _BARS.items() if kind in shown]
-        dot = Line2D([], [], label="one sequence", **_DOTS)
-        figure.legend(handles=[*handles, dot], loc="outside lower center", ncols=5)
+        _add_legend(figure, shown)
+
+
+def draw_bars(study: StudyDescription, means: pd.DataFrame, *paths: File) -> None:
+    """Draw only the bar charts of `draw_methods`, which also describes the arguments."""
+    with create_figure(paths, "", (14, _measure_bars(means))) as figure:
+        (area,) = figure.subfigures(1, 1, squeeze=False).flat
+        _add_legend(figure, _draw_charts(area, area.subplots(1, len(_PANEL_METRICS)), study, means))
+
+
+def _name_bars(means: pd.DataFrame) -> list[str]:
+    """Wrap the rows' names, because those of a sweep would leave no room for the bars."""
+    return [textwrap.fill(name, _NAME_WIDTH) for name in means.index.unique("method")]
+
+
+def _measure_bars(means: pd.DataFrame) -> float:
+    """Compute the height of the bar charts in inches."""
+    names = _name_bars(means)
+    return max(4.5, 0.3 * len(names) * max(name.count("\n") + 1 for name in names))
+
+
+def _draw_charts(
+    area: SubFigure, panels: Sequence[Axes], study: StudyDescription, means: pd.DataFrame
+) -> set[str]:
+    """Draw the bar charts into the first panels of an area, and return the kinds of their bars."""
+    kinds = {name: _classify(study, name) for name in means.index.unique("method")}
+    for panel, candidates in zip(panels, _PANEL_METRICS, strict=False):
+        _draw_means(panel, candidates, means, kinds)
+    if any(PARTIAL in text.get_text() for panel in panels for text in panel.texts):
+        area.supxlabel(ABOUT_PARTIAL_MEANS, fontsize=11, color="0.3")
+    panels[0].set_yticks(range(len(kinds)), _name_bars(means))
+    return set(kinds.values())
+
+
+def _add_legend(figure: Figure, kinds: set[str]) -> None:
+    """Explain these kinds of bars, and the dots, below a figure."""
+    handles = [Patch(label=kind, **style) for kind, style in _BARS.items() if kind in kinds]
+    dot = Line2D([], [], label="one sequence", **_DOTS)
+    figure.legend(handles=[*handles, dot], loc="outside lower center", ncols=5)
 
 
 def _classify(study: StudyDescription, name: str) -> str:

@@ -137,7 +137,7 @@ def make_rows(
         joints_3d=_mask_placeholders(joints_3d, skeleton),
         scores=np.full(len(frames), np.nan),
         tool_ids=None if ids is None else parse_ids(ids),
-        axes=axes or ("crop" if is_mediapipe(skeleton) else "camera"),
+        axes=axes or ("crop" if is_mediapipe(skeleton) else "unstated"),
         weak_camera=weak_camera,
     )
     return rows.select_rows(np.argsort(frames, kind="stable"))

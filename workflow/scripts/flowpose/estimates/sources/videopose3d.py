@@ -30,7 +30,7 @@ _MIN_STEP_GROWTH = 2
 _MIN_STEP_COSINE = 0.9
 
 
-def read_videopose3d_poses(file: File, timeline: Timeline, axes: PoseAxes = "camera") -> People:
+def read_videopose3d_poses(file: File, timeline: Timeline, axes: PoseAxes | None = None) -> People:
     """Read 3D poses from the `.npy` file that VideoPose3D's `run.py` writes with `--viz-export`.
 
     Args:

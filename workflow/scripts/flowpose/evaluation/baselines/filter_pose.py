@@ -25,8 +25,7 @@ def filter_pose(initial: InitialEstimate, settings: FilterSettings) -> Pose:
         settings: Selects the filter: Gaussian or Savitzky-Golay.
 
     Returns:
-        The smoothed pose, in metres and in the axes of the initial estimate, with updated 2D
-        projections of its joints.
+        The smoothed pose in metres, with updated 2D projections of its joints.
 
     Raises:
         InputError: The timestamps of the frames are missing or do not increase.

@@ -9,10 +9,11 @@ result tables. Its docstring is copied into docs/reference/results.md. `score_fl
 metrics for one video.
 """
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable
-from dataclasses import dataclass
-from functools import cached_property, lru_cache
+from dataclasses import dataclass, replace
+from functools import cached_property, lru_cache, partial
 
 import cv2
 import numpy as np
@@ -21,7 +22,8 @@ from jaxtyping import Bool, Float
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.arrays import Flow, Flows, Frame, Frames, Joints2D, Mask, Points2D
 from flowpose.errors import check, format_count
-from flowpose.evaluation.metrics.metric import MetricList, MetricValues
+from flowpose.evaluation.metrics.metric import Metric, MetricList, MetricValues
+from flowpose.evaluation.metrics.names import CROP_METRICS
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.vectors import is_finite, mask_points, norm
@@ -140,7 +142,7 @@ def _epe_at_border(case: FlowCase) -> np.ndarray:
 
 @FLOW_METRICS.define("epe_background_px", "EPE on the background", "px", digits=3, span=None)
 def _epe_in_background(case: FlowCase) -> np.ndarray:
-    """Mean end-point error of the flow over all pixels outside the person.
+    """Mean end-point error of the flow over all pixels outside the person, within any crop.
 
     A dense ground-truth flow is needed.
     """
@@ -149,7 +151,7 @@ def _epe_in_background(case: FlowCase) -> np.ndarray:
 
 @FLOW_METRICS.define("epe_everywhere_px", "EPE all", "px", digits=3, span=None)
 def _epe_everywhere(case: FlowCase) -> np.ndarray:
-    """Mean end-point error of the flow over all pixels.
+    """Mean end-point error of the flow over all pixels of whole frames.
 
     A dense ground-truth flow is needed. The invalid-pixel masks of MPI-Sintel (Butler et al., ECCV
     2012) are not applied.
@@ -252,6 +254,17 @@ def _distance_from_pose(case: FlowCase) -> np.ndarray:
     return case.pair_errors["at_pose"]
 
 
+def _restrict_to_crop(metric: Metric) -> Metric:
+    """Define the twin of a metric of whole frames, which takes its place in cropped frames."""
+    compute = partial(metric.compute)
+    compute.__doc__ = f"`{metric.name}` within the crop."
+    title = re.sub(r"[ -]all$", "", metric.title) + " in the crop"
+    return replace(metric, name=CROP_METRICS[metric.name], title=title, compute=compute)
+
+
+FLOW_METRICS.extend([_restrict_to_crop(item) for item in FLOW_METRICS if item.name in CROP_METRICS])
+
+
 def score_flow(
     flows: Flows,
     pose: Pose,
@@ -298,7 +311,11 @@ def score_flow(
     case = FlowCase(
         flows, truth.joints_2d, pose_joints, frames, persons, crop, true_flows, is_scored
     )
-    return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
+    values = {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
+    whole = 0, 0, *person.header.video.size
+    is_whole = all(tuple(crop.at(t).box) == whole for t in range(n_frames))
+    blank = CROP_METRICS.values() if is_whole else CROP_METRICS
+    return values | {name: MetricValues(np.full(1, np.nan)) for name in blank}
 
 
 def end_point_errors(flows: Flows, joints: Points2D, scale: Scale = (1, 1)) -> MetricValues:

@@ -4,6 +4,16 @@ The list repeats the names that `pose` and `flow` define, because Snakemake vali
 an environment that may lack NumPy, and so cannot import those modules.
 """
 
+# The metrics whose names the literature uses for whole frames, with their names within a crop.
+CROP_METRICS = {
+    "epe_everywhere_px": "crop_epe_px",
+    "epe_matched_px": "crop_epe_matched_px",
+    "epe_unmatched_px": "crop_epe_unmatched_px",
+    "epe_below_1_percent": "crop_epe_below_1_percent",
+    "epe_below_3_percent": "crop_epe_below_3_percent",
+    "epe_below_5_percent": "crop_epe_below_5_percent",
+    "fl_percent": "crop_fl_percent",
+}
 METRIC_NAMES = [
     "mpjpe_mm",
     "pa_mpjpe_mm",
@@ -36,4 +46,5 @@ METRIC_NAMES = [
     "photometric_error",
     "epe_reference",
     "pose_flow_px",
+    *CROP_METRICS.values(),
 ]

@@ -64,29 +64,7 @@ Errors = Float[np.ndarray, "T J"]
 
 
 def mpjpe(predicted: Points3D, true: Points3D) -> Errors:
-    """Compute the per-joint position errors of a 3D pose, whose mean is the MPJPE.
-
-    The mean per-joint position error (MPJPE) is protocol 1 of Human3.6M (Ionescu et al., PAMI
-    2014). In each frame, both poses are first translated so that the midpoint of their hips is at
-    the origin. The error of a joint is then its Euclidean distance from the true joint.
-
-    Args:
-        predicted: The estimated joints in m, shape (T, 14, 3), in the order of `METRO_14`; NaN
-            where a joint is missing.
-        true: The ground-truth joints, with the same unit, shape and order.
-
-    Returns:
-        The errors in mm, shape (T, 14); NaN for missing joints, and in frames that lack a hip.
-        Their `np.nanmean` is the MPJPE.
-
-    Examples:
-        >>> true = np.random.default_rng(0).normal(size=(5, 14, 3))
-        >>> predicted = true + [0, 0, 2]  # moving the whole body causes no error
-        >>> predicted[:, 13, 0] += 0.07  # moving only the head by 7 cm does
-        >>> errors = mpjpe(predicted, true)
-        >>> print(errors.shape, errors[0, 13].round(1), errors.mean().round(1))
-        (5, 14) 70.0 5.0
-    """
+    """Compute the errors (T, 14) in mm of joints (T, 14, 3) in m, after aligning their hips."""
     return _MM_PER_M * norm(root_relative(predicted).astype(float) - root_relative(true))
 
 
@@ -117,30 +95,7 @@ def n_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
 
 
 def pa_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
-    """Compute the per-joint errors after Procrustes alignment, whose mean is the PA-MPJPE.
-
-    In each frame, the estimate is rotated, scaled and translated to fit the ground truth in the
-    least-squares sense (Umeyama, PAMI 1991). So only errors in the shape of the pose remain.
-    PA-MPJPE is protocol 2 of Human3.6M.
-
-    Args:
-        predicted: The estimated joints of any skeleton in m, shape (T, J, 3); NaN where a joint is
-            missing.
-        true: The ground-truth joints, with the same unit, shape and order.
-
-    Returns:
-        The errors in mm, shape (T, J); NaN for missing joints, and in frames in which fewer than
-        three joints are known in both poses. Their `np.nanmean` is the PA-MPJPE.
-
-    Examples:
-        A pose that is only scaled, rotated and moved has no error:
-
-        >>> true = np.random.default_rng(0).normal(size=(5, 14, 3))
-        >>> rotation = np.array([[0, 0, 1], [0, 1, 0], [-1, 0, 0]])
-        >>> errors = pa_mpjpe(1.2 * true @ rotation + [0, 0, 2], true)
-        >>> print(errors.shape, errors.mean().round(1))
-        (5, 14) 0.0
-    """
+    """Compute the errors (T, J) in mm of joints (T, J, 3) in m, after Procrustes alignment."""
     valid = is_finite(predicted) & is_finite(true)
     valid &= valid.sum(1, keepdims=True) >= _MIN_ALIGNED_JOINTS
     # Centre both poses. Missing joints become 0, so that they add nothing to the sums below.
@@ -378,8 +333,7 @@ def score_pose(
     """Compute all pose metrics, such as MPJPE, for one method's pose in one video.
 
     Every frame that has ground truth is scored, even if the estimator failed there and the pose was
-    interpolated. So a method cannot lower its error by skipping hard frames. A pose with the
-    axes of a crop is first turned into the camera's, which are those of the ground truth.
+    interpolated. So a method cannot lower its error by skipping hard frames.
 
     Args:
         pose: The pose to evaluate, in T frames.
@@ -416,13 +370,16 @@ def score_pose(
     joints_3d = mask_points(seen.joints_camera, estimated_3d)
     joints_2d = mask_points(seen.joints_2d, estimated_2d)
     joints_2d, true_2d, detected = map(crop.to_video, (joints_2d, true_2d, detected))
-    unturned = mask_points(pose.joints_3d, estimated_3d) if _has_axes_of(initial, pose) else None
+    own = pose.in_estimator_axes()
+    is_unturned = _has_axes_of(initial.in_estimator_axes(), own)
+    unturned = mask_points(own.joints_3d, estimated_3d) if is_unturned else None
     case = PoseCase(
         joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time, shot, unturned
     )
     scored = np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1)
     metrics = {metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS}
-    if is_relative:
+    # Without 2D joints of its own, a pose has no place in front of the camera.
+    if is_relative or np.isnan(pose.joints_2d).all():
         metrics["path_mm"].values[:] = np.nan
     return Scores(
         metrics=metrics,
@@ -444,13 +401,19 @@ def _check_joints(pose: Pose, initial: Pose, truth: GroundTruth) -> None:
     """Raise an InputError if a pose cannot be scored against the ground truth.
 
     The pose must have the same array shape as the ground truth. And it must have no NaN where the
-    unrefined pose `initial` has a value, so that a method cannot drop difficult joints.
+    unrefined pose `initial` has a value, so that a method cannot drop difficult joints. Only all 2D
+    or all 3D joints may be missing.
     """
     shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
     problem = f"the joints have the shape {shape}, but the ground truth has {true_shape}"
     check(shape == true_shape, "the pose", problem, "both must cover the same frames")
-    is_complete = is_finite(pose.joints_2d[is_finite(initial.joints_2d)]).all()
-    is_complete &= is_finite(pose.joints_camera[is_finite(initial.joints_3d)]).all()
+    is_complete = all(
+        np.isnan(own).all() or is_finite(own[is_finite(expected)]).all()
+        for own, expected in (
+            (pose.joints_2d, initial.joints_2d),
+            (pose.joints_camera, initial.joints_3d),
+        )
+    )
     problem = "some joints that the initial estimate has are missing (NaN)"
     check(is_complete, "the pose", problem, "fill them in, for example from the initial estimate")
 

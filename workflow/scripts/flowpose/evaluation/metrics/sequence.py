@@ -12,6 +12,7 @@ import h5py
 from flowpose.arrays import File
 from flowpose.evaluation.metrics.flow import FLOW_METRICS
 from flowpose.evaluation.metrics.metric import Metric, MetricValues, Scores
+from flowpose.evaluation.metrics.names import CROP_METRICS
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS, POSE_METRICS
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.io.storage import hdf5
@@ -47,9 +48,9 @@ _BONE_NAMES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LEN
 def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None) -> list[Metric]:
     """Choose the metrics that the summary tables show as columns.
 
-    These are the metrics that the user has chosen. If none of them has values, the following are
-    tried in turn: the default metrics that compare with ground truth, the default metrics that need
-    no ground truth, and finally all metrics.
+    These are the metrics that the user has chosen, with their twins for a crop. If none of them has
+    values, the following are tried in turn: the default metrics that compare with ground truth, the
+    default metrics that need no ground truth, and finally all metrics.
 
     Args:
         available: The names of the metrics that have values. Names that are not metrics are
@@ -62,7 +63,8 @@ def select_main_metrics(available: Collection[str], chosen: Sequence[str] | None
     with_truth = list(_WITH_TRUTH)
     if "mpjpe_mm" in available:
         with_truth.remove("error_2d_px")
-    for names in (chosen or (), with_truth, WITHOUT_TRUTH, METRICS_BY_NAME):
+    twins = (twin for name in chosen or () for twin in (name, CROP_METRICS.get(name, name)))
+    for names in (dict.fromkeys(twins), with_truth, WITHOUT_TRUTH, METRICS_BY_NAME):
         if main := [METRICS_BY_NAME[name] for name in names if name in available]:
             break
     return main

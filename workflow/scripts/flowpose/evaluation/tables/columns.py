@@ -60,10 +60,16 @@ def format_means(summary: pd.DataFrame, metric: Metric, column: str) -> Column:
     means, is_partial = summary[column], summary[f"{metric.name}_partial"]
     cells = means.map(metric.format)
     if (spread := summary.get(f"{column}_sd")) is not None:
-        cells = cells.mask(spread.notna(), cells + " ± " + spread.map(metric.format))
+        cells = cells + spread.map(lambda value: _format_spread(value, metric))
     cells = cells.mask(is_partial, cells + PARTIAL)
     heading = metric.title, f"({metric.unit})"
     return Column(heading, list(cells), list(summary[f"{metric.name}_n_sequences"]))
+
+
+def _format_spread(deviation: float, metric: Metric) -> str:
+    """Write " ± 0.1", with up to two further decimals to avoid 0. Less than that is omitted."""
+    texts = (f"{deviation:.{metric.digits + n}f}" for n in range(3))
+    return next((f" ± {text}" for text in texts if float(text) > 0), "")
 
 
 def mark_differences(means: Column, summary: pd.DataFrame, metric: Metric) -> Column:

@@ -5,13 +5,26 @@ Snakemake imports this module while it plans its jobs, so it must not import Num
 
 import re
 
-# The settings that have no effect in a finetuning with `max_steps: 0`.
-IDLE_WITHOUT_STEPS = {
-    *(f"finetuning.{key}" for key in ("epochs", "learning_rate", "limb_width", "seed")),
+from flowpose.settings.flow_kinds import CUSTOM, parse_model
+
+_OF_STEPS = {
+    *(f"finetuning.{key}" for key in ("epochs", "learning_rate", "limb_width")),
     *(f"finetuning.weights.{key}" for key in ("target", "photometric")),
 }
 # The algorithms that only draw a pose's motion over the initial flow.
 DRAWN = "drawn", "drawn-paper"
+
+
+def list_idle_without_steps(model: str, weights: str | None) -> set[str]:
+    """List the settings that have no effect in a finetuning with `max_steps: 0`.
+
+    Args:
+        model: The flow's key `model`.
+        weights: The flow's key `weights`. Without them, or in a user's code, the seed may draw the
+            network's weights.
+    """
+    is_seeded = not weights or parse_model(model)[0] is CUSTOM
+    return _OF_STEPS if is_seeded else {*_OF_STEPS, "finetuning.seed"}
 
 
 def is_control(name: str, algorithm: str, max_steps: int | None) -> bool:

@@ -16,7 +16,13 @@ from flowpose.evaluation.metrics.sequence import (
     REFERENCE_METRICS,
     select_main_metrics,
 )
-from flowpose.evaluation.tables.study import StudyDescription, average_sequences, pool, split_seeds
+from flowpose.evaluation.tables.study import (
+    ARRAYS,
+    StudyDescription,
+    average_sequences,
+    pool,
+    split_seeds,
+)
 
 # The columns of sequences.csv that count frames, with their definitions for the docs.
 COUNTS = {
@@ -51,11 +57,15 @@ def build_sequences(study: StudyDescription, means: pd.DataFrame) -> pd.DataFram
     is_partial = scored.filter([f"{name}_partial" for name in METRICS_BY_NAME]).eq(True)
     names = is_partial.columns.str.removesuffix("_partial")
     scored["partial"] = [" ".join(names[row]) for row in is_partial.to_numpy()]
+    reasons = {**study.left_out, **study.missing}
+    reasons = {name: reason for name, reason in reasons.items() if name not in study.sequences}
+    # A row of a user's arrays may also lack a sequence that the other rows have.
+    own = {ARRAYS: dict.fromkeys(study.sequences, "no arrays were given") | reasons}
     absent = pd.DataFrame(
         {"method": method, "sequence": sequence, "missing": reason}
         for method in means.index.unique("method")
-        for sequence, reason in {**study.left_out, **study.missing}.items()
-        if sequence not in study.sequences
+        for sequence, reason in own.get(study.methods[method].algorithm, reasons).items()
+        if (method, sequence) not in means.index
     )
     table = pd.concat([scored, absent], ignore_index=True).astype(dict.fromkeys(COUNTS, "Int64"))
     if study.recordings:

@@ -19,7 +19,7 @@ from flowpose.doubts import Doubt
 from flowpose.errors import Message, check
 from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
-from flowpose.evaluation.tables.controls import IDLE_WITHOUT_STEPS, is_control
+from flowpose.evaluation.tables.controls import is_control, list_idle_without_steps
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.tables import name_missing
 from flowpose.settings.parts import NONE
@@ -27,12 +27,16 @@ from flowpose.settings.parts import NONE
 # The pseudo-algorithms of two rows that flowpose adds itself: the unrefined initial estimate, and
 # the ground-truth flow, which is scored like an estimate.
 INITIAL, TRUTH = "initial", "truth"
+# The pseudo-algorithm of a row that a user has added as arrays. It may lack sequences.
+ARRAYS = "arrays"
 # The fewest sequences for a confidence interval.
 # With two, the interval would be 13 times as wide as the difference between them.
 MIN_SEQUENCES = 3
 _CONFIDENCE_LEVEL = 0.95
 # A setting with only two values is usually a method and its control, and not a sweep.
 _MIN_SWEEP_VALUES = 3
+# A smaller difference comes from converting equal results, and must not count as significant.
+_ROUNDING = 1e-9
 
 
 @dataclass(frozen=True)
@@ -88,7 +92,10 @@ class MethodRow:
     @property
     def cells(self) -> dict[str, Any]:
         """The settings for the tables' columns, without those of a training that takes no step."""
-        idle = IDLE_WITHOUT_STEPS if self.settings.get("finetuning.max_steps") == 0 else set()
+        idle = set()
+        if self.settings.get("finetuning.max_steps") == 0:
+            network = self.settings.get("flow.model", ""), self.settings.get("flow.weights")
+            idle = list_idle_without_steps(*network)
         values = {key: value for key, value in self.settings.items() if key not in idle}
         return values | {key: "null" for key in self.swept if values[key] is None}
 
@@ -219,6 +226,8 @@ class StudyDescription:
             method, that estimator's name is appended.
         """
         other = self.methods[str(row.compared_with)]
+        if row.algorithm == ARRAYS:
+            return other.name
         estimator = other.parts.get("estimator")
         if estimator not in (row.parts.get("estimator"), None, *other.name.split(", ")):
             return f"{other.name}, {estimator}"
@@ -282,13 +291,16 @@ def find_varied(mappings: Iterable[Mapping[str, Any]]) -> list[str]:
     return [key for key, items in values.items() if any(item != items[0] for item in items)]
 
 
-def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
+def read_means(
+    study: StudyDescription, files: Sequence[File], own: Sequence[Scores] = ()
+) -> pd.DataFrame:
     """Read the per-frame errors of an experiment, and average them for each method and video.
 
     Args:
         study: The experiment's methods and videos (called sequences). A method may have a baseline:
             another method with which it is compared.
         files: The HDF5 files of per-frame errors, one for each method and video, in any order.
+        own: The errors of the rows that have no files.
 
     Returns:
         A table indexed by `method` and `sequence`, in the order of `study`. Some columns describe
@@ -315,7 +327,8 @@ def read_means(study: StudyDescription, files: Sequence[File]) -> pd.DataFrame:
             by_sequence[hdf5.read_text_attribute(h5, "sequence")].append(file)
     rows = defaultdict(list)
     for sequence in study.sequences:
-        scores = _match_rows(study, sequence, map(read_scores, by_sequence[sequence]))
+        added = (item for item in own if item.sequence == sequence)
+        scores = _match_rows(study, sequence, [*map(read_scores, by_sequence[sequence]), *added])
         averaged = {name: _average_seeds(runs) for name, runs in scores.items()}
         for name, means in _compare_rows(study, averaged).items():
             runs = zip(study.methods[name].seeds, scores[name], strict=False)
@@ -361,13 +374,16 @@ def _match_rows(
 
     `study` lists the methods, and `sequence` is the video's name. A method that takes the
     ground-truth flow as its input is skipped if it has no scores, because some videos lack that
-    flow.
+    flow. So is a row of a user's arrays.
 
     Raises:
         InputError: Any other method has no scores, or the scores cover different numbers of frames.
     """
     by_id, remedy = {item.method: item for item in scores}, "run again with --forcerun score"
-    rows = [row for row in study.methods.values() if row.id in by_id or row.algorithm != TRUTH]
+    may_lack = TRUTH, ARRAYS
+    rows = [
+        row for row in study.methods.values() if row.id in by_id or row.algorithm not in may_lack
+    ]
     for id in (id for row in rows for id in row.ids):
         check(id in by_id, sequence, f"the scores of the method {id} are missing", remedy)
     found = {row.name: [by_id[id] for id in row.ids] for row in rows}
@@ -411,8 +427,10 @@ def _compare_rows(
             means[name][f"{metric}_joints"] = scores[name].name_joints(METRICS_BY_NAME[metric])
             means[name][f"{metric}_partial"] = (own.valid != in_any).any()
             if baseline := values.get(study.methods[name].compared_with or ""):
-                difference = MetricValues(own.values - baseline.values)
-                means[name][f"{metric}_difference"] = difference.mean()
+                difference = MetricValues(own.values - baseline.values).mean()
+                means[name][f"{metric}_difference"] = (
+                    0.0 if abs(difference) < _ROUNDING else difference
+                )
                 means[name][f"{metric}_difference_partial"] = (own.valid != baseline.valid).any()
     return means
 

@@ -13,7 +13,6 @@ from itertools import product
 import numpy as np
 import pandas as pd
 
-from flowpose import __version__
 from flowpose._utils.messages import name_some
 from flowpose.errors import format_count
 from flowpose.evaluation.metrics.metric import Metric
@@ -26,8 +25,6 @@ from flowpose.evaluation.metrics.sequence import (
 from flowpose.evaluation.tables.columns import (
     ABOUT_PARTIAL_DIFFERENCES,
     ABOUT_PARTIAL_MEANS,
-    HIGHER,
-    LOWER,
     PARTIAL,
     Column,
     explain_partial,
@@ -39,7 +36,6 @@ from flowpose.evaluation.tables.columns import (
 )
 from flowpose.evaluation.tables.controls import DRAWN
 from flowpose.evaluation.tables.csv_tables import PARTS
-from flowpose.evaluation.tables.latex import format_latex_table
 from flowpose.evaluation.tables.study import (
     MIN_SEQUENCES,
     TRUTH,
@@ -171,11 +167,12 @@ def format_main_table(study: StudyDescription, means: pd.DataFrame, summary: pd.
     return _join_markdown(study, [table.to_markdown() for table in tables])
 
 
-def format_main_latex(study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame) -> str:
-    """Format the mean errors of `format_main_table` as LaTeX, for table.tex.
+def tabulate_main_means(
+    study: StudyDescription, means: pd.DataFrame, summary: pd.DataFrame
+) -> list[TextTable]:
+    """Build the tables of the mean errors of `format_main_table`, with marks for table.tex.
 
-    A mean is marked only if the interval of its paired difference in table.md excludes zero. The
-    caption warns if some videos have no results, or if the experiment has logged a warning.
+    A mean is marked only if the interval of its paired difference in table.md excludes zero.
 
     Args:
         study: The description of the experiment, with its methods and videos.
@@ -188,31 +185,19 @@ def format_main_latex(study: StudyDescription, means: pd.DataFrame, summary: pd.
     columns = zip(main.numbers, metrics, strict=True)
     numbers = [mark_differences(column, rows, metric) for column, metric in columns]
     caption = " ".join([main.caption, *_explain_marks(study, rows, metrics)])
-    tables = [replace(main, numbers=numbers, caption=caption), *pooled]
-    notice = "".join(f"{text}. " for text in study.describe_missing())
-    if study.warnings:
-        notice += "WARNING: some results may be invalid; see table.md. "
-    floats = [f"% {notice}Written by flowpose {__version__}. It needs booktabs and graphicx."]
-    for kind, table in zip(("means", "pooled"), tables, strict=False):
-        label = f"tab:{study.dataset}-{kind}".lower().replace(" ", "-")
-        floats.append(format_latex_table(table.texts, table.cells, notice + table.caption, label))
-    return "\n".join(floats)
+    return [replace(main, numbers=numbers, caption=caption), *pooled]
 
 
 def _explain_marks(
     study: StudyDescription, summary: pd.DataFrame, metrics: Sequence[Metric]
 ) -> Iterator[str]:
-    """Yield sentences for table.tex that say what its arrows mean, or why it can have none."""
+    """Yield sentences for table.tex that name the baselines, or say why it can have no arrows."""
     rows = [row for row in study.compared if row.name in set(summary["method"])]
     if not rows:
         return
     if not summary[[f"{metric.name}_difference_low" for metric in metrics]].count().any():
         yield f"No difference is marked, as a confidence interval needs {MIN_SEQUENCES} sequences."
         return
-    yield (
-        f"{LOWER} and {HIGHER} mark a result that is below or above its baseline, with a 95 % "
-        "confidence interval of the paired difference that excludes zero."
-    )
     variants = (row for row in rows if row in study.variants)
     others = [f"that of “{row.name}” is “{study.name_baseline(row)}”" for row in variants]
     yield "; ".join(["A method's baseline is its initial estimate", *others]) + "."
@@ -508,7 +493,7 @@ def describe_seeds(rows: Iterable[MethodRow], *, has_spread: bool = False) -> It
         yield f"A value with ± is the mean of {seeds}, and the standard deviation between them."
     else:
         yield f"In a row with {seeds}, each sequence counts once, with the mean of its seeds."
-    if any(row.settings["finetuning.mode"] == "exact" for row in repeated):
+    if any(row.settings.get("finetuning.mode") == "exact" for row in repeated):
         yield (
             "The exact mode draws nothing at random unless the network itself does, so its seeds "
             "are repeats, which differ only on a GPU."

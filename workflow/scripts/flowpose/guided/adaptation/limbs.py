@@ -69,6 +69,7 @@ class Body:
     """
 
     def __init__(self, pose: Pose) -> None:
+        pose = pose.in_estimator_axes()
         self._joints = mask_points(pose.joints_2d, pose.estimated[:, None])
         # Without a person nothing is drawn, and any scale will do.
         self._px_per_m = pose.px_per_m if pose.estimated.any() else np.ones(len(self._joints))
@@ -114,7 +115,7 @@ def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) 
         For each of the T-1 pairs of frames, the mask of the person in its first frame, shape (H,
         W). A mask is drawn when it is accessed.
     """
-    body = Body(pose.with_detections(keypoints.joints_2d, keypoints.weights()))
+    body = Body(pose.in_estimator_axes().with_detections(keypoints.joints_2d, keypoints.weights()))
     return LazyStream(lambda t: body.render(t, shape).mask, range(len(pose.joints_2d) - 1))
 
 

@@ -61,6 +61,7 @@ def _add_track(h5: h5py.Group, track: TrackInfo) -> None:
 def _add_pose(h5: h5py.Group, pose: Pose) -> None:
     """Store the fields of a 3D pose in an open HDF5 file, except optional ones that are None."""
     _add_placed_joints(h5, pose.in_camera_axes())
+    pose = pose.in_estimator_axes()
     if pose.traits.in_crop_camera:
         # Later steps continue from these very numbers, which turning back would round.
         _add_placed_joints(h5.create_group(_CROP_AXES), pose)
@@ -112,7 +113,7 @@ def read_pose(path: File) -> Pose:
         travels = hdf5.read_optional(h5, "camera_travels")
         attributes = hdf5.read_attributes(h5)
         own = {name: hdf5.read(h5[_CROP_AXES], name) for name in _TURNED if _CROP_AXES in h5}
-        return hdf5.read_fields(
+        pose: Pose = hdf5.read_fields(
             h5,
             Pose,
             **own,
@@ -126,6 +127,7 @@ def read_pose(path: File) -> Pose:
             doubts=hdf5.get_doubts(h5),
             **{name: bool(attributes[name]) for name in _FLAGS},
         )
+    return pose.in_camera_axes()
 
 
 def _add_keypoints(h5: h5py.Group, keypoints: Keypoints) -> None:
@@ -280,6 +282,7 @@ def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
 
     * `in_crop_camera`: the pose was estimated in the axes of a virtual camera that looks straight
       at the person, and is in the group `crop_axes` with these axes.
+    * `has_unstated_axes`: the camera's axes are only assumed.
     * `needs_lifting`: the depth of the joints must still be predicted from the 2D keypoints.
     * `bad`: an optional mask of the frames whose pose is implausible.
     * `keeps_bad_frames`: the filter and the paper's method do not interpolate these frames.
@@ -289,6 +292,8 @@ def _add_traits(h5: h5py.Group, traits: EstimateTraits, n_frames: int) -> None:
     if traits.bad_frames:
         hdf5.add(h5, "bad", np.isin(range(n_frames), traits.bad_frames), axes="frame")
         h5.attrs["keeps_bad_frames"] = traits.keeps_bad_frames
+    if traits.has_unstated_axes:
+        h5.attrs["has_unstated_axes"] = True
     if traits.n_after_end:
         h5.attrs["n_after_end"] = traits.n_after_end
     if traits.steady_frames:
@@ -304,6 +309,7 @@ def _read_traits(h5: h5py.Group) -> EstimateTraits:
         keeps_bad_frames=bool(h5.attrs.get("keeps_bad_frames")),
         steady_frames=_list_frames(hdf5.read(h5, "steady")) if "steady" in h5 else (),
         n_after_end=int(h5.attrs.get("n_after_end", 0)),
+        has_unstated_axes=bool(h5.attrs.get("has_unstated_axes")),
     )
 
 

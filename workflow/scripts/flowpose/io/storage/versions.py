@@ -10,14 +10,17 @@ a function of this module, and then sees the current layout.
   the group `crop_axes`. pose.npz gains the arrays `details` and `face`.
   A finished checkpoint may have its weights in a second file. A sequence has fewer settings files.
 * Format 5 adds the scale and the terms of the loss to a checkpoint, and `fits_frames` to a flow.
+  A study has table.json.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """
 
 import csv
 import hashlib
+import io
 import json
 import os
+import re
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -109,8 +112,59 @@ def upgrade_rows(values: Mapping[str, Any], table: Path) -> dict[str, Content]:
     """
     if "methods" in values or not table.is_file():
         return dict(values.get("methods", {}))
-    lines = csv.DictReader(table.read_text("utf-8").splitlines())
+    lines = _read_lines(table)
     return {line["method"]: {key: line[key] for key in _PARTS if line.get(key)} for line in lines}
+
+
+def upgrade_description(study: Path, values: Mapping[str, Any]) -> Content:
+    """Return the content of a study's table.json, which describes the rows of its tables.
+
+    Before format 5, the description comes from the tables themselves. It then lacks the rows'
+    settings, so each row has its full name in place of a column for a swept value.
+
+    Args:
+        study: The folder of a study that has its tables.
+        values: The values of the settings file tables.json.
+    """
+    if (path := study / "table.json").is_file():
+        return check_version(path, json.loads(path.read_bytes()))
+    table, lines = (_read_lines(study / name) for name in ("table.csv", "sequences.csv"))
+    parts, seeds = upgrade_rows(values, study / "sequences.csv"), values.get("seeds", {})
+
+    def describe(row: Mapping[str, str]) -> Content:
+        own = dict(parts.get(name := row["method"], {"algorithm": "truth"}))
+        own.pop("seeds", None)
+        runs = [(int(seed), key) for seed, key in seeds.get(name, {}).items()]
+        return {
+            "id": runs[0][1] if runs else ".".join(map(str, own.values())),
+            "name": name,
+            "label": name,
+            "algorithm": own.pop("algorithm"),
+            "parts": own,
+            "compared_with": row["compared_with"] or None,
+            "changes": [row["changes"]] if row.get("changes") else [],
+            "seeds": runs,
+        }
+
+    absent = {line["sequence"]: line["missing"] for line in lines if not line["n_frames"]}
+    missing = {k: text for k, text in absent.items() if f", {k}, " in f", {table[0]['missing']}, "}
+    return {
+        "dataset": lines[0]["dataset"],
+        "methods": list(map(describe, table)),
+        "sequences": [*dict.fromkeys(line["sequence"] for line in lines if line["n_frames"])],
+        "missing": missing,
+        "excluded": values.get("exclude", []),
+        "left_out": {name: reason for name, reason in absent.items() if name not in missing},
+        "recordings": {x["sequence"]: (x["subject"], x["action"]) for x in lines if "action" in x},
+        "note": values.get("note") or "",
+        "metrics": values.get("metrics"),
+    }
+
+
+def _read_lines(table: Path) -> list[dict[str, str]]:
+    """Read a CSV file, without the apostrophes that keep its texts from being formulas."""
+    lines = csv.DictReader(io.StringIO(table.read_text("utf-8")))
+    return [{key: re.sub(r"^'(?=\s*[-=+@])", "", text) for key, text in x.items()} for x in lines]
 
 
 def upgrade_sequence_values(read: Callable[[str], Content], estimator: str) -> Content:
