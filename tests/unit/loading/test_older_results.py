@@ -47,6 +47,8 @@ def test_a_study_has_the_videos_pixels_and_its_own_scores(study, tmp_path):
     names = ["epe_person_px", "epe_px"]
     expected = [results[INITIAL].scores[names], result.scores[names]]
     np.testing.assert_allclose(table[names], expected, rtol=1e-5)
+    as_array = flowpose.evaluate(result.clip, result.pose, flows=np.asarray(result.flows))
+    np.testing.assert_allclose(as_array.loc["refined", names], result.scores[names], atol=1e-4)
     assert np.nanmean(result.errors["epe_px"]) == pytest.approx(result.scores["epe_px"])
     assert [loss.shape for loss in result.losses] == [(1, 3)] and list(result.seeds) == [0]
     assert results[INITIAL].network is None and not results[INITIAL].losses

@@ -6,6 +6,7 @@ demand. `parse_flows` validates the flows that users pass to the functions of th
 
 from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple, get_args
 
@@ -27,6 +28,7 @@ from flowpose.flow.import_flow import check_flow_size, convert_given_flows
 from flowpose.frames.video.snapshot import Snapshot
 from flowpose.geometry.crop_flow import uncrop_flow
 from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.restore_flow import restore_flow
 from flowpose.guided.adaptation.candidates import resize_flow
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.atomic import check_no_files
@@ -430,7 +432,17 @@ def parse_flows(clip: Clip, flows: ArrayLike, name: str = "flows") -> list[FlowR
         check(np.isfinite(flow).all(), name, "some values are not finite", remedy)
         return flow
 
-    converted = convert_given_flows(LazyStream(complete, range(n_pairs)), header, clip.frames, name)
+    @cache
+    def restore(t: int) -> Flow | None:
+        return restore_flow(complete(t), (header.crop.at(t), header.crop.at(t + 1)))
+
+    def read(t: int) -> Flow:
+        restored = restore(t) if is_enlarged else None
+        return complete(t) if restored is None else restored
+
+    # A loaded flow of scaled frames must get its own scores again when it comes back as an array.
+    is_enlarged = fields[0].shape[1::-1] == header.video.size and restore(0) is not None
+    converted = convert_given_flows(LazyStream(read, range(n_pairs)), header, clip.frames, name)
     return [FlowResult(converted[t]) for t in range(n_pairs)]
 
 

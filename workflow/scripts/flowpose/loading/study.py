@@ -120,9 +120,8 @@ class Study(Mapping[str, "SequenceResults"]):
             joints: The 3D joints in m, shape (T, J, 3) for the frames `clip.header.index`, or (F,
                 J, 3) for all frames of the video.
             joints_2d: The 2D joints in pixels of the video, shape (T, J, 2) or (F, J, 2).
-            flows: The flows between the T frames, shape (T-1, H, W, 2), in pixels of the video. If
-                the study has scaled its frames, an array is resampled like a folder of flows, which
-                smooths it slightly. An `OpticalFlow` of the same frames is scored as it is.
+            flows: The flows between the T frames, shape (T-1, H, W, 2), in pixels of the video.
+                They are scored at the size of the study's frames, like a folder of flows.
             skeleton: The J joints, such as "h36m17", or a list of their names.
             axes: The axes of `joints`: "camera", "crop" or "world".
             compared_with: The name of the baseline's row. The default is the initial estimate.

@@ -35,8 +35,8 @@ MIN_SEQUENCES = 3
 _CONFIDENCE_LEVEL = 0.95
 # A setting with only two values is usually a method and its control, and not a sweep.
 _MIN_SWEEP_VALUES = 3
-# A smaller difference comes from converting equal results, and must not count as significant.
-_ROUNDING = 1e-9
+# A smaller difference of such a row comes from converting its arrays, and would print as 0.
+_ROUNDING = 5e-4
 
 
 @dataclass(frozen=True)
@@ -428,9 +428,8 @@ def _compare_rows(
             means[name][f"{metric}_partial"] = (own.valid != in_any).any()
             if baseline := values.get(study.methods[name].compared_with or ""):
                 difference = MetricValues(own.values - baseline.values).mean()
-                means[name][f"{metric}_difference"] = (
-                    0.0 if abs(difference) < _ROUNDING else difference
-                )
+                is_copy = study.methods[name].algorithm == ARRAYS and abs(difference) < _ROUNDING
+                means[name][f"{metric}_difference"] = 0.0 if is_copy else difference
                 means[name][f"{metric}_difference_partial"] = (own.valid != baseline.valid).any()
     return means
 
