@@ -136,3 +136,15 @@ def test_a_damaged_field_is_noticed_when_it_is_read(tmp_path, provenance, flows)
     with pytest.raises(InputError, match=r"flow.h5: .*damaged"), open_flows(path) as reader:
         assert reader[0].shape == (4, 5, 2)
         reader[2]
+
+
+def test_a_source_may_fill_one_array_again_and_again(tmp_path, provenance):
+    def refill():
+        flow = np.empty((300, 300, 2), np.float32)
+        for value in range(12):
+            flow.fill(value)
+            yield flow
+
+    write_flows(tmp_path / "flow.h5", refill(), provenance, threads=3)
+    with open_flows(tmp_path / "flow.h5") as flows:
+        assert [np.unique(flows[t]).tolist() for t in range(12)] == [[t] for t in range(12)]

@@ -6,6 +6,7 @@ times.
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from copy import deepcopy
 
 import h5py
 import numpy as np
@@ -140,9 +141,9 @@ def write_flows(
     # A coarse step is chosen to save disk space, so the slower compression is worth its time.
     is_coarse = step_px > FLOW_STEP_PX
 
-    def compress(item: tuple[int, Flow | FlowResult]) -> tuple[float, Chunk, Chunk | None]:
+    def compress(item: tuple[int, FlowResult]) -> tuple[float, Chunk, Chunk | None]:
         t, result = item
-        flow, fb_error = result if isinstance(result, tuple) else FlowResult(result)
+        flow, fb_error = result
         problem = f"the flow of frame pair {t} is not finite"
         remedy = "if the network was finetuned, the training has diverged; lower learning_rate"
         check(np.isfinite(flow).all(), path, problem, remedy)
@@ -151,10 +152,12 @@ def write_flows(
         errors = None if fb_error is None else hdf5.compress(fb_error.astype("f2"))
         return unit, hdf5.compress(stored, smallest=is_coarse), errors
 
+    # The source may fill the same array again while another thread still compresses it.
+    copies = (deepcopy(item if isinstance(item, tuple) else FlowResult(item)) for item in flows)
     with hdf5.create(path, provenance) as h5:
         units = []
         # Other threads compress, so that a GPU can compute the next flow in the meantime.
-        for unit, flow, errors in prefetch_map(compress, enumerate(flows), threads):
+        for unit, flow, errors in prefetch_map(compress, enumerate(copies), threads):
             units.append(unit)
             hdf5.append(h5, "flow", flow, "pair row column xy", "flow_unit px")
             if errors:
