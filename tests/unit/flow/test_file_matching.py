@@ -27,7 +27,10 @@ def select(numbers, frames=ALL, function=select_pair_files):
         ("01345", range(1, 7), "1-345"),
         ("026", range(0, 7, 2), "02-"),
         ("123456", ALL, "123456"),
-        ("345678", ALL, "345678"),
+        ("024", range(0, 7, 2), "024"),
+        ("123", range(0, 7, 2), "123"),
+        ("123456", range(2, 5), "34"),
+        ("5", range(5, 7), "5"),
         ("012", range(3, 7), "012"),
         ("234", range(2, 6), "234"),
     ],
@@ -45,8 +48,12 @@ def test_a_file_is_placed_by_its_number(numbers, frames, expected):
         ([0, 1, "1 (copy)", 2, 3, 4], ALL, "copy"),
         ("234567", ALL, "cam2_2.flo"),
         ("234567", range(4), "cam2_2.flo"),
+        ("345678", ALL, "cam2_3.flo .* frames 0 to 5"),
+        ("024", range(1, 7, 2), "2 selected pairs"),
+        ("02", range(1, 7, 2), "cam2_0.flo .* frames 1 to 3"),
+        ("246", range(0, 7, 2), "cam2_2.flo .* frames 0 to 4"),
+        ("4", range(5, 7), "cam2_4.flo .* frames 5 to 5"),
     ],
-    ids=["from 0 or 1", "a part", "of other pairs", "a copy", "the first", "the first, in a part"],
 )
 def test_an_ambiguous_gap_is_named(numbers, frames, message):
     with pytest.raises(InputError, match=f"flow: .*{message}"):
@@ -77,3 +84,25 @@ def test_a_surplus_file_that_is_named_like_a_lost_image_is_refused():
 def test_masks_of_the_whole_video_suit_any_step():
     assert select("012356", range(0, 7, 2), select_first_frame_files) == "02-"
     assert select("012356", range(1, 7), select_first_frame_files) == "123-5"
+
+
+@pytest.mark.parametrize("frames", [ALL, range(2, 5)])
+def test_a_counter_from_1_is_not_taken_for_the_names_of_images_from_0(frames):
+    header = make_header(frames, [f"{n}.png" for n in ALL])
+    files = [Path(f"flow/{n + 1}.flo") for n in range(6)]
+    assert select_pair_files(files, header) == files[frames.start : frames.stop - 1]
+
+
+@pytest.mark.parametrize("prefix", ["f", "flow_"])
+def test_other_numbers_must_be_those_of_the_selected_images(prefix):
+    images = [f"f{n + 10}.png" for n in ALL]
+    files = [Path(f"flow/{prefix}{n}.flo") for n in (10, 12)]
+    assert select_pair_files(files, make_header([0, 2, 4], images)) == files
+    with pytest.raises(InputError, match="frames 11 to 13"):
+        select_pair_files(files, make_header([1, 3, 5], images))
+
+
+def test_masks_of_other_frames_are_refused():
+    assert select("246", range(2, 7, 2), select_first_frame_files) == "24"
+    with pytest.raises(InputError, match="frames 1 to 5"):
+        select("246", range(1, 7, 2), select_first_frame_files)

@@ -19,9 +19,9 @@ FRAMES = np.zeros((3, 32, 32, 3), np.uint8)
 
 
 def write_flows(folder, shape=(30, 40), n_files=2, suffix=".flo", valid=1):
-    """File t has the flow (3 + t, -1). In the order of the alphabet, the second one is first."""
+    """File t has the flow (3 + t, -1)."""
     for t in range(n_files):
-        flow, path = np.full((*shape, 2), [3 + t, -1], np.float32), str(folder / f"{9 + t}{suffix}")
+        flow, path = np.full((*shape, 2), [3 + t, -1], np.float32), str(folder / f"{1 + t}{suffix}")
         if suffix == ".flo":
             cv2.writeOpticalFlow(path, flow)
         else:
@@ -47,8 +47,8 @@ def test_flows_of_the_frames_stay_as_they_are(tmp_path):
     [
         ({"n_files": 0}, r": .*\.flo\b.*\.png"),
         ({"n_files": 5}, r": \D*5\D+2\b"),
-        ({"shape": (15, 20)}, "9.flo: .*20 x 15.*40 x 30.*32 x 32"),
-        ({"suffix": ".png", "valid": 0}, "9.png: .*invalid"),
+        ({"shape": (15, 20)}, "1.flo: .*20 x 15.*40 x 30.*32 x 32"),
+        ({"suffix": ".png", "valid": 0}, "1.png: .*invalid"),
     ],
 )
 def test_files_that_do_not_fit_are_explained(tmp_path, files, problem):

@@ -6,7 +6,7 @@ folder is refused.
 
 import logging
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from pathlib import Path
 
@@ -20,15 +20,15 @@ _log = logging.getLogger(__name__)
 def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
     """Choose the flow file or occlusion mask for each pair of consecutive processed frames.
 
-    The folder must have one of these layouts:
+    The first of these layouts that fits the folder counts:
 
-    1. The video is a folder of images, and each file is named like the first image of its pair.
-    2. There is exactly one file for each processed pair.
-    3. There is one file for each pair of the whole video.
-    4. Each file is named after both frames of its pair, as flowpose's exports are.
+    1. Each file is named after both frames of its pair, as flowpose's exports are.
+    2. There is one file for each processed pair, or for each pair of the whole video, and the
+       numbers are a plain counter from 0 or from 1.
+    3. The video is a folder of images, and each file is named like the first image of its pair.
+    4. The numbers are those of the pairs' first frames.
 
-    Layouts 1 and 3 require `frames.step: 1`. In layouts 2 and 3, files may be missing only if the
-    numbers of the others show which frames they belong to.
+    Files of the whole video, and layout 3 with missing files, require `frames.step: 1`.
 
     Args:
         files: All files of the folder, sorted by the numbers in their names.
@@ -40,17 +40,16 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
     Raises:
         InputError: The files fit none of the layouts, or have a gap and cannot be placed.
     """
-    is_dense = header.frame_range.step == 1
-    matched = _match_by_name(files, header) or _match_by_pair(files, header)
-    if matched := matched or _match_by_number(files, header, is_dense):
+    is_dense, frames = header.frame_range.step == 1, header.index[:-1].tolist()
+    n_pairs, n_video_pairs = len(frames), header.video.n_frames - 1
+    is_counted = _is_counter(files) and len(files) in (n_pairs, n_video_pairs * is_dense)
+    matched = _match_by_pair(files, header)
+    if not (matched or is_counted):
+        matched = _match_by_name(files, header) or _match_by_number(files, header, is_dense)
+    if matched:
         return matched
-    n_pairs, n_video_pairs = len(header.index) - 1, header.video.n_frames - 1
-    if len(files) == n_video_pairs:
-        # Counted from 1, such files may lack the first pair, and have one for the last frame.
-        problem = f"the files begin with {files[0].name}, so the one before it may be missing"
-        remedy = "add that file, or number the files from 0 or 1"
-        check(read_counter(files)[:2] != [2, 3], files[0].parent, problem, remedy)
     if len(files) == n_pairs:
+        _check_numbers(files, frames, header)
         return files
     # Some datasets also have a file for the last frame.
     covers_video = is_dense and len(files) in (n_video_pairs, n_video_pairs + 1)
@@ -64,7 +63,8 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
     if len(files) > n_video_pairs and files[1].stem == next(iter(header.video.stems), None):
         problem = f"{files[0].name} has no image, so the first image may be missing"
         check(False, files[0].parent, problem, "add the image, or remove the surplus file")
-    return [files[frame] for frame in header.index[:-1].tolist()]
+    _check_numbers(files, range(len(files)), header)
+    return [files[frame] for frame in frames]
 
 
 def select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
@@ -81,16 +81,56 @@ def select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Seq
     Raises:
         InputError: The number of masks is wrong, or they have a gap and cannot be placed.
     """
-    if matched := _match_by_name(masks, header) or _match_by_number(masks, header, True):
+    n_used, n_video = len(header.index), header.video.n_frames
+    is_counted = _is_counter(masks) and len(masks) in (n_used, n_video)
+    if not is_counted and (
+        matched := _match_by_name(masks, header) or _match_by_number(masks, header, True)
+    ):
         return matched
-    n_used = len(header.index)
     if len(masks) == n_used:
+        _check_numbers(masks, header.index.tolist(), header)
         return masks[:-1]
-    n_video = header.video.n_frames
     problem = f"found {format_count(len(masks), 'mask')} for {n_used} selected frames"
     remedy = f"give one for each selected frame, or one for each of the video's {n_video} frames"
     check(len(masks) == n_video, masks[0].parent, problem, remedy)
+    _check_numbers(masks, range(n_video), header)
     return [masks[frame] for frame in header.index[:-1]]
+
+
+def _read_numbers(files: Sequence[Path]) -> list[int]:
+    """Read the number in each name, as `read_counter` does. Of a single name, the last counts."""
+    return read_counter(files) if files[1:] else [*map(int, re.findall(r"\d+", files[0].stem)[-1:])]
+
+
+def _is_counter(files: Sequence[Path]) -> bool:
+    """Tell whether some files are numbered consecutively from 0 or from 1."""
+    return _read_numbers(files) in ([*range(first, first + len(files))] for first in (0, 1))
+
+
+def _number_frames(frames: Iterable[int], header: FramesHeader) -> list[int]:
+    """Return the numbers of some frames: those in their images' names, or else their indices."""
+    numbers = read_counter(list(map(Path, header.video.filenames)))
+    return [numbers[frame] if numbers else frame for frame in frames]
+
+
+def _check_numbers(files: Sequence[Path], frames: Sequence[int], header: FramesHeader) -> None:
+    """Check that the names of one file for each of some frames do not state other frames.
+
+    Raises:
+        InputError: The numbers are neither a plain counter nor those of the frames.
+    """
+    stems, expected = header.video.stems, _number_frames(frames, header)
+    is_named = stems and [file.stem for file in files] == [stems[frame] for frame in frames]
+    problem = (
+        f"the files are numbered from {files[0].name} to {files[-1].name}, but would be taken for "
+        f"the frames {expected[0]} to {expected[-1]}"
+    )
+    remedy = (
+        "select the frames that the files were made for, and add any missing file. If the files "
+        "are right, number them consecutively from 0"
+    )
+    is_right = is_named or _is_counter(files) or _read_numbers(files) in ([], expected)
+    check(is_right, files[0].parent, problem, remedy)
 
 
 def _match_by_pair(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
@@ -157,9 +197,10 @@ def _match_by_number(
     # From 1 to n_frames - 1 would be ambiguous: the file 0 may be missing.
     origins = {(0, n_frames - 2): 0, (0, n_frames - 1): 0, (1, n_frames): 1}
     origin = origins.get(ends) if ends and may_cover_video else None
-    is_selection = ends in [(index[0], last) for last in index[-2:]] and set(numbers) <= set(index)
+    own = _number_frames(index, header)
+    is_selection = ends in [(own[0], last) for last in own[-2:]] and set(numbers) <= set(own)
     if header.frame_range.step > 1 and is_selection:
-        origin = 0
+        index, origin = own, 0
     problem = f"the files are not numbered evenly: {gap}"
     remedy = (
         "add the missing file, or remove the stray one. If only some pairs have a file, use a "
