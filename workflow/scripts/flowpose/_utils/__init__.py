@@ -10,7 +10,7 @@
 * `rounding`: round results so that their files compress well.
 * `seeding`: seed the global random generators.
 * `shutdown`: end a process quickly.
-* `syntax`: hash Python code, and find the modules that it imports.
+* `syntax`, `named_files`: hash Python code, and find the modules and the weights that it loads.
 * `tensors`, `user_code`, `user_models`: import, build and call a user's models.
 * `validation`: the base class of all settings, and its error messages.
 * `workers`: a process pool that survives the death of a worker.

@@ -123,7 +123,7 @@ class Plan:
         Args:
             name: The name of the input, such as "detector".
             model: The name of the model that uses the files, or "". For a user's code, such as
-                "my.py:build", that Python file and the local modules that it imports are added.
+                "my.py:build", the files of `list_user_files` are added.
             paths: Further files or folders, such as the model's weights.
 
         Raises:
@@ -133,7 +133,8 @@ class Plan:
         problem = "a Python object cannot be checked for changes between runs"
         check(isinstance(model, str), key, problem, "give its name, such as my.py:build")
         files = list_user_files(key, str(model), paths := list(paths))
-        # A folder is hashed as a whole, so only Python files need their own paths.
-        own = paths + [file for file in files if file.endswith(".py")]
+        # A folder is hashed as a whole, so only Python files and what they name need own paths.
+        named = set(list_user_files(key, str(model), [])) - set(list_user_files(key, "", paths))
+        own = paths + [file for file in files if file.endswith(".py") or file in named]
         self.files.setdefault(name, []).extend(own)
         self.single_files += [(name, file) for file in files]

@@ -2,7 +2,7 @@
 
 A result must be recomputed when any of these files changes. Importing the user's code to find them
 would load PyTorch and take seconds, so this module only parses the code and follows its `import`
-statements. The user lists any other files, such as weights, in the config key `files`.
+statements and the names of its weights. The user lists any other files in the config key `files`.
 """
 
 import ast
@@ -13,6 +13,7 @@ from difflib import get_close_matches
 from importlib.util import cache_from_source
 from pathlib import Path
 
+from flowpose._utils.named_files import find_named_files
 from flowpose._utils.syntax import follow_imports, read_code
 from flowpose.errors import InputError
 from flowpose.io.storage.hashes import hash_file, list_files_below
@@ -80,8 +81,9 @@ def digest_network(
 ) -> dict[str, str]:
     """Hash every file of a user's own model, so that results are recomputed when one changes.
 
-    The files are the model's Python file, the local modules that it imports, and the listed extra
-    files. Python files are hashed without their comments and docstrings.
+    The files are the model's Python file, the local modules that it imports, the weights and arrays
+    that these name, and the listed extra files. Python files are hashed without their comments and
+    docstrings.
 
     Args:
         model: The file and the function that build the model, such as `my_model.py:build`.
@@ -91,11 +93,12 @@ def digest_network(
     Returns:
         The first 12 digits of each file's hash, by its path relative to the working directory.
     """
-    digests = {path: read_code(path).digest for path in _list_code(model)}
-    for listed in files:
-        for path in list_files_below(Path(listed).resolve()):
-            is_code = path.suffix == ".py"
-            digests[path] = read_code(path).digest if is_code else digest_file(path)
+    listed = (path for name in files for path in list_files_below(Path(name).resolve()))
+    code = _list_code(model)
+    digests = {
+        path: read_code(path).digest if path in code or path.suffix == ".py" else digest_file(path)
+        for path in (*code, *_list_named(model, code), *listed)
+    }
     return {_shorten_path(path): digests[path][:12] for path in sorted(digests)}
 
 
@@ -107,7 +110,8 @@ def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[s
     Args:
         key: The config key that names the files, for error messages.
         model: The function that builds the model, such as `my.py:build`. Its file is listed, and so
-            are the local modules that it imports. The name of a built-in model adds no files.
+            are the local modules that it imports, and the weights and arrays that these name. The
+            name of a built-in model adds no files.
         paths: Further files, such as weights. A folder stands for all files below it. Items that
             are None or empty are skipped.
 
@@ -124,7 +128,8 @@ def list_user_files(key: str, model: str, paths: Iterable[str | None]) -> list[s
         files += sorted(list_files_below(Path(path)))
     if is_function(model):
         check_function(key, model)
-        files += _list_code(model)
+        code = _list_code(model)
+        files += [*code, *_list_named(model, code)]
     return list(map(_shorten_path, files))
 
 
@@ -155,3 +160,9 @@ def _list_code(function: str) -> list[Path]:
     """List the file of a function such as `my.py:build`, and the local modules that it imports."""
     file = Path(function.rpartition(":")[0]).resolve()
     return follow_imports([file], [file.parent])
+
+
+def _list_named(function: str, code: list[Path]) -> list[Path]:
+    """List the weights and arrays that the files of a function such as `my.py:build` name."""
+    named = find_named_files(function.rpartition(":")[2], code)
+    return [file for path in named for file in sorted(list_files_below(path))]
