@@ -31,7 +31,7 @@ _GLOBALS = {
 }
 # No training script saves these. They would not run here either, but their owner should know.
 _COMMANDS = ("os.", "posix.", "nt.", "sys.", "subprocess.", ".eval", ".exec")
-_IF_DAMAGED: Message = "delete the file, and create or download it again"
+_IF_DAMAGED: Message = "save or copy the file again; if flowpose has downloaded it, delete it"
 _SAVE_ALONE: Message = "save the network's state_dict alone, in the program that wrote the file"
 
 

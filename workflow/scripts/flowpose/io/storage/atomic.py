@@ -10,7 +10,7 @@ import shutil
 import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
-from errno import EDQUOT, ENOSPC
+from errno import EACCES, EAGAIN, EDQUOT, EIO, EMFILE, ENOLCK, ENOMEM, ENOSPC, ESTALE
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +18,8 @@ from flowpose.errors import FlowposeError, InputError, check
 
 # If a write fails with fewer free bytes than this, the disk is full.
 _MIN_FREE_BYTES = 100_000
+# A lock, or a passing failure of the machine, says nothing about a file's content.
+_NOT_DAMAGE = EACCES, EAGAIN, EIO, EMFILE, ENOLCK, ENOMEM, ESTALE
 
 
 @contextmanager
@@ -177,14 +179,20 @@ def wrap_read_errors(path: Path | str) -> Iterator[None]:
         path: The file that the block reads.
 
     Raises:
-        InputError: The file's content is damaged.
-        FlowposeError: The file cannot be read, because of a disk failure or a missing permission.
+        InputError: The file is missing, or its content is damaged.
+        FlowposeError: The file cannot be read, because of the disk, a permission or a lock.
     """
     try:
         yield
     except (OSError, RuntimeError, KeyError, ValueError, zipfile.BadZipFile) as error:
+        check(not isinstance(error, FileNotFoundError), path, "no such file")
         # HDF5 raises the same errors for a failing disk as for damaged content, so test the disk.
         check_readable(path)
+        if (code := getattr(error, "errno", None)) in _NOT_DAMAGE:
+            remedy = "close any program that writes the file, check the disk, and try again"
+            raise FlowposeError(
+                f"{path}: cannot be read: {os.strerror(code)} ({remedy})"
+            ) from error
         remedy = "delete the file, and run the same command again"
         raise InputError(f"{path}: damaged: {error} ({remedy})") from error
 

@@ -16,8 +16,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from flowpose.errors import FlowposeError, check
-from flowpose.io.storage.atomic import write_text
-from flowpose.io.storage.hashes import sha256
+from flowpose.io.storage.atomic import check_readable, write_text
+from flowpose.io.storage.hashes import hash_file, sha256
 
 # The manifest of a folder that was unpacked from a download.
 FOLDER_MANIFEST = "FOLDER.sha256"
@@ -83,7 +83,8 @@ def check_folder(manifest: Path) -> None:
     """
     remedy = f"delete {manifest}, and run the same command again"
     for file, digest in _read_manifest(manifest).items():
-        intact = file.is_file() and sha256(file) == digest
+        if not (intact := hash_file(file) == digest):
+            check_readable(file)
         check(intact, file, "the file is missing or changed since it was downloaded", remedy)
 
 
