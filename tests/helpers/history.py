@@ -8,9 +8,10 @@ import os
 import shutil
 import tempfile
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 import numpy as np
@@ -21,10 +22,15 @@ from filelock import FileLock
 from stand_ins import prepare
 from toy import N_FRAMES, TABLE, Run, copy_sources, write_inputs, write_video
 
+import flowpose
+from flowpose.io.storage.stamps import Stamps
+
 NETWORK = """
 import json
+import os
 import sys
 
+import numpy as np
 import torch
 
 sys.path.append("core")
@@ -32,6 +38,9 @@ from factor import FACTOR
 
 # The config lists this file.
 SHIFT = json.load(open("shift.json"))
+# Only this line names the first file, and the second file gets new content in each job.
+SHIFT += np.loadtxt("offset.txt").item()
+np.save("pid.npy", os.getpid())
 # Nothing tracks these files, so their edits need a forced run.
 GAIN = json.load(open("gain.json"))
 FROZEN = json.load(open("frozen.json"))
@@ -138,6 +147,34 @@ def make_second_config(first: dict) -> dict:
     }
 
 
+def load_values(folder: Path) -> dict[tuple[str, ...], bytes | None]:
+    """Read all that `load` offers of the dataset `a`, with None for what it refuses."""
+    study, values = flowpose.load(folder / "results/a"), {}
+
+    def add(read: Callable[[], object], *key: str) -> None:
+        try:
+            values[key] = np.asarray(read()).astype(str).tobytes()
+        except flowpose.InputError:
+            values[key] = None
+
+    add(lambda: study.table.reset_index(), "table")
+    for sequence, results in study.items():
+        for name, result in results.items():
+            add(lambda x=result: x.scores, sequence, name, "scores")
+            add(lambda x=result: x.pose.joints_3d, sequence, name, "pose")
+            add(lambda x=result: x.flows and x.flows[0][::16, ::16], sequence, name, "flows")
+            add(lambda x=result: np.ravel(x.losses), sequence, name, "losses")
+    return values
+
+
+load_clean_values = cache(load_values)
+
+
+def read_settings(folder: Path) -> dict[Path, bytes]:
+    paths = (settings := folder / "results/a/.settings").rglob("*.json")
+    return {path.relative_to(settings): path.read_bytes() for path in paths}
+
+
 class Installation:
     """A copy of flowpose in `home`, and the process that runs it. It serves one history at a time.
 
@@ -183,6 +220,7 @@ class History:
         switches: Those that are on.
         snakefile: A workflow of the user's, in place of flowpose's own.
         checkpoints: The names of all that there have been.
+        states: The clean runs of all positions of the switches whose results the folder may have.
     """
 
     folder: Path
@@ -190,6 +228,7 @@ class History:
     switches: frozenset[str] = frozenset()
     snakefile: str | None = None
     checkpoints: frozenset[Path] = frozenset()
+    states: frozenset[Path] = frozenset()
 
     @classmethod
     def finished(cls, folder: Path, installation: Installation, *switches: str) -> "History":
@@ -281,6 +320,46 @@ class History:
             found, expected = ((home / table).read_text() for home in (self.folder, clean))
             assert found == expected, f"{table} is stale\n{found}\n{expected}"
 
+    def check_loaded(self) -> Counter:
+        """Each value that `load` gives must be a clean run's. Count these, and the refused ones.
+
+        Once a run has recorded all settings, that is the clean run of the present switches, unless
+        a result is only of older code. Before that, `load` cannot know of the new config.
+        """
+        self.states |= {clean := self.run_clean()}
+        is_recorded = read_settings(clean).items() <= read_settings(self.folder).items()
+        study = self.folder / "results/a"
+        names = (str(path.relative_to(study)) for path in study.rglob("[!.]*.h5"))
+        for_load, for_runs = Stamps(study), Stamps(study, counts_code=True)
+        has_older_code = any(for_runs.find_change(x) and not for_load.find_change(x) for x in names)
+        allowed = [clean] if is_recorded and not has_older_code else self.states
+        values = load_values(self.folder)
+        for key, value in values.items():
+            expected = [None, *(load_clean_values(state).get(key) for state in allowed)]
+            assert value in expected, f"load gives a stale {key}"
+        return Counter("refused value" if x is None else "loaded value" for x in values.values())
+
+    def back_up(self) -> None:
+        self.states |= {self.run_clean()}
+        shutil.rmtree(self.folder / "backup", ignore_errors=True)
+        shutil.copytree(self.folder / "results/a", self.folder / "backup/a")
+
+    def list_backup(self) -> list[str]:
+        """List the results in the backup, by their paths in the folder `results`."""
+        paths = sorted((backup := self.folder / "backup").rglob("[!.]*"))
+        return [str(x.relative_to(backup)) for x in paths if x.is_file() and "logs" not in x.parts]
+
+    def restore(self, name: str) -> None:
+        """Bring a file or a folder back from the backup in its old order, but with new dates."""
+        source = self.folder / "backup" / name
+        files = filter(Path.is_file, [source, *source.rglob("*")])
+        for path in sorted(files, key=lambda path: path.stat().st_mtime_ns):
+            if path.suffix != ".lock":
+                target = self.folder / "results" / path.relative_to(self.folder / "backup")
+                target.parent.mkdir(parents=True, exist_ok=True)
+                target.unlink(missing_ok=True)
+                shutil.copyfile(path, target)
+
     def planned(self, *arguments: str) -> dict[str, int]:
         """Count the jobs of each rule in a dry run, which must change no result."""
         dates, run = self.read_dates(), self.run(*arguments, "--dry-run")
@@ -346,6 +425,7 @@ class History:
             "network.py": NETWORK.encode(),
             "core/factor.py": b"FACTOR = 3" if on("network code") else b"FACTOR = 2",
             "shift.json": b"1" if on("listed file") else b"0",
+            "offset.txt": b"0.5" if on("named file") else b"0",
             "gain.json": b"1.7" if on("gain") else b"1",
             "frozen.json": b"true" if on("frozen") else b"false",
         }

@@ -27,6 +27,7 @@ pytestmark = pytest.mark.slow
 SWITCHES = (
     *("epochs", "added method", "video", "name", "network code", "cycles", "sparse", "truth"),
     *("height", "other part", "training code", "gain", "steps", "filter code", "listed file"),
+    "named file",
     *("estimates", "order", "crop flow", "frames", "reader code", "frames code"),
 )
 # A history may also try one of these, and undo it later.
@@ -36,6 +37,7 @@ FAULTS = ("refused", "error", "job", "run", "survivor", "survivor", "late surviv
 RUNS = ("fault", "fault", "forced", "one target")
 EVENTS = (*RUNS, "only settings", "second dataset")
 LOSSES = ("no .snakemake", "no .snakemake", "no result", "no flows", "no settings file")
+LOSSES += ("old file", "old file", "old folder", "old folder", "no dates")
 LAST_FLOW = WEIGHTS.replace("weights_1.pt", "flow_1.h5")
 TARGETS = (INITIAL_FLOW, WEIGHTS, LAST_FLOW, "results/a/right/pose.npz")
 TARGETS += ("results/a/right/scores/initial.toy.own.h5",)
@@ -56,7 +58,7 @@ def draw_steps(rng: random.Random, switch: str) -> list[str]:
         steps.insert(rng.randint(1, len(steps)), trial)
     for step in changes:
         steps.insert(rng.choice([0, 0, 1]), step)
-    for step in rng.sample(LOSSES, rng.randint(0, 2)):
+    for step in rng.sample(LOSSES, rng.randint(0, 3)):
         steps.insert(rng.randint(1, len(steps)), step)
     return steps
 
@@ -90,6 +92,12 @@ def take_step(history: History, step: str, rng: random.Random) -> str:
             history.forget()
         case "no result":
             (folder / rng.choice(list(history.read_results()))).unlink(missing_ok=True)
+        case "old file":
+            history.restore(rng.choice(history.list_backup()))
+        case "old folder":
+            history.restore(rng.choice([f"a/{sequence}", "a", "a/.settings"]))
+        case "no dates":
+            history.mix_up_dates()
         case "no flows":
             delete_flows(history)
         case "no settings file":
@@ -98,6 +106,9 @@ def take_step(history: History, step: str, rng: random.Random) -> str:
             history.switch(step)
     if step == "gain":
         succeed(history, INITIAL_FLOW, INITIAL_FLOW.replace("right", "left"), "--force")
+        # Nothing could tell the older results from these.
+        succeed(history)
+        history.back_up()
     return step
 
 
@@ -131,9 +142,12 @@ def test_random_histories(installation, tmp_path, direction):
     for number, switch in enumerate(islice(cycle(SWITCHES[::direction]), n_histories), 1):
         rng, goal, events = random.Random(f"{direction} {number}"), history.switches ^ {switch}, []
         try:
+            history.back_up()
             for step in draw_steps(rng, switch):
                 events += take_step(history, step, rng).split(", ")
+                counts.update(history.check_loaded())
             check_end(history)
+            assert history.check_loaded().keys() == {"loaded value"}
             print(f"{number} passed: {', '.join(events)}", flush=True)
         except (AssertionError, OSError) as error:
             failures.append(f"{number} FAILED in {history.folder}: {', '.join(events)}: {error}")
@@ -252,6 +266,12 @@ def test_two_rows_that_share_a_deleted_flow_are_both_brought_up_to_date(history)
 # --- The user's network ---
 
 
+def test_replaced_weights_that_only_the_code_names_give_a_new_table(history):
+    history.switch("named file")
+    assert "finetune" in history.check_table().jobs()
+    assert history.planned() == {} and len(history.list_trainings()) == 2
+
+
 def test_an_edit_that_keeps_the_date_and_the_size_does_not_run_old_bytecode(history):
     """The second dataset gets its weights from the first."""
     history.check_table("b")
@@ -292,15 +312,26 @@ def test_two_networks_may_have_files_of_the_same_names(history):
 # --- Copied and adopted results ---
 
 
-def test_a_forced_run_mends_touched_results_and_repeats_no_training(history):
+def test_touched_results_are_computed_again_but_no_training(history):
     """The new settings concern only the pose, which the single finetuning does not read."""
     history.switch("steps")
     succeed(history, "--until", "write_settings")
     succeed(history, "--touch")
-    assert history.planned() == {}
-    assert "reusing" in succeed(history, "--forceall")
-    history.compare_tables()
+    jobs = history.check_table().jobs()
+    assert "refine_pose_paper" in jobs and "finetune" not in jobs
+    assert "reusing" in succeed(history, WEIGHTS, "--force")
     assert len(history.list_trainings()) == 1
+
+
+@pytest.mark.parametrize("name", ["a/right", WEIGHTS.removeprefix("results/"), "a/table.md"])
+def test_a_restored_backup_is_computed_again(history, name):
+    history.back_up()
+    history.switch("epochs")
+    succeed(history)
+    history.restore(name)
+    history.check_loaded()
+    assert "estimate_flow" not in history.check_table().jobs()
+    assert history.planned() == {} and len(history.list_trainings()) == 2
 
 
 @pytest.mark.release
@@ -340,3 +371,9 @@ def test_a_reworded_message_costs_no_job_and_other_code_can_be_accepted(history)
     subprocess.run(command, shell=True, cwd=history.folder, check=True)
     assert "reusing" in succeed(history, WEIGHTS)
     assert len(history.list_trainings()) == 1
+    # The result's weights are now a second name of the checkpoint's.
+    weights = (history.folder / WEIGHTS).read_bytes()
+    for path in history.folder.glob(f"{command.split()[-2]}.pt"):
+        path.write_bytes(b"of other code")
+    subprocess.run(command, shell=True, cwd=history.folder)
+    assert (history.folder / WEIGHTS).read_bytes() == weights

@@ -1,6 +1,7 @@
 """`load` on a study of the current format: finished, still running, and with a sweep."""
 
 import json
+import os
 import re
 
 import cv2
@@ -13,6 +14,13 @@ from toy import ROOT
 import flowpose
 
 METRICS = ["mpjpe_mm", "error_2d_px", "epe_px"]
+
+
+def change_settings(study, key, **values):
+    """Do what a run does first, but leave the date of the file."""
+    content = json.loads((path := study / f".settings/{key}.json").read_text())
+    path.write_text(json.dumps(content | {"values": content["values"] | values}))
+    os.utime(path, (0, 0))
 
 
 def test_every_row_gives_the_numbers_of_the_table(finished):
@@ -41,11 +49,12 @@ def test_a_result_is_exported_and_improved_with_its_video(finished, tmp_path):
 def test_a_running_study_offers_what_is_finished_and_current(project):
     folder = project.folder / "results/toy"
     next(folder.glob("right/scores/guided*.h5")).unlink()
-    path = folder / ".settings/refinements/paper.json"
-    path.write_text(json.dumps(json.loads(path.read_text()) | {"values": {"steps": 21}}))
+    change_settings(folder, "refinements/paper", steps=21)
     (folder / ".settings/sequences/added").mkdir()
     assert list(flowpose.load(folder)) == ["Walking 1", "right"]
-    (folder / ".settings/tables.json").touch()
+    with pytest.raises(flowpose.InputError, match=r"outdated.*paper\.json"):
+        _ = flowpose.load(folder).table
+    change_settings(folder, "tables", digest="with the added sequence")
     assert not flowpose.load(folder)["added"] and "added" in list(flowpose.load(folder))
     results = flowpose.load(folder)["right"]
     assert "guided" not in results and results["filter"].scores["mpjpe_mm"] > 0
@@ -53,6 +62,37 @@ def test_a_running_study_offers_what_is_finished_and_current(project):
         results["guided"]
     with pytest.raises(flowpose.InputError, match=r"outdated.*paper\.json"):
         _ = results["paper"].flows
+
+
+def test_scores_outlive_their_flows_but_not_their_settings(project):
+    folder = project.folder / "results/toy"
+    table, before = flowpose.load(folder).table, flowpose.load(folder)["right"]["paper"]
+    error = before.scores["epe_px"]
+    for path in [*folder.rglob("flow_?.h5"), *folder.rglob("pose_0.h5")]:
+        path.unlink()
+    result = flowpose.load(folder)["right"]["paper"]
+    assert result.scores["epe_px"] == error and len(result.losses) == 2
+    pd.testing.assert_frame_equal(flowpose.load(folder).table, table)
+    change_settings(folder, "sequences/right/frames", fps=7)
+    for read in lambda: result.scores, lambda: result.errors, lambda: flowpose.load(folder).table:
+        with pytest.raises(flowpose.InputError, match=r"outdated.*right/frames\.json"):
+            read()
+    assert flowpose.load(folder)["Walking 1"]["paper"].scores["epe_px"] > 0
+
+
+@pytest.mark.slow
+def test_a_held_result_does_not_mix_two_runs(project):
+    folder = project.folder / "results/toy"
+    held, unread = (flowpose.load(folder)["right"]["filter"] for _ in range(2))
+    before = held.scores["mpjpe_mm"]
+    joints = {"right": held.clip.pose.joints_3d}
+    mine = flowpose.load(folder).with_method("mine", joints=joints, trust_inputs=True)
+    assert project.snakemake("--config", "refinements={gaussian: {filter: savitzky_golay}}").ok
+    with pytest.raises(flowpose.InputError, match="another part of the same result"):
+        _ = held.pose
+    with pytest.raises(flowpose.InputError, match="since a row was added"):
+        _ = mine.table
+    assert unread.scores["mpjpe_mm"] != before and len(unread.pose.joints_3d)
 
 
 @pytest.mark.slow
@@ -81,6 +121,5 @@ def test_the_tutorial_runs(finished, tmp_path, monkeypatch):
     # The toy's joints hardly move, so the median filter changes little.
     assert errors["my method"] == pytest.approx(errors["initial estimate"], rel=0.02)
     assert errors["my method"] != errors["initial estimate"]
-    assert {"result.png", "jump.bvh", "jump_flow", "jump.pth", "for_paper"} == {
-        path.name for path in tmp_path.iterdir()
-    }
+    made = {"result.png", "jump.bvh", "jump.bvh.doubts.txt", "jump_flow", "jump.pth", "for_paper"}
+    assert made == {path.name for path in tmp_path.iterdir()}

@@ -58,6 +58,14 @@ def test_a_new_figure_moves_the_old_tables(project):
 
 
 @pytest.mark.release
+def test_a_picture_that_the_user_has_replaced_is_not_moved(project):
+    (project.folder / TOY / "figure.pdf").write_text("mine")
+    assert project.snakemake("--config", "refinements={gaussian: {filter: savitzky_golay}}").ok
+    assert list_outdated(project) == {"figure.png", "cycles.png"}
+    assert (project.folder / TOY / "figure.pdf").read_text() == "mine"
+
+
+@pytest.mark.release
 def test_a_failed_run_moves_the_pictures_of_the_changed_sequence(project):
     (project.folder / "inputs/metro.npz").write_text("damaged")
     assert not project.snakemake().ok

@@ -57,7 +57,7 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     loss = steps.groupby("epoch")["loss"].mean()
     assert len(steps) == 3 * 4 and loss[3] < loss[1]
     exec(NETWORK, module := {})
-    finetuned = flowpose.load(results.parent)["right"]["paper"].network
+    finetuned = flowpose.load(results.parent, trust_code=True)["right"]["paper"].network
     module["build"]().load_state_dict(finetuned.state_dict())
 
     demo.edit("my_network.py", "def build():", "# A remark.\ndef build():")

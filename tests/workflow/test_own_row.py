@@ -85,6 +85,9 @@ def test_without_a_further_row_the_saved_tables_are_the_workflows(study, tmp_pat
 
 def test_a_study_of_format_4_takes_a_row_too(study, project):
     (folder := project.folder / "results/toy").joinpath("table.json").unlink()
+    for path in folder.glob("*/scores/*.h5"):
+        # Without its first character, a stamp is not read.
+        path.write_bytes(b"\0" + path.read_bytes()[1:])
     joints = collect(study, "filter", read_joints)
     old, new = (
         item.with_method("mine", joints=joints).table for item in (flowpose.load(folder), study)

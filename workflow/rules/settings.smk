@@ -1,5 +1,5 @@
 # Settings and hashes of code are written to small JSON files, which are inputs of the other rules.
-# So the dates of files alone decide which jobs run again. planning/stage_settings.py defines what
+# So the dates of files decide which jobs run again. planning/stage_settings.py defines what
 # each file contains.
 #
 # Passing the settings as `params` would not be safe. If the job with the changed setting fails,

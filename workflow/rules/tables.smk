@@ -123,8 +123,7 @@ rule copy_table:
         tables=[f"{DATASET}/{name}" for name in COPIED_TABLES],
         missing=missing_files,
         # The existing copy may be newer than this table, but belong to another dataset.
-        trigger=lambda w: run_if_missing(*COPIES)(w)
-        or run_if_copy_differs(COPIES[0], f"{DATASET}/table.csv"),
+        trigger=lambda w: run_if_copies_differ(COPIES, DATASET),
     output:
         COPIES,
     log:

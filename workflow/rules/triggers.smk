@@ -1,5 +1,5 @@
 # Dummy inputs that make a job run: if its settings file is outdated (settings.smk), if its output
-# has been deleted, or if a download has another source.
+# has been deleted or was made from other files, or if a download has another source.
 import time
 from functools import cache
 
@@ -8,6 +8,7 @@ from flowpose.io.storage.manifest import has_other_source
 from planning.changes import list_changes
 from planning.stage_settings import format_settings, is_current
 from running.export_folders import is_complete
+from running.sources import RunStamps
 
 TRIGGER = Path(".snakemake/flowpose/triggers", CONFIG.dataset)
 if not TRIGGER.exists():
@@ -18,6 +19,7 @@ if not TRIGGER.exists():
 needed_settings = {}
 # For the end of a dry run: lines that say why these files are outdated.
 changes = set()
+STAMPS = RunStamps(DATASET)
 
 
 @cache
@@ -31,7 +33,7 @@ def run_if(condition):
 
 
 def run_if_missing(*outputs):
-    """Make a dummy input that forces a job to run if one of these outputs has been deleted."""
+    """Make a dummy input that forces a job to run unless these outputs exist and are current."""
 
     # Snakemake would make a deleted file again only if a job that must run needs it. But the deleted
     # file may have been the only sign that later results are outdated.
@@ -39,7 +41,13 @@ def run_if_missing(*outputs):
         # A cluster's node runs the job anyway, and must not touch the file that all jobs share.
         if workflow.remote_exec:
             return []
-        return [] if all(Path(path.format(**w)).exists() for path in outputs) else run_if(True)
+        paths = [path.format(**w) for path in outputs]
+        if not all(map(os.path.exists, paths)):
+            return run_if(True)
+        changed = STAMPS.find_first_change(paths)
+        if changed and IS_DRY_RUN:
+            changes.add(f"{changed}: this file has changed")
+        return run_if(True) if changed else []
 
     return trigger
 
@@ -100,11 +108,12 @@ def run_if_source_differs(package):
     return run_if(has_other_source(Path(MANIFEST.format(package=package)), PACKAGES[package]))
 
 
-def run_if_copy_differs(copy, original):
-    """Return a dummy input that repeats a copying, unless both files exist and are equal."""
-    copy, original = Path(copy), Path(original)
-    both_exist = copy.exists() and original.exists()
-    return run_if(not both_exist or copy.read_bytes() != original.read_bytes())
+def run_if_copies_differ(copies, folder):
+    """Return a dummy input that repeats a copying, unless each copy equals its file in `folder`."""
+    pairs = [(Path(copy), Path(folder, Path(copy).name)) for copy in copies]
+    return run_if(
+        not all(a.exists() and b.exists() and a.read_bytes() == b.read_bytes() for a, b in pairs)
+    )
 
 
 def before_replacing(folder):

@@ -7,10 +7,12 @@ import c3d
 import ezc3d
 import numpy as np
 import pandas as pd
+import pygltflib
 import pytest
 from pose_files import HEADER, write_pose_files
 from puppet import changed
 
+from flowpose.doubts import Doubt
 from flowpose.errors import InputError
 from flowpose.exports.bvh import write_bvh
 from flowpose.exports.markers import (
@@ -144,3 +146,19 @@ def test_trc_positions_match_their_timestamps(tmp_path, exported):
     write_trc(tmp_path / "pose.trc", uneven)
     table = pd.read_csv(tmp_path / "pose.trc", sep="\t", skiprows=6, header=None)
     np.testing.assert_allclose(np.diff(table[3 + 3 * wrist]), np.diff(table[1]), atol=1e-5)
+
+
+def test_each_format_keeps_the_doubts(exported, tmp_path):
+    long = Doubt("flow", "Gr\u00fc\u00dfe " + "very " * 70 + "odd")
+    exported.doubts = (Doubt("reflection", "in a\nmirror"), long)
+    expected = f"reflection: in a mirror\nflow: {long.message}"
+    for suffix in "trc", "bvh", "c3d", "glb":
+        exported.save(tmp_path / f"a.{suffix}")
+    texts = {path.name: path.read_text("utf-8") for path in tmp_path.glob("*.txt")}
+    assert texts == dict.fromkeys(["a.trc.doubts.txt", "a.bvh.doubts.txt"], f"{expected}\n")
+    assert pygltflib.GLTF2().load(tmp_path / "a.glb").nodes[0].extras == {"doubts": expected}
+    lines = ezc3d.c3d(str(tmp_path / "a.c3d"))["parameters"]["FLOWPOSE"]["DOUBTS"]["value"]
+    assert " ".join(lines).split() == expected.encode("ascii", "backslashreplace").decode().split()
+    exported.doubts = ()
+    exported.save(tmp_path / "a.trc")
+    assert [path.name for path in tmp_path.glob("*.txt")] == ["a.bvh.doubts.txt"]

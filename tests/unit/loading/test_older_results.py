@@ -45,14 +45,17 @@ def test_a_study_has_the_videos_pixels_and_its_own_scores(study, tmp_path):
     assert error == pytest.approx(result.scores["epe_everywhere_px"], rel=0.02)
     table = flowpose.evaluate(result.clip, result.pose, flows=result.flows)
     names = ["epe_person_px", "epe_px"]
-    expected = [results[INITIAL].scores[names], result.scores[names]]
+    expected = [item.scores[names].astype(float) for item in (results[INITIAL], result)]
     np.testing.assert_allclose(table[names], expected, rtol=1e-5)
     as_array = flowpose.evaluate(result.clip, result.pose, flows=np.asarray(result.flows))
-    np.testing.assert_allclose(as_array.loc["refined", names], result.scores[names], atol=1e-4)
+    np.testing.assert_allclose(as_array.loc["refined", names], expected[1], atol=1e-4)
     assert np.nanmean(result.errors["epe_px"]) == pytest.approx(result.scores["epe_px"])
     assert [loss.shape for loss in result.losses] == [(1, 3)] and list(result.seeds) == [0]
     assert results[INITIAL].network is None and not results[INITIAL].losses
 
+    with pytest.raises(flowpose.InputError, match=r"network\.py.*trust_code=True"):
+        _ = result.network
+    result = flowpose.load(study, trust_code=True)["dot"][PAPER]
     with pytest.raises(flowpose.InputError, match=r"network\.py.*no such file"):
         _ = result.network
     shutil.copytree(STORED / "inputs", tmp_path / "inputs")
@@ -72,6 +75,22 @@ def test_the_commands_folder_gives_its_files_again(study, tmp_path):
     np.testing.assert_array_equal(people.flows[1], flow)
     with pytest.raises(flowpose.InputError, match="original video"):
         people.save(tmp_path / "overlay.mp4")
+
+
+def test_the_commands_folder_has_the_face_the_height_and_the_video(study, tmp_path):
+    shutil.unpack_archive(STORED / "format_4.zip", tmp_path / "4")
+    people, later = (flowpose.load(home / "command/spot") for home in (tmp_path, tmp_path / "4"))
+    np.testing.assert_allclose(people[1].track.face, later[1].track.face, atol=0.1)
+    assert people[1].is_lifted and not people[1].metres_guessed
+    assert people.video.digest == later.video.digest and people.video.source.name == "spot.mkv"
+
+
+@pytest.mark.parametrize(("version", "expected"), [(1, True), (3, True), (4, False)])
+def test_scores_in_the_axes_of_a_crop_have_a_doubt(tmp_path, version, expected):
+    result = flowpose.load(unpack(version, tmp_path))["dot"][INITIAL]
+    assert result.pose.in_estimator_axes().traits.in_crop_camera
+    assert any("axes of its crop" in doubt.message for doubt in result.doubts) == expected
+    assert ("versions" in result.scores.get("doubts", "")) == expected
 
 
 def test_format_1_has_the_rows_names_only_in_its_table(tmp_path):
@@ -115,7 +134,7 @@ def test_old_and_new_files_are_not_mixed_but_dates_alone_do_not_count(tmp_path):
     flows = result.flows
     assert result.scores["epe_px"] > 0 and len(flows) == 3
     shutil.copy(folder / "flows/toy/flow_0.h5", folder / FLOW)
-    os.utime(folder / FLOW, (later, later))
+    os.utime(folder / FLOW, (0, 0))
     with pytest.raises(flowpose.InputError, match=r"flow_1\.h5: .*changed"):
         flows[0]
     for name in "scores", "pose":

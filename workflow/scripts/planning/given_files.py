@@ -18,7 +18,7 @@ from flowpose.io.storage.hashes import hash_file
 from flowpose.io.storage.user_files import digest_network
 from flowpose.settings.config_file import parse_config
 
-_HASH_CACHE = Path(".snakemake/flowpose/sha256")
+HASH_CACHE = Path(".snakemake/flowpose/sha256")
 _OUTLINE_CACHE = Path(".snakemake/flowpose/outlines")
 
 _Outline = TypeVar("_Outline")
@@ -49,7 +49,7 @@ def digest_file(path: Path | str) -> str:
     """Hash a file or a folder with the workflow's cache, or return "" if it cannot be read."""
     # The job that needs the file will report the error. The jobs of other videos can still run.
     with suppress(OSError, FlowposeError):
-        return hash_file(path, _HASH_CACHE)
+        return hash_file(path, HASH_CACHE)
     return ""
 
 

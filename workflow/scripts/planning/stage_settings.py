@@ -19,6 +19,7 @@ from typing import Any
 from flowpose.errors import InputError
 from flowpose.formats import ANY_ESTIMATES
 from flowpose.io.storage.hashes import digest_value
+from flowpose.paper.cycles import changes_network
 from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, Model, PaperSettings, VideoSettings
 from flowpose.settings.fields import is_function
 from flowpose.settings.functions import FunctionSettings
@@ -26,7 +27,7 @@ from flowpose.settings.video import unpack_detector
 from planning.code_digest import digest_modules, digest_rule
 from planning.dataset import Dataset
 from planning.given_files import digest_file, digest_user_code
-from planning.methods import Method, Study
+from planning.methods import INITIAL, Method, Study
 from planning.named_videos import check_same_video
 from planning.networks import digest_library_code, locate_weights
 from planning.rows import describe_cycles, list_linked
@@ -136,7 +137,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
         case ["code", *name]:
             return Content(code=digest_rule("/".join(name)))
         case ["results", method_id]:
-            return Content(_locate_results(study, study[method_id]))
+            return Content(_locate_row(dataset, study[method_id]))
         case ["flows", name]:
             flow = config.flows[name]
             weights = locate_weights(flow)
@@ -212,10 +213,26 @@ def _locate_results(study: Study, method: Method) -> dict[str, str]:
     The keys are "pose" and, if the method uses optical flow, "flow". The paths are relative to the
     results folder of a video.
     """
-    return {
-        result: study.locate(method, result, "{sequence}").rpartition("{sequence}/")[2]
-        for result in (("pose", "flow") if method.has("flow") else ("pose",))
-    }
+    results = ("pose", "flow") if method.has("flow") else ("pose",)
+    return {result: _shorten(study.locate(method, result, "{sequence}")) for result in results}
+
+
+def _locate_row(dataset: Dataset, method: Method) -> dict[str, Any]:
+    """Add the method's initial estimates and trainings to `_locate_results`, for `load`."""
+    study, finetuning = dataset.study, method.parts.get("finetuning")
+    initial = _locate_results(study, replace(method, algorithm=INITIAL))
+    files: dict[str, Any] = {**_locate_results(study, method), "estimate": initial["pose"]}
+    if method.has("flow"):
+        files["initial_flow"] = initial["flow"]
+    # A row without steps needs no training, but may find the files of one from earlier.
+    if method.has("finetuning") and changes_network(dataset.config.finetunings[finetuning]):
+        files["losses"] = list(map(_shorten, study.locate(method, "losses", "{sequence}")))
+    return files
+
+
+def _shorten(path: str) -> str:
+    """Make the path of a sequence's result relative to the sequence's folder."""
+    return path.rpartition("{sequence}/")[2]
 
 
 def _describe_sequence(dataset: Dataset, sequence: VideoSequence, key: list[str]) -> Content:

@@ -34,7 +34,8 @@ from flowpose._utils.user_code import list_imported_files
 from flowpose.doubts import Doubt, collect_doubts
 from flowpose.errors import FlowposeError, InputError, check
 from flowpose.flow.learning_rates import find_learning_rate
-from flowpose.io.storage.hashes import digest_value
+from flowpose.flow.networks import fast_weights
+from flowpose.io.storage.hashes import digest_value, sha256
 from flowpose.io.storage.locks import exclusive
 from flowpose.io.storage.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.io.storage.provenance import Provenance, get_software_versions
@@ -44,6 +45,7 @@ from planning.code_digest import digest_training, list_edited
 from planning.given_files import digest_file, digest_user_code
 from planning.stand_ins import follow_link
 from running.records import Recorder, locate_record
+from running.sources import RunStamps
 
 # Importing PyTorch creates many objects and no garbage. Collecting would slow it by a sixth.
 gc.set_threshold(100_000)
@@ -66,8 +68,9 @@ def job(snakemake, *, unrelated: Collection[str] = ()) -> Iterator[Provenance]:
     """Wrap the body of a rule's script with logging, locking and checks of its inputs.
 
     An exception in the body ends the process with a one-line message, which is also the last line
-    of the log. The job fails, too, if its code or its input files change between Snakemake's
-    planning and the end of the body, because the outputs would wrongly count as up to date.
+    of the log. The job fails, too, if an input is outdated, or if its code or its input files
+    change between Snakemake's planning and the end of the body, because the outputs would wrongly
+    count as up to date.
 
     Args:
         snakemake: The object that Snakemake defines in a rule's script.
@@ -356,7 +359,7 @@ def logged(snakemake) -> Iterator[None]:
     try:
         yield
         logging.info("finished")
-        recorder.end()
+        recorder.end(written=_hash_exports(snakemake))
     except KeyboardInterrupt:
         logging.error("interrupted")
         recorder.end()
@@ -370,6 +373,13 @@ def logged(snakemake) -> Iterator[None]:
         logging.error("failed: %s", message)
         recorder.end(error=message)
         sys.exit(f"\n{message}\n")
+
+
+def _hash_exports(snakemake) -> list[str]:
+    """Hash those outputs of a job that a user may edit, so that an edited one is never moved."""
+    paths = (Path(path) for path in snakemake.output if not path.endswith((".h5", ".pt")))
+    results = Path(snakemake.config["results"])
+    return [sha256(path) for path in paths if path.is_relative_to(results) and path.is_file()]
 
 
 def _start_record(snakemake, log: Path) -> Recorder:
@@ -436,6 +446,7 @@ def _collect_provenance(snakemake) -> Provenance:
     }
     # The trigger only makes a job run. No output depends on its content.
     paths = [str(path) for path in snakemake.input if path != snakemake.input.get("trigger")]
+    sequence = snakemake.wildcards.get("sequence")
     return Provenance(
         stage=snakemake.rule,
         parameters=values | _fill_in_finetuning(snakemake) | dict(snakemake.params.items()),
@@ -443,6 +454,7 @@ def _collect_provenance(snakemake) -> Provenance:
         code=digest_value([[item["code"], item["user_digests"]] for item in settings.values()]),
         inputs={path: digest_file(path) for path in paths},
         software=get_software_versions(),
+        stamp=RunStamps(snakemake.config["folder"]).stamp_outputs(paths, sequence),
     )
 
 
@@ -458,16 +470,17 @@ def _fill_in_finetuning(snakemake) -> dict[str, Any]:
 
 
 def _read_input_doubts(snakemake, unrelated: Collection[str]) -> list[Doubt]:
-    """Read the doubts of a job's named inputs that are results of earlier jobs."""
+    """Read the doubts of a job's weights, and of its named inputs that earlier jobs have made."""
     inputs, folder = snakemake.input.items(), f"{snakemake.config['folder']}/"
     paths = [path for name, path in inputs if isinstance(path, str) and name not in unrelated]
     results = [path for path in paths if path.startswith(folder) and path.endswith(".h5")]
+    doubts = list(fast_weights.read_doubts(snakemake.input.get("weights") or None))
     if not results:
-        return []
+        return doubts
     # h5py is slow to import, and downloads do not need it.
     from flowpose.io.storage.hdf5 import read_doubts
 
-    return [doubt for path in results for doubt in read_doubts(path)]
+    return [doubt for path in results for doubt in read_doubts(path)] + doubts
 
 
 def _check_unchanged(snakemake, checksums: Mapping[str, str]) -> None:
@@ -496,7 +509,8 @@ def _list_changed_files(snakemake, content: Mapping[str, Any]) -> list[str]:
     """
     changed = list_edited(content["code"])
     user_digests = digest_user_code(content["user_code"])
-    changed += dict(user_digests.items() ^ content["user_digests"].items())
+    # A new file, such as weights that the code has downloaded, makes the next run repeat the job.
+    changed += dict(content["user_digests"].items() - user_digests.items())
     for name, file in content["files"].items():
         path = snakemake.input.get(name)
         # In later cycles, the input `weights` is a finetuned result instead of the user's file.

@@ -5,15 +5,26 @@ table. The jobs' records say what each file was made from, and Snakemake's rule 
 whether the file is still current. So no job has to run, and no second plan is needed.
 """
 
+import os
 import shutil
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Mapping
 from functools import cache
 from pathlib import Path
 
 from flowpose.errors import FlowposeError
+from flowpose.exports.doubts_file import locate_doubts
+from flowpose.io.storage.hashes import sha256
 from planning.dataset import Dataset
 from planning.stage_settings import is_current
-from running.export_folders import OUTDATED, keep_unlisted, locate_list, split_files
+from running.export_folders import (
+    OUTDATED,
+    add_to_list,
+    delete_if_empty,
+    find_free_place,
+    keep_unlisted,
+    locate_list,
+    split_files,
+)
 from running.records import Record, map_makers, read_records, trace_jobs
 
 # The rules whose outputs are for a reader. people.png stays with the tracks that it shows.
@@ -26,13 +37,17 @@ _TABLE_RULES = {"make_tables", "copy_table"}
 
 def find_outdated(
     dataset: Dataset, format_settings: Callable[[str], str], *, tables: bool
-) -> list[Path]:
+) -> dict[Path, bool]:
     """List the existing pictures, pages and exports that Snakemake would make again if asked.
 
     Args:
         dataset: The videos and the methods that the config defines.
         format_settings: Gives the text that a settings file should have, by the file's key.
         tables: Whether to list outdated tables, too.
+
+    Returns:
+        The paths, each with whether a hash proves it to be as flowpose has written it. A file that
+        the user has edited is left out.
     """
     results, settings = f"{dataset.config.results}/", f"{dataset.folder}/.settings/"
     logs = [Path(results, "logs", dataset.config.dataset), *Path(dataset.folder).glob("*/logs")]
@@ -65,43 +80,66 @@ def find_outdated(
             has_other_settings(path) for path in inputs if path.startswith(settings)
         )
 
-    found, rules = list[Path](), _SHOWING_RULES | _TABLE_RULES if tables else _SHOWING_RULES
+    found, rules = dict[Path, bool](), _SHOWING_RULES | _TABLE_RULES if tables else _SHOWING_RULES
     for job in {id(job): job for job in makers.values()}.values():
         if job.facts["rule"] in rules and not job.is_running():
             outputs = list(filter(read_date, job.list_files("outputs")))
             if outputs and is_outdated(job, outputs):
-                found += map(Path, outputs)
-    return sorted(found)
+                found |= {
+                    path: bool(job.written)
+                    for path in map(Path, outputs)
+                    if path.is_dir() or not job.written or sha256(path) in job.written
+                }
+    return dict(sorted(found.items()))
 
 
-def move_outdated(dataset: Dataset, paths: Iterable[Path]) -> dict[Path, Path]:
-    """Move results into a folder `outdated` beside them, and return the new place of each.
+def move_outdated(dataset: Dataset, paths: Mapping[Path, bool]) -> dict[Path, Path]:
+    """Move the results that `find_outdated` lists into a folder `outdated` beside them.
 
-    The user's own files in an exported folder stay where they are.
+    Nothing of the user's is moved out of an exported folder, or is replaced in `outdated`.
+
+    Returns:
+        The new place of each result.
     """
     moved = {}
-    for path in paths:
-        name = OUTDATED
-        # A sequence or a dataset may have that name.
-        while (path.parent == Path(dataset.folder) and name in dataset) or (
-            path.parent / name / ".settings"
-        ).exists():
-            name += "_"
-        target = path.parent / name / path.name
+    for path, is_proven in paths.items():
+        aside = path.with_name(OUTDATED)
+        # A sequence, a dataset or a file may have that name.
+        while (
+            (path.parent == Path(dataset.folder) and aside.name in dataset)
+            or (aside / ".settings").exists()
+            or (os.path.lexists(aside) and not aside.is_dir())
+        ):
+            aside = aside.with_name(f"{aside.name}_")
         if not path.is_dir():
-            target.parent.mkdir(exist_ok=True)
-            moved[path] = path.replace(target)
-        elif place := keep_unlisted(path):
+            moved[path] = _move_file(path, aside / path.name, is_proven)
+        elif place := keep_unlisted(path, aside) or _move_folder(path, aside / path.name):
             moved[path] = place
-        elif _move_folder(path, target):
-            moved[path] = target
     return moved
 
 
-def _move_folder(folder: Path, target: Path) -> bool:
-    """Move an export's own files in place of an earlier export's. Tell whether there were any."""
+def _move_file(path: Path, target: Path, is_proven: bool) -> Path:
+    """Move a file with its doubts, in place of an unchanged earlier one or else to a free name."""
+    target.parent.mkdir(exist_ok=True)
+    replaceable = split_files(target.parent)[0]
+    if any(os.path.lexists(x) and x not in replaceable for x in (target, locate_doubts(target))):
+        target = find_free_place(target)
+    else:
+        locate_doubts(target).unlink(missing_ok=True)
+    for source, place in (path, target), (locate_doubts(path), locate_doubts(target)):
+        if source.exists():
+            source.replace(place)
+            if is_proven:
+                add_to_list(place)
+    return target
+
+
+def _move_folder(folder: Path, target: Path) -> Path | None:
+    """Move an export's own files in place of an earlier export's, and return their new folder."""
     if not (exported := split_files(folder)[0]):
-        return False
+        return None
+    if os.path.lexists(target) and not locate_list(target).exists():
+        target = find_free_place(target)
     earlier, kept = split_files(target)
     for path in earlier:
         path.unlink()
@@ -115,9 +153,8 @@ def _move_folder(folder: Path, target: Path) -> bool:
     # The list stays here, too, and tells the next run that the folder lacks its files.
     if locate_list(folder).exists():
         shutil.copy2(locate_list(folder), locate_list(target))
-    if not (split_files(folder)[1] or folder.is_symlink()):
-        shutil.rmtree(folder)
-    return True
+    delete_if_empty(folder)
+    return target
 
 
 def _read_date(path: str) -> float:

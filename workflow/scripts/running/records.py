@@ -10,7 +10,7 @@ import os
 import platform
 import threading
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -47,11 +47,11 @@ class Recorder:
         self._write("w", VERSION_ITEM | process | {"facts": facts})
         threading.Thread(target=self._keep_touching, daemon=True).start()
 
-    def end(self, error: str = "") -> None:
-        """Note that the process has ended by itself, with its error if it has failed."""
+    def end(self, error: str = "", written: Sequence[str] = ()) -> None:
+        """Note that the process has ended by itself, with its error or its outputs' hashes."""
         self._has_ended.set()
         # A full disk has no room for a new file, but usually for one more line.
-        self._write("a", {"has_ended": True, "error": error})
+        self._write("a", {"has_ended": True, "error": error, "written": written})
 
     def _write(self, mode: str, content: dict[str, Any]) -> None:
         # A record is no result, so a full disk must not fail the job here.
@@ -75,6 +75,8 @@ class Record:
         last_seen: When the process has last written or touched its record.
         has_ended: Whether the process has ended by itself. False if it runs, or was killed.
         error: The message with which a job has failed. Ctrl-C is no failure.
+        written: The SHA-256 hashes of a job's pictures, tables and exports. An earlier flowpose has
+            recorded none.
     """
 
     host: str
@@ -85,6 +87,7 @@ class Record:
     last_seen: float
     has_ended: bool = False
     error: str = ""
+    written: Sequence[str] = ()
 
     def is_running(self) -> bool:
         """Tell whether the process still runs. On another machine, a kill shows after 2 min."""

@@ -26,6 +26,7 @@ from planning.budget import format_duration
 from planning.cost import read_extent
 from planning.given_files import exit_on_input_error
 from running.records import RUNS, Record, map_makers, read_records, trace_jobs
+from running.sources import RunStamps
 
 FINISHED, RUNNING, FAILED, WAITING = STATES = "finished", "running", "failed", "waiting"
 # The rule, and the file, of the one input that is marked as ancient: its date does not count.
@@ -56,6 +57,7 @@ class RunState:
         self._makers = map_makers(jobs)
         self._old_dates = {os.path.normpath(p): date for p, date in run.facts["settings"].items()}
         self._get_date = cache(self._read_date)
+        self._stamps = RunStamps(os.path.normpath(run.facts["folder"]))
         self.states = {name: self._find_state(name) for name in run.facts["scores"]}
 
     def list_sequences(self, *states: str) -> list[str]:
@@ -108,7 +110,7 @@ class RunState:
         return WAITING
 
     def _is_up_to_date(self, score: str) -> bool:
-        """Tell whether a score is at least as new as all results and settings that lead to it."""
+        """Tell whether a score is current, and this run will not make it again."""
         # The dates of downloads and of the user's files do not count. Settings stand for them.
         results = os.path.normpath(self.run.facts["results"])
         dates = [
@@ -118,7 +120,8 @@ class RunState:
             if (path in self._old_dates or path.startswith(f"{results}/"))
             and (job.facts["rule"], Path(path).name) != _ANCIENT_INPUT
         ]
-        return bool(dates) and max(dates) <= self._get_date(score) < math.inf
+        is_newest = bool(dates) and max(dates) <= self._get_date(score) < math.inf
+        return is_newest and not self._stamps.find_first_change([score])
 
     def _read_date(self, path: str) -> float:
         """Return the date of a file, or infinity if the run has yet to write it."""

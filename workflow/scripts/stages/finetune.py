@@ -6,6 +6,7 @@ them, an interrupted training resumes, and an identical training is not repeated
 """
 
 from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 
 from running.job import (
@@ -21,6 +22,7 @@ from running.job import (
 )
 
 from flowpose._utils.allocator import keep_freed_memory
+from flowpose.flow.networks.fast_weights import mark_doubts
 from flowpose.flow.networks.network import open_network
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.frames_file import open_frames, read_header
@@ -83,6 +85,8 @@ with (
                     confidence=confidence,
                     sequence=sequence,
                 )
+            mark_doubts(network.model, provenance.doubts)
             network.save(output.weights)
             file.share_weights(output.weights)
-    write_loss(output.loss, loss, provenance, file.hardware)
+    stamp = provenance.stamp.with_siblings([output.weights])
+    write_loss(output.loss, loss, replace(provenance, stamp=stamp), file.hardware)

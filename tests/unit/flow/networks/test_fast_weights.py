@@ -1,5 +1,7 @@
 """RAFT's weights from the fast mode continue a flow, but start none."""
 
+from dataclasses import replace
+
 import pytest
 import torch
 from guided_scene import make_scene
@@ -11,7 +13,7 @@ from torchvision.models.optical_flow import raft_small
 import flowpose
 from flowpose import steps
 from flowpose.command.plan import Plan
-from flowpose.doubts import VerdictError
+from flowpose.doubts import Doubt, VerdictError
 from flowpose.flow.networks.fast_weights import is_marked, mark
 from flowpose.flow.networks.raft.network import RaftNetwork
 from flowpose.paper.training.fingerprint import compute_fingerprint
@@ -131,3 +133,18 @@ def test_the_mark_does_not_rename_a_checkpoint():
     before = compute_fingerprint(*inputs, FlowSettings(), FinetuningSettings())
     mark(network.model)
     assert compute_fingerprint(*inputs, FlowSettings(), FinetuningSettings()) == before
+
+
+@pytest.mark.parametrize(
+    "save", [steps.save_raft, lambda x, path: torch.save(x.state_dict(), path)]
+)
+def test_saved_weights_keep_their_doubts(clip, flows, tmp_path, save):
+    doubt = Doubt("reflection", 'the "person" is in a mirror \u2013 {perhaps}')
+    pose = replace(clip.pose, doubts=(doubt,))
+    save(steps.finetune(clip, pose, raft_small(), flows, **CHEAP), path := tmp_path / "mine.pth")
+    keys = {"model": "raft_small", "weights": str(path), "iterations": 1}
+    assert doubt in steps.estimate_flow(make_clip(trust_inputs=True), flow=keys).doubts
+    loaded = steps.load_raft(path, "raft_small")
+    again = steps.finetune(clip, clip.pose, None, flows, **CHEAP | {"flow": keys})
+    for network in loaded, again:
+        assert doubt in steps.estimate_finetuned_flow(clip, network, flows, **CHEAP).doubts

@@ -162,7 +162,8 @@ def score_result(
 def tabulate_scores(scores: dict[str, Scores]) -> pd.DataFrame:
     """Average the scores of some methods in one clip, as the table that `evaluate` returns."""
     rows = [average_scores(item) for item in scores.values()]
-    table = pd.DataFrame(rows, pd.Index(list(scores), name="method")).filter(_COLUMNS)
+    columns = [name for name in _COLUMNS if any(name in row for row in rows)]
+    table = pd.DataFrame(rows, pd.Index(list(scores), name="method"), columns)
     kinds = [name_kinds(item.doubts) for item in scores.values()]
     # Without that column of text, `table.diff()` and `table.mean()` work.
     return table.assign(doubts=kinds) if any(kinds) else table

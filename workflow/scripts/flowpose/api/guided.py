@@ -16,7 +16,7 @@ from flowpose.api.flows import (
     parse_flows,
     round_flows,
 )
-from flowpose.api.networks import check_weights, get_network_doubts, load_estimator, load_network
+from flowpose.api.networks import check_weights, load_estimator, load_network
 from flowpose.api.settings import FlowLike, Keys, parse_flow, parse_part
 from flowpose.api.video_pixels import on_cropped_frames
 from flowpose.arrays import Frames
@@ -25,6 +25,7 @@ from flowpose.errors import check
 from flowpose.evaluation.baselines.filter_pose import filter_pose as filter_pose_stage
 from flowpose.flow.estimate_flow import estimate_flow as estimate_flow_stage
 from flowpose.flow.import_flow import import_flow
+from flowpose.flow.networks.fast_weights import read_doubts
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.guided.adapt_flow import GuidedFlow
 from flowpose.guided.refine_pose import refine_pose as refine_pose_stage
@@ -109,7 +110,7 @@ def run_flow(
         with collect_doubts() as of_files:
             given = import_flow(flow.folder, clip.header, clip.frames)
         return collect_flows(clip, (FlowResult(given[t]) for t in range(len(given))), *of_files)
-    doubts = get_network_doubts(network)
+    doubts = read_doubts(network)
     if flow.inference == "exact":
         with load_network(flow, network, device, clip.frames) as loaded:
             return collect_flows(
@@ -236,7 +237,7 @@ def adapt_flow(
     with load_estimator(flow, network, device) as estimator:
         results = round_flows((forward for (forward,) in stage.run(estimator)), flow)
         initial = find_initial_flows(clip, flows, [result.flow for result in earlier], of_flows)
-        inputs = pose, *of_flows, *of_weights, *get_network_doubts(network)
+        inputs = pose, *of_flows, *of_weights
         return collect_flows(clip, results, *inputs, has_pose=stage.has_pose, initial=initial)
 
 

@@ -23,7 +23,7 @@ from flowpose.doubts import Doubt, collect_doubts, override_verdicts
 from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.networks.disk_cache import Cache
-from flowpose.flow.networks.fast_weights import check_fit_for_new_flow
+from flowpose.flow.networks.fast_weights import check_fit_for_new_flow, read_doubts
 from flowpose.flow.networks.opening import Device, Module, open_estimator
 from flowpose.io.storage.manifest import extract_member, write_manifest
 from flowpose.io.storage.user_files import list_user_files
@@ -32,8 +32,6 @@ from flowpose.settings.downloads import DEMO_VIDEO, LANDMARKS
 
 # The default limit of threads. The rules of the Snakemake workflow have the same limit.
 _MAX_THREADS = 4
-# A finetuned network is the user's own class, so the name must not clash with its attributes.
-DOUBTS_ATTRIBUTE = "flowpose_doubts"
 
 
 def load_network(
@@ -100,22 +98,19 @@ def load_estimator(
     return open_once(flow.model_dump_json(exclude={"crop_area_px", "fusion"}), opening)
 
 
-def get_network_doubts(network: Module | None) -> tuple[Doubt, ...]:
-    """Return the doubts that `finetune` has left on a network. Any other network has none."""
-    return getattr(network, DOUBTS_ATTRIBUTE, ())
-
-
 def check_weights(flow: FlowSettings, network: Module | None, trust_inputs: bool) -> list[Doubt]:
     """Refuse RAFT's weights from the fast mode for a flow from scratch, unless they are trusted.
 
     Returns:
-        The doubt "overridden" for such weights if they are trusted, for the flow to take on.
+        The doubts for the flow to take on: those of the weights' training, and "overridden" for
+        weights from the fast mode.
 
     Raises:
         InputError: `network`, or else the file `flow.weights`, is from the fast mode.
     """
-    with collect_doubts() as doubts, override_verdicts(trust_inputs):
-        check_fit_for_new_flow(flow.weights_file if network is None else network, "flow.weights")
+    weights = flow.weights_file if network is None else network
+    with collect_doubts(*read_doubts(weights)) as doubts, override_verdicts(trust_inputs):
+        check_fit_for_new_flow(weights, "flow.weights")
     return doubts
 
 

@@ -22,19 +22,13 @@ from flowpose.api.flows import (
     round_flows,
 )
 from flowpose.api.guided import run_flow
-from flowpose.api.networks import (
-    DOUBTS_ATTRIBUTE,
-    check_weights,
-    count_threads,
-    get_network_doubts,
-    load_network,
-)
+from flowpose.api.networks import check_weights, count_threads, load_network
 from flowpose.api.settings import FinetuningLike, FlowLike, Keys, parse_flow, parse_part
 from flowpose.api.video_pixels import crop_clip, on_cropped_frames, uncrop
 from flowpose.arrays import File, Losses
 from flowpose.doubts import add_doubts, collect_doubts, passes_doubts
 from flowpose.errors import check
-from flowpose.flow.networks.fast_weights import FITS_FRAMES, is_marked
+from flowpose.flow.networks.fast_weights import FITS_FRAMES, is_marked, mark_doubts, read_doubts
 from flowpose.flow.networks.opening import Device, Module
 from flowpose.limits import MAX_CYCLES
 from flowpose.paper.cycles import count_refinements
@@ -259,7 +253,7 @@ def _finetune(
         flows = run_flow(clip, flow, network, device, clip.frames)
     options = TrainingOptions(progress=make_progress_bar("finetune", always=True))
     flow = configure_for_training(flow, settings)
-    with collect_doubts(pose, flows, *of_weights, *get_network_doubts(network)) as doubts:
+    with collect_doubts(pose, flows, *of_weights) as doubts:
         fields = None if flows is None else parse_fields(clip, flows)
         with load_network(flow, network, device, clip.frames, settings.seed) as loaded:
             loss = finetune_stage(
@@ -268,7 +262,7 @@ def _finetune(
                 confidence=clip.keypoints.confidence,
                 sequence=clip.video.name,
             )
-            setattr(loaded.model, DOUBTS_ATTRIBUTE, tuple(doubts))
+            mark_doubts(loaded.model, doubts)
             return loaded.model, loss
 
 
@@ -327,7 +321,7 @@ def estimate_finetuned_flow(
     with load_network(flow, network, device, clip.frames) as loaded:
         pairs = stage(clip.frames, earlier, clip, loaded, flow, settings, threads=count_threads())
         initial = find_initial_flows(clip, flows, earlier, of_flows)
-        doubts = *of_flows, *get_network_doubts(network)
+        doubts = *of_flows, *read_doubts(network)
         results, fits_frames = round_flows(pairs, flow), is_marked(network, FITS_FRAMES)
         return collect_flows(clip, results, *doubts, initial=initial, fits_frames=fits_frames)
 

@@ -23,7 +23,6 @@ from flowpose.api.networks import (
     check_device,
     check_weights,
     count_threads,
-    get_network_doubts,
     list_network_files,
     load_estimator,
 )
@@ -317,4 +316,4 @@ def make_lazy_flow(
 
     keys, results = settings.model_dump(mode="json"), KeptFlows(compute)
     source = FlowSource(video, header, results, stage.has_pose, is_whole=True, settings=keys)
-    return OpticalFlow(add_doubts(source, people, *get_network_doubts(network)))
+    return OpticalFlow(add_doubts(source, people))

@@ -25,7 +25,6 @@ from flowpose.estimates.sideways import warn_of_sideways_video
 from flowpose.frames.video.image_array import VideoInput
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import FACE, convert_joints
 from flowpose.settings import VideoSettings
 from flowpose.types.flow import SparseFlow
 from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
@@ -183,19 +182,7 @@ def _describe_track(
 
     This includes the person's number, the detection score in each frame, and the face keypoints.
     """
-
-    def spread(people: People, values: np.ndarray) -> np.ndarray:
-        """Expand a person's per-detection values to an array with one entry per processed frame.
-
-        `values` has one entry for each frame in `people.frames`. Frames without a detection get 0,
-        and so do NaN values.
-        """
-        result = np.zeros((len(header.index), *values.shape[1:]), np.float32)
-        result[np.isin(header.index, people.frames)] = values[np.isin(people.frames, header.index)]
-        return np.nan_to_num(result)
-
     scored = poses if poses and np.isnan(person.scores).all() else person
-    face = convert_joints(np.dstack([person.joints_2d, person.confidence]), person.skeleton, FACE)
     number, used = int(person.numbers[0]), header.frame_range
     is_at_end = person.frames[-1] < used[-1] + used.step
     return TrackInfo(
@@ -203,8 +190,10 @@ def _describe_track(
         n_other_people=len(set(range(1, everybody.count + 1)) - {number, *everybody.unsure}),
         ends_at_crossing=bool(is_at_end and number in person.ending_at_crossing),
         doubt=scored.unsure.get(int(scored.numbers[0]), ""),
-        scores=None if np.isnan(scored.scores).all() else spread(scored, scored.scores),
-        face=None if np.isnan(face).all() else spread(person, face),
+        scores=None
+        if np.isnan(scored.scores).all()
+        else scored.spread(scored.scores, header.index),
+        face=person.find_face(header.index),
         tool_id=person.get_tool_id(number),
     )
 

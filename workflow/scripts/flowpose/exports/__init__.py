@@ -7,5 +7,6 @@
 * `flow_formats`: optical flow as Middlebury's .flo, KITTI's PNG and denseflow's JPEG files.
 
 `trajectories`, `rig`, `character` and `coco_keypoints` prepare the data for these writers.
+`doubts_file` keeps the doubts of a format that has no place for them.
 docs/reference/exports.md describes the files.
 """

@@ -4,6 +4,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Vectors
+from flowpose.exports.doubts_file import write_doubts
 from flowpose.exports.rig import Animation, animate
 from flowpose.exports.trajectories import measure_fps
 from flowpose.io.storage.atomic import write_text
@@ -18,7 +19,7 @@ def write_bvh(path: File, person: Person) -> None:
     """Write a person's 3D pose sequence as a BVH animation file.
 
     The file uses metres and degrees, has y up, and runs at the video's frame rate. BVH has no start
-    time, so the animation begins at the person's first frame.
+    time, so the animation begins at the person's first frame. Doubts go to a file beside it.
 
     Args:
         path: The file to create or replace.
@@ -38,6 +39,7 @@ def write_bvh(path: File, person: Person) -> None:
         *(" ".join(f"{value:.6f}" for value in row) for row in channels),
     ]
     write_text(path, "\n".join(lines) + "\n")
+    write_doubts(path, person.doubts)
 
 
 def _compute_channels(animation: Animation) -> Float[np.ndarray, "T channels"]:

@@ -7,6 +7,7 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import File, Values
 from flowpose.exports.character import Character, fit_character
+from flowpose.exports.doubts_file import format_doubts
 from flowpose.exports.rig import Animation, animate
 from flowpose.exports.trajectories import uniform_times
 from flowpose.io.storage.atomic import atomic_write
@@ -42,6 +43,12 @@ def write_glb(path: File, *people: Person) -> None:
         name, animation = f"Person {person.track.person or 1}", animate(person, path)
         character = fit_character(animation)
         nodes = _add_skeleton(document, name, animation, character)
+        if person.doubts:
+            # Blender shows the extras of a node as its custom properties.
+            root = document.content.scenes[0].nodes[-1]
+            document.content.nodes[root].extras = {
+                "doubts": "\n".join(format_doubts(person.doubts))
+            }
         _add_body(document, f"{name} body", character, nodes)
         _add_motion(document, animation, own_times, nodes)
         _hide_while_absent(document, nodes[0], own_times, *span)

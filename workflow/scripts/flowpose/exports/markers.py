@@ -4,6 +4,7 @@ Biomechanics software such as OpenSim reads these files. Each joint becomes one 
 coordinates with y up and at a constant frame rate. docs/reference/exports.md describes the files.
 """
 
+import textwrap
 import warnings
 from pathlib import Path
 
@@ -12,6 +13,7 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import check
+from flowpose.exports.doubts_file import format_doubts, write_doubts
 from flowpose.exports.trajectories import make_markers, measure_fps, uniform_frames, uniform_times
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.storage.atomic import atomic_write, write_text
@@ -22,13 +24,15 @@ _MAX_C3D_FRAME = 2**16 - 2
 # C3D marks an invalid point by this residual.
 _C3D_INVALID = -1
 _C3D_BLOCK_BYTES = 512
+# A parameter has at most 255 lines, and 32 kB.
+_C3D_LINES, _C3D_COLUMNS = 255, 100
 
 
 def write_trc(path: File, person: Person) -> None:
     """Write a person's refined 3D joints as a TRC marker file for OpenSim.
 
     The file uses metres, has y up, and runs at the video's frame rate. A joint is NaN in frames in
-    which it is not visible.
+    which it is not visible. Doubts go to a file beside it.
 
     Args:
         path: The file to create or replace.
@@ -66,6 +70,7 @@ def write_trc(path: File, person: Person) -> None:
         cells = ["NaN" if np.isnan(value) else f"{value:.6f}" for value in row]
         lines.append([str(number), *cells])
     write_text(path, "".join("\t".join(line) + "\n" for line in lines))
+    write_doubts(path, person.doubts)
 
 
 def write_c3d(path: File, person: Person) -> None:
@@ -102,6 +107,7 @@ def write_c3d(path: File, person: Person) -> None:
     writer.set_start_frame(first)
     writer.set_point_labels(person.joints)
     writer.set_screen_axis("+X", "+Y")
+    _add_doubts(writer, person)
     no_analog_data = np.empty((0, 0))
     writer.add_frames([(points, no_analog_data) for points in frames])
     with (
@@ -115,3 +121,12 @@ def write_c3d(path: File, person: Person) -> None:
         # biomdp 0.11.2 show as a joint at rest. So the points are written again.
         stream.seek(_C3D_BLOCK_BYTES * (int(writer.header.data_block) - 1))
         stream.write(frames[..., :4].tobytes())
+
+
+def _add_doubts(writer: c3d.Writer, person: Person) -> None:
+    """Add any doubts about a person as the parameter FLOWPOSE:DOUBTS, in lines of ASCII text."""
+    texts = (x.encode("ascii", "backslashreplace").decode() for x in format_doubts(person.doubts))
+    if lines := [line for text in texts for line in textwrap.wrap(text, _C3D_COLUMNS)][:_C3D_LINES]:
+        text = "".join(line.ljust(_C3D_COLUMNS) for line in lines)
+        group = writer.get_create("FLOWPOSE")
+        group.add_str("DOUBTS", "Why the pose may be wrong", text, _C3D_COLUMNS, len(lines))

@@ -14,7 +14,7 @@ from flowpose.loading.video_folder import SavedPoses, is_video_folder
 _SEARCH_DEPTH = 2
 
 
-def load(folder: File) -> Any:
+def load(folder: File, *, trust_code: bool = False) -> Any:
     """Open the saved results of a study, or those of the command `flowpose` for one video.
 
     Nothing is computed or written, and a file is read only when you ask for its content. You need
@@ -24,6 +24,8 @@ def load(folder: File) -> Any:
     Args:
         folder: A study's folder, such as `results/study`, the folder of one of its sequences, or
             the command's folder for a video, such as `results/walk`.
+        trust_code: Whether `Result.network` may run the Python file that builds a study's own
+            network. Nothing else runs any code of the study.
 
     Returns:
         For a study, a `Study`. For a sequence, what `study[sequence]` gives. For the command's
@@ -52,9 +54,9 @@ def load(folder: File) -> Any:
     if is_video_folder(path):
         return SavedPoses(path)
     if is_sequence(path):
-        return open_sequence(path)
+        return open_sequence(path, trust_code)
     if is_study(path):
-        return Study(path)
+        return Study(path, trust_code)
     inside = (item for n in range(_SEARCH_DEPTH) for item in given.glob("*/" * n + "[!.]*/"))
     found = sorted(str(item) for item in inside if is_video_folder(item) or is_study(item))
     remedy = f"load one of {', '.join(found)}" if found else "name a folder such as results/study"

@@ -23,11 +23,13 @@ class OwnRow(NamedTuple):
         row: Its description for the tables.
         scores: Its errors in each sequence that has arrays.
         reference: The stored row on whose joints and frames the arrays were scored.
+        table: The hash of the study's table.csv at that time.
     """
 
     row: MethodRow
     scores: list[Scores]
     reference: str
+    table: str
 
 
 def score_arrays(

@@ -23,14 +23,21 @@ from flowpose.evaluation.tables.study import (
     read_means,
 )
 from flowpose.formats import PoseAxes
-from flowpose.io.storage.atomic import wrap_read_errors
-from flowpose.io.storage.tables import read_csv, write_csv
-from flowpose.io.storage.versions import upgrade_description, upgrade_rows
-from flowpose.loading.lineage import SETTINGS, StoredFile, read_values
+from flowpose.io.storage.hashes import hash_file
+from flowpose.io.storage.provenance import SETTINGS
+from flowpose.io.storage.tables import write_csv
+from flowpose.io.storage.versions import upgrade_rows
+from flowpose.loading.lineage import SequenceFiles, read_stored_scores, read_values
 from flowpose.loading.own_row import OwnRow, score_arrays
 from flowpose.loading.result import Result
+from flowpose.loading.stored_table import (
+    list_scores,
+    list_tabulated,
+    read_description,
+    read_main_table,
+    read_table,
+)
 
-_TEXTS = "method", "sequence", "dataset", "changes", "partial", "missing", "doubts", "compared_with"
 # The scores of the true flow belong to no method.
 _TRUE_FLOW = "truth"
 
@@ -52,10 +59,10 @@ def is_study(folder: Path) -> bool:
     return (folder / SETTINGS).is_dir() or any(map(is_sequence, folder.glob("*/")))
 
 
-def open_sequence(folder: Path) -> "SequenceResults":
+def open_sequence(folder: Path, trust_code: bool) -> "SequenceResults":
     """Open the results of one sequence, under the names that the study around it has for them."""
     seeds = read_values(folder.parent, "tables").get("seeds", {})
-    return SequenceResults(folder, _list_rows(folder.parent), seeds)
+    return SequenceResults(folder, _list_rows(folder.parent), seeds, trust_code)
 
 
 class Study(Mapping[str, "SequenceResults"]):
@@ -73,20 +80,23 @@ class Study(Mapping[str, "SequenceResults"]):
         >>> flowpose.load("results/study").table["epe_px"]  # doctest: +SKIP
     """
 
-    def __init__(self, folder: Path, own: Mapping[str, OwnRow] | None = None) -> None:
-        self.folder, self._own = folder, dict(own or {})
+    def __init__(
+        self, folder: Path, trust_code: bool = False, own: Mapping[str, OwnRow] | None = None
+    ) -> None:
+        self.folder, self._trust_code, self._own = folder, trust_code, dict(own or {})
 
     @property
     def table(self) -> pd.DataFrame:
-        """The table.csv of the last run that has made one, with the methods' names as its index.
+        """The study's table.csv, with the methods' names as its index.
 
         The rows of `with_method` follow the study's own.
 
         Raises:
-            InputError: No run has written the table yet.
+            InputError: No run has written the table yet, or a later run has changed its rows, its
+                settings or its inputs, and has not written the table again.
         """
         if not self._own:
-            return _read_table(self._locate_table()).set_index("method")
+            return read_main_table(self.folder)
         study, means = self._means
         # The statistics of all other metrics would take most of the time.
         shown = {metric.name for metric in select_main_metrics(list(means), study.metrics)}
@@ -95,7 +105,7 @@ class Study(Mapping[str, "SequenceResults"]):
         with tempfile.TemporaryDirectory() as folder:
             path = Path(folder, "table.csv")
             write_csv(build_table(study, build_summary(study, means)), path)
-            return _read_table(path).set_index("method")
+            return read_table(path).set_index("method")
 
     def with_method(
         self,
@@ -131,7 +141,7 @@ class Study(Mapping[str, "SequenceResults"]):
             A new `Study`, whose `table` and `save` have the row.
 
         Raises:
-            InputError: The study has no table, a name is taken or unknown, or an array is wrong.
+            InputError: The study has no current table, or a name or an array is wrong.
         """
         study, names = self._description, parse_skeleton(skeleton, "skeleton")
         is_free = isinstance(name, str) and name.strip() and name not in study.methods
@@ -141,7 +151,7 @@ class Study(Mapping[str, "SequenceResults"]):
         baseline = _choose_baseline(study, compared_with)
         reference = self._own[baseline].reference if baseline in self._own else baseline
         row = MethodRow(f"{ARRAYS}.{name}", name, name, ARRAYS, compared_with=baseline)
-        scores = []
+        scores, table = [], hash_file(self.folder / "table.csv")
         given = {"joints": joints, "joints_2d": joints_2d, "flows": flows}
         for sequence, arrays in _group_by_sequence(study, given).items():
             try:
@@ -149,7 +159,8 @@ class Study(Mapping[str, "SequenceResults"]):
             except InputError as error:
                 raise InputError(f"{sequence}: {error}") from error
             scores.append(replace(item, method=row.id, sequence=sequence))
-        return Study(self.folder, self._own | {name: OwnRow(row, scores, reference)})
+        own = self._own | {name: OwnRow(row, scores, reference, table)}
+        return Study(self.folder, self._trust_code, own)
 
     def save(self, folder: Folder) -> None:
         """Write the tables as CSV, Markdown and LaTeX, and their bars as bars.png and bars.pdf.
@@ -158,7 +169,7 @@ class Study(Mapping[str, "SequenceResults"]):
             folder: A folder outside the study. Files of the same names are replaced.
 
         Raises:
-            InputError: The folder belongs to a study, or the study has no table.
+            InputError: The folder belongs to a study, or the study has no current table.
         """
         # Matplotlib is slow to import.
         from flowpose.evaluation.tables.files import write_tables
@@ -173,45 +184,36 @@ class Study(Mapping[str, "SequenceResults"]):
         write_tables(study, means, path, by_action=(self.folder / "by_action.csv").exists())
         draw_bars(study, means, path / "bars.png", path / "bars.pdf")
 
-    def _locate_table(self) -> Path:
-        """Return the path of the stored table.csv, or raise an InputError if there is none."""
-        path, remedy = self.folder / "table.csv", "a run writes it last. Each Result has its scores"
-        check(path.is_file(), self.folder, "the study has no table yet", remedy)
-        return path
-
     @cached_property
     def _description(self) -> StudyDescription:
         """The rows and the sequences of the stored tables, with the user's own rows."""
-        self._locate_table()
-        with wrap_read_errors(self.folder / "table.json"):
-            contents = upgrade_description(self.folder, read_values(self.folder, "tables"))
-        study = StudyDescription.from_dict(contents)
-        own = {name: item.row for name, item in self._own.items()}
+        study, own = read_description(self.folder), {k: x.row for k, x in self._own.items()}
         return replace(study, methods={**study.methods, **own})
 
     @cached_property
     def _means(self) -> tuple[StudyDescription, pd.DataFrame]:
         """The description with the doubts of all scores, and each row's means in each sequence."""
-        study, files = self._description, []
-        stored = [row for row in study.methods.values() if row.algorithm != ARRAYS]
-        for folder in (self.folder / name for name in study.sequences):
-            for row in stored:
-                paths = [folder / f"scores/{key}.h5" for key in row.ids]
-                # A sequence need not have a true flow.
-                paths = [path for path in paths if row.algorithm != TRUTH or path.exists()]
-                files += [StoredFile(path, folder).check_current() for path in paths]
+        study, stored = self._description, read_description(self.folder)
+        # A sequence need not have a true flow.
+        files = [
+            path
+            for name, path in list_scores(self.folder, stored)
+            if stored.methods[name].algorithm != TRUTH or path.exists()
+        ]
         own = [scores for item in self._own.values() for scores in item.scores]
-        means = read_means(study, files, own)
+        means = read_means(study, files, own, read_stored_scores)
+        tables = {hash_file(self.folder / "table.csv"), *(x.table for x in self._own.values())}
+        problem = "the study has run again since a row was added"
+        check(len(tables) == 1, self.folder, problem, "load it again, and add the row again")
         return study.with_doubts(means), means
 
     def __iter__(self) -> Iterator[str]:
         excluded = read_values(self.folder, "tables").get("exclude", [])
         names = {path.name for path in self.folder.glob("*/") if is_sequence(path)}
         names |= {path.name for path in (self.folder / SETTINGS).glob("sequences/*/")}
-        table, plan = self.folder / "sequences.csv", self.folder / SETTINGS / "tables.json"
         # The folder of a video stays when the video leaves the study. A finished table lacks it.
-        if table.exists() and plan.exists() and table.stat().st_mtime >= plan.stat().st_mtime:
-            names.intersection_update(_read_table(table)["sequence"])
+        if (tabulated := list_tabulated(self.folder)) is not None:
+            names.intersection_update(tabulated)
         return iter(sorted(names.difference(excluded)))
 
     def __len__(self) -> int:
@@ -223,7 +225,7 @@ class Study(Mapping[str, "SequenceResults"]):
         if not (is_plain and is_sequence(self.folder / name)) and name not in list(self):
             problem = f"there is no sequence {name!r}"
             raise UnknownNameError(f"{self.folder}: {problem} ({_offer('sequences', self)})")
-        return open_sequence(self.folder / name)
+        return open_sequence(self.folder / name, self._trust_code)
 
     def __repr__(self) -> str:
         rows = [*_list_rows(self.folder), *self._own]
@@ -239,14 +241,19 @@ class SequenceResults(Mapping[str, Result]):
         folder: The folder of the sequence.
         rows: The ID of each row, by its name. If there are none, the IDs serve as names.
         seeds: For each row with a list of seeds, the ID of each seed's run.
+        trust_code: Whether a result may run the study's Python files.
     """
 
     def __init__(
-        self, folder: Path, rows: Mapping[str, str], seeds: Mapping[str, Mapping[str, str]]
+        self,
+        folder: Path,
+        rows: Mapping[str, str],
+        seeds: Mapping[str, Mapping[str, str]],
+        trust_code: bool,
     ) -> None:
         stored = sorted(path.stem for path in folder.glob("scores/[!.]*.h5"))
         ids = rows or dict(zip(stored, stored, strict=True))
-        self._folder, self._seeds = folder, seeds
+        self._folder, self._seeds, self._trust_code = folder, seeds, trust_code
         self._files = {
             name: folder / f"scores/{key}.h5" for name, key in ids.items() if key != _TRUE_FLOW
         }
@@ -258,7 +265,7 @@ class SequenceResults(Mapping[str, Result]):
         return sum(1 for _ in self)
 
     def __contains__(self, name: object) -> bool:
-        return name in list(self)
+        return name in list(self._files) and self._files[str(name)].exists()
 
     def __getitem__(self, name: str) -> Result:
         if name not in self:
@@ -266,8 +273,9 @@ class SequenceResults(Mapping[str, Result]):
             if name in list(self._files):
                 problem = f"the row {name!r} is not finished yet"
             raise UnknownNameError(f"{self._folder}: {problem} ({_offer('finished rows', self)})")
-        path, ids = self._files[name], self._seeds.get(name, {})
-        return Result(name, path, {int(seed): path.with_stem(key) for seed, key in ids.items()})
+        seeds = {int(seed): f"scores/{key}.h5" for seed, key in self._seeds.get(name, {}).items()}
+        scores = f"scores/{self._files[name].name}"
+        return Result(name, SequenceFiles(self._folder), scores, seeds, self._trust_code)
 
     def __repr__(self) -> str:
         return f"Results in {self._folder}\n  {_offer('finished rows', self)}"
@@ -313,16 +321,6 @@ def _list_rows(study: Path) -> dict[str, str]:
     ids = {name: ".".join(map(str, parts.values())) for name, parts in rows.items()}
     # A row with a list of seeds has the ID of its first seed.
     return ids | {name: next(iter(own.values())) for name, own in values.get("seeds", {}).items()}
-
-
-def _read_table(path: Path) -> pd.DataFrame:
-    """Read one of a study's tables, with its names as the config has them."""
-    with wrap_read_errors(path):
-        texts = pd.read_csv(path, nrows=0).columns.intersection(_TEXTS)
-    table = read_csv(path, texts)
-    # The file has an apostrophe before a text that a spreadsheet would take for a formula.
-    table[texts] = table[texts].replace(r"^'(?=\s*[-=+@])", "", regex=True)
-    return table
 
 
 def _offer(kind: str, names: Iterable[str]) -> str:

@@ -22,8 +22,9 @@ from flowpose.geometry.skeletons import ANKLE_OF, HIPS, METRO_14
 from flowpose.io.npz import read_npz
 from flowpose.io.storage import hdf5
 from flowpose.io.storage.frames_file import read_header
+from flowpose.io.storage.people_file import read_people
 from flowpose.io.storage.result_folder import HIDDEN, ResultFolder, Stamp
-from flowpose.io.storage.versions import upgrade_pose_export
+from flowpose.io.storage.versions import upgrade_pose_export, upgrade_video
 from flowpose.loading.stored import StoredVideo, open_flow_results, stream_file
 from flowpose.people.person import Person
 from flowpose.settings import VideoSettings
@@ -63,7 +64,7 @@ class SavedPoses(VideoPoses):
         with wrap_parse_errors(folder / "shots.csv", "a table of shots", remedy):
             self.shots = pd.read_csv(folder / "shots.csv", index_col="shot")
             self.span = range(self.shots["first_frame"].min(), self.shots["last_frame"].max() + 1)
-        arrays = {n: upgrade_pose_export(files[n], read_npz(files[n])) for n in sorted(files)}
+        arrays = {n: _read_arrays(files[n], stamp, n == min(files)) for n in sorted(files)}
         describing = next((folder / name for name in _DESCRIBING if (folder / name).exists()), None)
         self.video = _refer_to_video(folder, stamp, describing)
         self.header = self._make_header(describing, list(arrays.values()))
@@ -107,9 +108,23 @@ class SavedPoses(VideoPoses):
         return OpticalFlow(replace(source, doubts=hdf5.read_doubts(path)))
 
 
+def _read_arrays(path: Path, stamp: Stamp, is_first: bool) -> dict[str, Any]:
+    """Read the arrays of a person's pose.npz, as the current format has them."""
+    arrays, tracks = read_npz(path), path.parents[2] / "tracks.h5"
+
+    def read_face() -> Float[np.ndarray, "T 5 3"] | None:
+        if not tracks.exists():
+            return None
+        return read_people(tracks).select_person(int(path.parent.name)).find_face(arrays["frame"])
+
+    return upgrade_pose_export(path, arrays, stamp, read_face, is_first)
+
+
 def _refer_to_video(folder: Path, stamp: Stamp, describing: Path | None) -> StoredVideo:
     """Find out which video a folder's results are of, and how the run has read that video."""
-    path, digest = read_video_path(folder) or Path(folder.name), stamp.get("video", "")
+    older = upgrade_video(folder / HIDDEN, list_images)
+    path, digest = older or (Path(folder.name), stamp.get("video", ""))
+    path = read_video_path(folder) or path
     if not describing:
         # A stamp has only hashes of these settings, without which the video would be misread.
         return StoredVideo(path, "" if stamp.keys() & {"fps", "rotate"} else digest, None, 0)

@@ -16,7 +16,7 @@ from flowpose.errors import check, format_count
 from flowpose.formats import PoseAxes
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.joint_names import is_mediapipe
-from flowpose.geometry.skeletons import Skeleton
+from flowpose.geometry.skeletons import FACE, Skeleton, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.geometry.weak_perspective import WeakCamera
 from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
@@ -164,6 +164,20 @@ class People:
         joint names, and by axes that are aligned with the person's image crop (`axes == "crop"`).
         """
         return self.axes == "crop" and is_mediapipe(self.skeleton)
+
+    def spread(self, values: np.ndarray, frames: Indices) -> np.ndarray:
+        """Give one person's values, which have an entry for each row, one for each of `frames`.
+
+        Frames without a detection get 0, and so do NaN values.
+        """
+        result = np.zeros((len(frames), *values.shape[1:]), np.float32)
+        result[np.isin(frames, self.frames)] = values[np.isin(self.frames, frames)]
+        return np.nan_to_num(result)
+
+    def find_face(self, frames: Indices) -> Float[np.ndarray, "T 5 3"] | None:
+        """Return one person's face in some frames, as `TrackInfo.face` has it, or None."""
+        face = convert_joints(np.dstack([self.joints_2d, self.confidence]), self.skeleton, FACE)
+        return None if np.isnan(face).all() else self.spread(face, frames)
 
     def get_tool_id(self, number: int) -> str:
         """Look up the ID that another tool has given to one of the people.

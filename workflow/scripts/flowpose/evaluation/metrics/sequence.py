@@ -6,16 +6,19 @@ The result tables and the figures are made from these files.
 
 import json
 from collections.abc import Collection, Sequence
+from pathlib import Path
 
 import h5py
 
 from flowpose.arrays import File
+from flowpose.errors import check
 from flowpose.evaluation.metrics.flow import FLOW_METRICS
 from flowpose.evaluation.metrics.metric import Metric, MetricValues, Scores
 from flowpose.evaluation.metrics.names import CROP_METRICS
 from flowpose.evaluation.metrics.pose import FRAME_FLAGS, POSE_METRICS
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.io.storage import hdf5
+from flowpose.io.storage.atomic import wrap_read_errors
 from flowpose.io.storage.provenance import Provenance
 
 # In the order of the table's columns.
@@ -104,12 +107,16 @@ def read_scores(path: File) -> Scores:
     Raises:
         InputError: The file is missing or damaged.
     """
-    with hdf5.open_file(path) as h5:
-        names = [name for name in METRICS_BY_NAME if name in h5]
-        true_joints = hdf5.read_joint_names(h5, "epe_px") if "epe_px" in h5 else ()
+    check(Path(path).is_file(), path, "no such file", "run the workflow to make it")
+    # A study has many such files, and `open_file` would double the time.
+    with wrap_read_errors(path), hdf5.open_unlocked(path) as h5:
+        doubts, arrays = hdf5.get_doubts(h5), hdf5.read_arrays(h5, [*METRICS_BY_NAME, *FRAME_FLAGS])
+        true_joints = hdf5.read_joint_names(h5, "epe_px") if "epe_px" in arrays else ()
         return Scores(
-            metrics={name: MetricValues(hdf5.read(h5, name)) for name in names},
-            flags={flag: hdf5.read(h5, flag) for flag in FRAME_FLAGS},
+            metrics={
+                name: MetricValues(x) for name, x in arrays.items() if name in METRICS_BY_NAME
+            },
+            flags={flag: arrays[flag] for flag in FRAME_FLAGS},
             rate_hz=float(h5.attrs["rate_hz"]),
             has_person=bool(h5.attrs["has_person"]),
             width_px=float(h5.attrs["width_px"]),
@@ -117,7 +124,7 @@ def read_scores(path: File) -> Scores:
             sequence=hdf5.read_text_attribute(h5, "sequence"),
             precision=hdf5.read_text_attribute(h5, "precision"),
             true_joints=true_joints,
-            doubts=hdf5.get_doubts(h5),
+            doubts=doubts,
             software=json.loads(hdf5.read_text_attribute(h5, "software")),
         )
 

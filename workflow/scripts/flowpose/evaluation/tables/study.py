@@ -6,8 +6,9 @@ errors within each video. It also computes paired differences from a baseline me
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -21,6 +22,7 @@ from flowpose.evaluation.metrics.metric import MetricValues, Scores
 from flowpose.evaluation.metrics.sequence import METRICS_BY_NAME, read_scores
 from flowpose.evaluation.tables.controls import is_control, list_idle_without_steps
 from flowpose.io.storage import hdf5
+from flowpose.io.storage.atomic import wrap_read_errors
 from flowpose.io.storage.tables import name_missing
 from flowpose.settings.parts import NONE
 
@@ -292,7 +294,10 @@ def find_varied(mappings: Iterable[Mapping[str, Any]]) -> list[str]:
 
 
 def read_means(
-    study: StudyDescription, files: Sequence[File], own: Sequence[Scores] = ()
+    study: StudyDescription,
+    files: Sequence[File],
+    own: Sequence[Scores] = (),
+    read: Callable[[File], Scores] | None = None,
 ) -> pd.DataFrame:
     """Read the per-frame errors of an experiment, and average them for each method and video.
 
@@ -301,6 +306,7 @@ def read_means(
             another method with which it is compared.
         files: The HDF5 files of per-frame errors, one for each method and video, in any order.
         own: The errors of the rows that have no files.
+        read: A function that reads one of the files, in place of `read_scores`.
 
     Returns:
         A table indexed by `method` and `sequence`, in the order of `study`. Some columns describe
@@ -323,12 +329,15 @@ def read_means(
     # Group the files by sequence first, because all scores at once might not fit in memory.
     by_sequence = defaultdict(list)
     for file in dict.fromkeys(files):
-        with hdf5.open_file(file) as h5:
+        check(Path(file).is_file(), file, "no such file", "run the workflow to make it")
+        with wrap_read_errors(file), hdf5.open_unlocked(file) as h5:
             by_sequence[hdf5.read_text_attribute(h5, "sequence")].append(file)
     rows = defaultdict(list)
     for sequence in study.sequences:
         added = (item for item in own if item.sequence == sequence)
-        scores = _match_rows(study, sequence, [*map(read_scores, by_sequence[sequence]), *added])
+        scores = _match_rows(
+            study, sequence, [*map(read or read_scores, by_sequence[sequence]), *added]
+        )
         averaged = {name: _average_seeds(runs) for name, runs in scores.items()}
         for name, means in _compare_rows(study, averaged).items():
             runs = zip(study.methods[name].seeds, scores[name], strict=False)
@@ -389,7 +398,7 @@ def _match_rows(
     found = {row.name: [by_id[id] for id in row.ids] for row in rows}
     lengths = {len(item.flags["scored"]) for runs in found.values() for item in runs}
     problem = "the scores of the methods cover different numbers of frames"
-    check(len(lengths) == 1, sequence, problem, "delete this sequence's results, and run again")
+    check(len(lengths) == 1, sequence, problem, remedy)
     return found
 
 

@@ -31,6 +31,7 @@ from flowpose.arrays import File, Flow, Flows, Frames
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.learning_rates import OTHER_LEARNING_RATE
 from flowpose.flow.networks.disk_cache import Cache
+from flowpose.flow.networks.fast_weights import mark_doubts, read_doubts
 from flowpose.flow.networks.forward_pass import ForwardPass
 from flowpose.flow.networks.weight_files import copy_module
 from flowpose.io.storage.atomic import atomic_write
@@ -248,6 +249,7 @@ def open_network(
             # A user's file may switch gradients off on import. Leaving `enable_grad` undoes that.
             with seeded(seed, torch_device), torch.enable_grad():
                 model = kind.load(settings.model, weights or settings.weights)
+            mark_doubts(model, read_doubts(weights or settings.weights))
         model = move_model(model, torch_device, precision=precision).eval()
         if is_lazy:
             active.close()

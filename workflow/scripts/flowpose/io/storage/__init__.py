@@ -14,6 +14,7 @@ The result files, roughly in the order in which they are made:
 The tools that these modules and other packages share:
 
 * `hdf5`, `provenance` and `background_flow`: the common elements of the HDF5 files.
+* `stamps`: what a study's result was made from, and the test whether it is still current.
 * `versions`: the version of the stored formats, and the upgrades of older ones.
 * `atomic` and `locks`: atomic writes, and locks between processes.
 * `hashes`: the hashes of files and settings, with their cache.

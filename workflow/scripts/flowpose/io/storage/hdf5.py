@@ -8,9 +8,9 @@ checksums. The file format is HDF5 1.8, which all common readers support.
 import json
 import signal
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import MISSING, asdict, fields, replace
+from dataclasses import MISSING, fields
 from pathlib import Path
 from typing import Any, NamedTuple, get_args
 
@@ -77,22 +77,34 @@ def create(path: File, provenance: Provenance, *results: object) -> Iterator[h5p
     Raises:
         FlowposeError: The disk is full.
     """
-    with (
-        atomic_write(path) as temporary,
-        DeferredErrorFile(temporary, "w+") as stream,
-        ExitStack() as stack,
-    ):
-        with _postpone_interrupts():
-            h5 = h5py.File(stream, "w", libver=("v108", "v108"))
-            stack.callback(_close, h5)
-        write_text_attribute(h5, "flowpose_version", __version__)
-        h5.attrs.update(VERSION_ITEM)
-        yield h5
-        # Only now are all doubts known, because a result may be computed while it is written.
-        doubts = gather_doubts(*results, provenance)
-        for name, value in asdict(replace(provenance, doubts=doubts)).items():
-            is_text = isinstance(value, str)
-            write_text_attribute(h5, name, value if is_text else json.dumps(value, sort_keys=True))
+    stamp = provenance.stamp
+    with atomic_write(path) as temporary, DeferredErrorFile(temporary, "w+") as stream:
+        with ExitStack() as stack:
+            with _postpone_interrupts():
+                size = stamp.count_bytes() if stamp.sources else None
+                h5 = h5py.File(stream, "w", libver=("v108", "v108"), userblock_size=size)
+                stack.callback(_close, h5)
+            write_text_attribute(h5, "flowpose_version", __version__)
+            h5.attrs.update(VERSION_ITEM)
+            yield h5
+            # Only now are all doubts known, because a result may be computed while it is written.
+            record = vars(provenance) | {"doubts": gather_doubts(*results, provenance)}
+            del record["stamp"]
+            for name, value in record.items():
+                text = value if isinstance(value, str) else json.dumps(value, sort_keys=True)
+                write_text_attribute(h5, name, text)
+        if stamp.sources:
+            stamp.write(stream)
+
+
+def read_record(path: File, name: str) -> dict[str, Any]:
+    """Read the "inputs" or the "parameters" of an HDF5 file's provenance, or {} if it has none.
+
+    Raises:
+        InputError: The file is damaged.
+    """
+    with wrap_read_errors(path), open_unlocked(path) as h5:
+        return dict(json.loads(read_attributes(h5, name).get(name, "{}")))
 
 
 def read_doubts(path: File) -> tuple[Doubt, ...]:
@@ -107,16 +119,17 @@ def read_doubts(path: File) -> tuple[Doubt, ...]:
 
 def get_doubts(h5: h5py.File) -> tuple[Doubt, ...]:
     """Return the known reasons why the result in an open HDF5 file may be wrong."""
-    return tuple(Doubt(*doubt) for doubt in json.loads(read_attributes(h5)["doubts"]))
+    return tuple(Doubt(*doubt) for doubt in json.loads(read_attributes(h5, "doubts")["doubts"]))
 
 
-def read_attributes(h5: h5py.File) -> dict[str, Any]:
-    """Read all attributes of an open result file, as the current format has them.
+def read_attributes(h5: h5py.File, *names: str) -> dict[str, Any]:
+    """Read some attributes of an open result file, or else all, as the current format has them.
 
     Raises:
         FlowposeError: A newer flowpose has written the file.
     """
-    return upgrade_attributes(h5.filename, h5.attrs)
+    wanted = [name for name in h5.attrs if not names or name in (*names, *VERSION_ITEM)]
+    return upgrade_attributes(h5.filename, {name: h5.attrs[name] for name in wanted})
 
 
 def open_unlocked(path: Path | str) -> h5py.File:
@@ -124,7 +137,13 @@ def open_unlocked(path: Path | str) -> h5py.File:
 
     The caller must close the returned file.
     """
-    return h5py.File(path, "r", locking=False)
+    try:
+        return h5py.File(path, "r", locking=False)
+    except OSError as error:
+        # HDF5 shares a file that this process has open already, and insists on the same locking.
+        if "locking" not in str(error):
+            raise
+        return h5py.File(path, "r")
 
 
 @contextmanager
@@ -297,6 +316,16 @@ def read(h5: h5py.Group, name: str) -> np.ndarray:
     check(name in h5, h5.file.filename, f"{name}: no such dataset", remedy)
     with wrap_read_errors(h5.file.filename):
         return np.asarray(h5[name][()])
+
+
+def read_arrays(h5: h5py.File, names: Iterable[str]) -> dict[str, np.ndarray]:
+    """Read those of some numeric datasets that an open file has, three times as fast as `read`."""
+    present, arrays = set(h5), {}
+    for name in filter(present.__contains__, names):
+        dataset = h5py.h5d.open(h5.id, name.encode())
+        arrays[name] = np.empty(dataset.shape, dataset.dtype)
+        dataset.read(h5py.h5s.ALL, h5py.h5s.ALL, arrays[name])
+    return arrays
 
 
 def read_optional(h5: h5py.Group, name: str) -> np.ndarray | None:

@@ -10,7 +10,7 @@ a function of this module, and then sees the current layout.
   the group `crop_axes`. pose.npz gains the arrays `details` and `face`.
   A finished checkpoint may have its weights in a second file. A sequence has fewer settings files.
 * Format 5 adds the scale and the terms of the loss to a checkpoint, and `fits_frames` to a flow.
-  A study has table.json.
+  A study has table.json, its results have a stamp, and its scores name all files of their row.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """
@@ -21,13 +21,14 @@ import io
 import json
 import os
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Any
 
 from flowpose.errors import FlowposeError
 from flowpose.io.storage.atomic import write_text
-from flowpose.io.storage.hashes import digest_value, hash_file
+from flowpose.io.storage.hashes import digest_value, hash_file, hash_folder
 
 FORMAT_VERSION = 5
 # A writer adds this item to a file's attributes, its arrays or its top-level dictionary.
@@ -84,23 +85,129 @@ def upgrade_attributes(path: Path | str, attributes: Mapping[str, Any]) -> Conte
     return {"doubts": b"[]"} | flags | check_version(path, attributes)
 
 
-def upgrade_pose_export(path: Path, arrays: Mapping[str, Any]) -> Content:
+def upgrade_pose_export(
+    path: Path,
+    arrays: Mapping[str, Any],
+    stamp: Mapping[str, str],
+    read_face: Callable[[], Any],
+    is_first: bool,
+) -> Content:
     """Return the arrays of a pose.npz with those that an older format lacks.
 
-    An older file has only the kinds of its doubts, or none. Its metres count as guessed unless it
-    says otherwise.
+    An older file has only the kinds of its doubts, or none. The metres count as guessed unless the
+    file or the folder says otherwise.
+
+    Args:
+        path: The file.
+        arrays: Its arrays.
+        stamp: The stamp of the folder's poses, which names the settings without their default.
+        read_face: Gives the person's face from the tracker's file, or None without that file.
+        is_first: Whether this is the folder's first person, who gets the first height.
     """
-    content = {"doubts": "", "path_unknown": False, "metres_guessed": True}
-    content |= check_version(path, arrays)
+    content = check_version(path, arrays)
+    if "details" in content:
+        return content
+    is_tracked = bool(stamp) and not stamp.keys() & {"estimator", "models"}
+    has_height = is_first and "heights" in stamp
+    content = {"doubts": "", "path_unknown": False, "metres_guessed": not has_height} | content
+    if is_tracked and (face := read_face()) is not None:
+        content["face"] = face
     message = f"{path}: an earlier flowpose has stored only the kind of this doubt"
     details = {
         "doubts": [(kind, message) for kind in str(content["doubts"]).split()],
         "unsure_because": "" if content["sure"] else "the tracker was unsure",
         "ends_at_crossing": False,
         "has_doubtful_slope": False,
-        "is_lifted": bool(content["metres_guessed"]),
+        "is_lifted": is_tracked or bool(content["metres_guessed"]),
     }
     return {"details": json.dumps(details)} | content
+
+
+def upgrade_video(
+    hidden: Path, list_images: Callable[[Path], list[Path]]
+) -> tuple[Path, str] | None:
+    """Return the path and the hash of the video of a folder of format 1, or None for a later one.
+
+    Args:
+        hidden: The folder `.flowpose`.
+        list_images: Lists the frames of a video that is a folder of images.
+    """
+    path = hidden / "poses.json"
+    if "record" not in (entry := json.loads(path.read_bytes()) if path.exists() else {}):
+        return None
+    video = Path(_read_old_summary(hidden).get("video", [entry["video"]])[0])
+    digest = entry["record"]["video"]
+    if video.is_dir() and _hash_as_format_1(images := list_images(video)) == digest:
+        digest = hash_folder(video, images)
+    return video, digest
+
+
+def locate_study(inputs: Iterable[str]) -> PurePosixPath | None:
+    """Find the study's folder among the paths of a job's inputs, such as results/study."""
+    parts = (name.partition("/.settings/") for name in inputs)
+    return next((PurePosixPath(folder) for folder, found, _ in parts if found), None)
+
+
+def upgrade_inputs(inputs: Mapping[str, str], sequence: str) -> dict[str, str]:
+    """Name the inputs of a result without a stamp by their present paths in the study's folder.
+
+    Args:
+        inputs: The attribute `inputs`, with the hash of each file by its path during the run.
+        sequence: The present name of the result's sequence.
+    """
+    study, paths = locate_study(inputs), {PurePosixPath(name): x for name, x in inputs.items()}
+    inside = {
+        path.relative_to(study).parts: digest
+        for path, digest in paths.items()
+        if study and path.is_relative_to(study)
+    }
+    # The sequence may have been renamed, and a config may name a file of another sequence.
+    folders = Counter(first for first, *_ in inside if first != ".settings")
+    names = {name: sequence for name, _ in folders.most_common(1)}
+    return {"/".join([names.get(first, first), *rest]): x for (first, *rest), x in inside.items()}
+
+
+def upgrade_row_files(
+    files: Mapping[str, Any], scores: str, list_inputs: Callable[[str], list[str]]
+) -> Content:
+    """Return the paths of a row's files in its sequence, of which older scores name only two.
+
+    Args:
+        files: The values of the settings file results/METHOD.json, as the scores record them.
+        scores: The path of the scores.
+        list_inputs: Lists the inputs of a file's job, of which a deleted file has none. Those in
+            the sequence have their path there, and settings begin with ".settings/".
+    """
+    if "estimate" in files:
+        return dict(files)
+
+    def find(name: str, *results: str) -> str | None:
+        """Find the nearest file of this name among some results and all that they came from."""
+        found = list(results)
+        for result in found:
+            found += [path for path in list_inputs(result) if path not in found]
+        return next((path for path in found if path.endswith(f"/{name}")), None)
+
+    # The scores also have the estimate of the person's mask as an input.
+    added: Content = {"estimate": find("pose_0.h5", files["pose"]) or find("pose_0.h5", scores)}
+    if flow := files.get("flow"):
+        # The exact mode does not read the initial flow, but has the name of its preset.
+        presets = (re.fullmatch(r"\.settings/(flows/.*)\.json", path) for path in list_inputs(flow))
+        named = next((f"{match[1]}/flow_0.h5" for match in presets if match), None)
+        added["initial_flow"] = find("flow_0.h5", flow) or named
+        # Each training starts from the weights of the one before. The flow may have been deleted.
+        losses, last = list[str](), flow.replace("/flow_", "/weights_")
+        if not list_inputs(flow) and list_inputs(last):
+            losses.append(last)
+        while weights := [x for x in list_inputs([*losses, flow][0]) if x.endswith(".pt")]:
+            losses.insert(0, f"{weights[0].removesuffix('.pt')}.h5")
+        added["losses"] = losses
+    return {**files, **added}
+
+
+def may_have_crop_axes(attributes: Mapping[str, Any]) -> bool:
+    """Tell by the attributes of some scores whether they are of a pose that nothing has turned."""
+    return int(attributes.get("format_version", 0)) <= 3
 
 
 def upgrade_rows(values: Mapping[str, Any], table: Path) -> dict[str, Content]:
@@ -127,7 +234,8 @@ def upgrade_description(study: Path, values: Mapping[str, Any]) -> Content:
         values: The values of the settings file tables.json.
     """
     if (path := study / "table.json").is_file():
-        return check_version(path, json.loads(path.read_bytes()))
+        content = check_version(path, json.loads(path.read_bytes()))
+        return {key: value for key, value in content.items() if key != "stamp"}
     table, lines = (_read_lines(study / name) for name in ("table.csv", "sequences.csv"))
     parts, seeds = upgrade_rows(values, study / "sequences.csv"), values.get("seeds", {})
 
@@ -263,14 +371,18 @@ def make_format_1_record(
         groups["video"] = images
     for name, path in files:
         groups.setdefault(_FILE_KEYS[name], []).append(Path(path))
-    for key, paths in groups.items():
-        listing = "".join(f"{hash_file(path)}  {path.name}\n" for path in paths)
-        record[key] = hashlib.sha256(os.fsencode(listing)).hexdigest()
+    record |= {key: _hash_as_format_1(paths) for key, paths in groups.items()}
     if models:
         keys = {kind: {key: getattr(models[kind], key) for key in _MODEL_KEYS} for kind in models}
         _, chosen = settings["models"]
         record["models"] = digest_value([record["models"], keys, chosen])
     return record
+
+
+def _hash_as_format_1(paths: Iterable[Path]) -> str:
+    """Hash a group of files as format 1 would."""
+    listing = "".join(f"{hash_file(path)}  {path.name}\n" for path in paths)
+    return hashlib.sha256(os.fsencode(listing)).hexdigest()
 
 
 def _stamp(record: Mapping[str, Any]) -> dict[str, str]:
@@ -305,18 +417,22 @@ def _add_poses(entry: Content, poses: Content) -> Content:
     return entry | {"record": inputs | record} if is_guided else entry
 
 
-def _upgrade_summary(hidden: Path, videos: list[str]) -> None:
-    """Rewrite a clip's summary of format 1, and store the video's path in a file of its own."""
+def _read_old_summary(hidden: Path) -> Content:
+    """Read a clip's summary if it is of format 1, or else return {}."""
     try:
         summary = json.loads((hidden / "summary").read_bytes())
     except (FileNotFoundError, ValueError):
-        summary = {}
-    if is_old := "digests" in summary:
-        # The summary has the latest path of a video that has been moved.
-        videos = summary["video"]
-    if videos:
+        return {}
+    return summary if "digests" in summary else {}
+
+
+def _upgrade_summary(hidden: Path, videos: list[str]) -> None:
+    """Rewrite a clip's summary of format 1, and store the video's path in a file of its own."""
+    summary = _read_old_summary(hidden)
+    # The summary has the latest path of a video that has been moved.
+    if videos := summary.get("video", videos):
         write_text(hidden / "video", json.dumps(videos[0]))
-    if is_old:
+    if summary:
         # Without its files, a clip counts as unfinished until a worker has compared them.
         content = {"version": summary["digests"]["version"], "files": {}, "row": summary["row"]}
         write_text(hidden / "summary", json.dumps(VERSION_ITEM | content))

@@ -18,6 +18,7 @@ from torch import Tensor, nn
 from flowpose.arrays import File, Progress
 from flowpose.errors import FlowposeError, InputError, check, wrap_parse_errors
 from flowpose.flow.networks.checkpoint_files import load_tensors
+from flowpose.flow.networks.fast_weights import read_doubts
 from flowpose.io.storage.atomic import atomic_write
 from flowpose.io.storage.hashes import hash_file
 from flowpose.io.storage.locks import exclusive
@@ -137,8 +138,10 @@ class CheckpointFile:
                 del content["weights"]
                 self._save(content | {"weights_sha256": hash_file(self._weights)})
             # Two results must not be one file: the date of the later one would outdate all that
-            # follows from the earlier one.
-            elif self._weights.stat().st_nlink == 1:
+            # follows from the earlier one. And equal weights can have other doubts.
+            elif self._weights.stat().st_nlink == 1 and (
+                read_doubts(self._weights) == read_doubts(result)
+            ):
                 _link(self._weights, result)
 
     def discard(self) -> None:
@@ -259,9 +262,10 @@ def _offer_checkpoint_of_other_code(path: Path) -> None:
     others = set(path.parent.parent.glob(f"*/{path.name}")) - {path}
     if others:
         latest = max(others, key=lambda other: other.stat().st_mtime)
+        # Without -n, cp would write through the hard link that a finished result shares.
         _log.warning(
             "training again, because flowpose's code has changed. To reuse the results of the "
-            "earlier code instead, stop this run, and copy its checkpoints: cp %s/* %s",
+            "earlier code instead, stop this run, and copy its checkpoints: cp -n %s/* %s",
             shlex.quote(str(latest.parent)),
             shlex.quote(str(path.parent)),
         )

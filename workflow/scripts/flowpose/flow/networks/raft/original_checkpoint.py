@@ -58,9 +58,9 @@ def save_raft(network: object, path: File) -> None:
         # The original stores the norm of a block's shortcut twice.
         for name in key.replace(".downsample.1.", ".norm3."), key:
             state[_PREFIX + name] = value.detach().cpu().contiguous()
+    # The marks and the doubts are in the metadata, where flowpose finds them in the file.
+    vars(state)["_metadata"] = {"": vars(own)["_metadata"][""]}
     if is_marked(network):
-        # The mark is in the metadata, by which flowpose recognises the file when it loads it.
-        vars(state)["_metadata"] = {"": vars(own)["_metadata"][""]}
         message = (
             "%s: these weights are from the fast mode, which only teaches RAFT to correct an "
             "existing flow near the person. Code that estimates a flow from scratch may get a much "

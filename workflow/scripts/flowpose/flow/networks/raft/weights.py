@@ -13,7 +13,7 @@ from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check
-from flowpose.flow.networks.fast_weights import is_marked, mark
+from flowpose.flow.networks.fast_weights import is_marked, mark, mark_doubts, read_doubts
 from flowpose.flow.networks.weight_files import (
     download_weights,
     find_weights,
@@ -70,6 +70,7 @@ def load_raft(path: File, model: str = "raft_large") -> RAFT:
     set_weights(raft, content, path, model, _convert_key)
     if is_marked(path):
         mark(raft)
+    mark_doubts(raft, read_doubts(path))
     return raft.eval()
 
 
