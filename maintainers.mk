@@ -12,7 +12,7 @@ RENDERED := data/scenes/whirl/joints.npz
 
 .PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-without-compiler test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
-.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-limbs results-exact results-toes results-bias results-seeds
+.PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-images results-limbs results-exact results-toes results-bias results-seeds
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
@@ -264,6 +264,11 @@ results-sintel: .venv/workflow
 results-long-scenes: $(RENDERED)
 	$(SNAKEMAKE) results/table.csv --configfile benchmarks/configs/long_scenes.yaml
 	$(WRITE_TABLES) long-scenes
+
+results-images: $(RENDERED) .venv/workflow
+	$(BIN)/python -m benchmarks.wild.prepare "$(CLONES)" JHMDB JHMDB-study TAP-Vid
+	$(ONE_THREAD) -m benchmarks.check_images scenes jhmdb tap-vid
+	$(WRITE_TABLES) images
 
 results-limbs: .venv/dev
 	$(ONE_THREAD) -m benchmarks.check_limbs resources/mocap/feet --write

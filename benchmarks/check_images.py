@@ -5,8 +5,8 @@ python -m benchmarks.check_images scenes jhmdb tap-vid
 Each set of clips gets a file in results/images, with the errors of each clip and method after two
 cycles of the fast mode. docs/explanations/images.md explains the methods and has the table.
 
-A study with these rows would start a process for each of some 1,700 jobs. Here, one process runs all
-methods of a clip, which halves the time.
+A study with these rows would start Python and PyTorch for each of its many short jobs. Here, one
+process runs all methods of a clip.
 """
 
 import argparse
@@ -18,6 +18,7 @@ from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from multiprocessing import get_context
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
@@ -72,7 +73,7 @@ def open_scene(name: str) -> Task:
         return [files[frame] for frame in clip.header.index[:-1]]
 
     true = np.array([cv2.readOpticalFlow(file) for file in list_files("folder")])
-    is_person = np.array([cv2.imread(file, 0) > 0 for file in list_files("persons")])
+    is_person = np.array([cv2.imread(file, 0) for file in list_files("persons")]) > 0
 
     def score(flows: Flows) -> dict[str, float]:
         errors = norm(flows - true)
@@ -133,12 +134,12 @@ def score_points(
 
 def run_cycles(clip: flowpose.Clip, flows: Flows, finetuning: str) -> tuple[Flows, Pose]:
     """Run the two cycles of `bootstrap` from given flows, and also return the second one's pose."""
-    options = {"flow": _FLOW, "finetuning": finetuning, "device": "cpu"}
+    options: dict[str, Any] = {"flow": _FLOW, "finetuning": finetuning, "device": "cpu"}
     network = steps.finetune(clip, clip.pose, None, flows, **options)
-    flows = steps.estimate_finetuned_flow(clip, network, flows, **options)
-    pose = steps.refine_pose_paper(clip, flows)
-    network = steps.finetune(clip, pose, network, flows, **options)
-    return np.array(steps.estimate_finetuned_flow(clip, network, flows, **options)), pose
+    first = steps.estimate_finetuned_flow(clip, network, flows, **options)
+    pose = steps.refine_pose_paper(clip, first)
+    network = steps.finetune(clip, pose, network, first, **options)
+    return np.array(steps.estimate_finetuned_flow(clip, network, first, **options)), pose
 
 
 def run_methods(clip: flowpose.Clip) -> Iterator[tuple[str, Flows, float]]:
@@ -181,7 +182,9 @@ def score_set(name: str, file: Path) -> None:
     """Score the clips of a set in parallel, and write all finished rows after each clip."""
     list_names, open_clip = SETS[name]
     names, rows = list(list_names()), []
-    with ProcessPoolExecutor(min(os.cpu_count(), _MAX_PROCESSES), get_context("spawn")) as pool:
+    with ProcessPoolExecutor(
+        min(os.cpu_count() or 1, _MAX_PROCESSES), get_context("spawn")
+    ) as pool:
         for own in tqdm(pool.map(partial(score_clip, open_clip), names), name, len(names)):
             rows += own
             pd.DataFrame(rows).to_csv(file, index=False)

@@ -227,6 +227,38 @@ def describe_long_scenes() -> Iterator[Part]:
     yield "errors", "\n\n".join(tables)
 
 
+def describe_images() -> Iterator[Part]:
+    """The pose and the images as teachers, against the control without training."""
+    tables = {
+        name: pd.read_csv(ROOT / f"results/images/{name}.csv", index_col=["method", "clip"])
+        for name in ("scenes", "jhmdb", "tap-vid")
+    }
+    counts = {name: len(table.index.unique("clip")) for name, table in tables.items()}
+    errors = {
+        f"{counts['scenes']} scenes: person": tables["scenes"].person,
+        "their background": tables["scenes"].background,
+        f"{counts['jhmdb']} clips of JHMDB": tables["jhmdb"].points,
+        f"{counts['tap-vid']} of TAP-Vid": tables["tap-vid"].points,
+    }
+    control, paper, both = "control: no training", "the paper's loss", "the pose and the images"
+    others = ["control: the images alone", "control: the same pose, drawn"]
+    seconds = pd.concat(tables.values()).seconds.groupby("method").sum(min_count=1)
+    rows = [[f"{control} (px)", *(f"{x[control].mean():.3f}" for x in errors.values()), ""]]
+    for method in paper, both, *others:
+        changes = (100 * (x[method].mean() / x[control].mean() - 1) for x in errors.values())
+        time = f"{seconds[method] / seconds[paper]:.2f}".replace("nan", "")
+        rows.append([method, *(f"{change:+.1f} %" for change in changes), time])
+    changes_table = make_table(["EPE after two cycles", *errors, "relative time"], rows)
+
+    def compare(values: pd.Series, other: str) -> str:
+        return "{:+.3f} [{:+.3f}, {:+.3f}]".format(
+            *mean_with_interval(values[both] - values[other])
+        )
+
+    rows = [[x, *(compare(item, x) for item in errors.values())] for x in (paper, *others)]
+    yield "errors", f"{changes_table}\n\n{make_table([f'{both} minus (px)', *errors], rows)}"
+
+
 def score_repaired_pose() -> pd.Series:
     """Score the pose from which the filter and the paper's method start in the real recording."""
     folder = ROOT / "results/h36m-sample-fast/S9 Posing 1"
@@ -396,6 +428,7 @@ EXPERIMENTS = {
     "actions": describe_actions,
     "sintel": describe_sintel,
     "long-scenes": describe_long_scenes,
+    "images": describe_images,
 }
 
 
