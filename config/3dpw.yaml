@@ -5,17 +5,12 @@
 # the joints of the body model SMPL. Published tables use other joints, so the numbers cannot be compared.
 # docs/explanations/benchmarks.md says more about this experiment, and docs/reference/config.md explains all keys.
 dataset: 3dpw
-# As for your own videos, MediaPipe finds the people, and a small crop follows the person through the video.
-crop: person
-frames: {first: 0, rate: 30, max_side: 320}
 
+# As in your own videos, MediaPipe finds the people. A crop of up to 320 px follows the person through every image.
 threedpw:
   folder: data/3dpw
   split: test
 
-# 3DPW's videos are folders of images, which state no frame rate. With this rate, `frames.rate` above selects every
-# image.
-fps: 30
 # The finetuning may take as many steps as in h36m_fast.yaml.
 finetunings:
   long: {max_steps: 640}

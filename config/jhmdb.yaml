@@ -17,9 +17,7 @@ note: >-
 
 # The paper's rate of 10 Hz, and a crop around the person that is not scaled down. A clip has one shot.
 fps: 30
-frames: {first: 0, step: 3}
-crop: person
-follow: mediapipe
+frames: {step: 3, max_side: null}
 cuts: []
 
 # All settings are the defaults. None of the paper's method was chosen on these clips.
@@ -31,3 +29,4 @@ methods:
   - {name: the guided method, algorithm: guided}
 
 metrics: [epe_px, error_2d_px]
+exports: [table.csv]

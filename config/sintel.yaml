@@ -8,7 +8,6 @@ dataset: sintel
 
 # MediaPipe provides the poses. Each scene is trimmed to run from the first to the last frame in which MediaPipe finds
 # the person.
-follow: mediapipe
 sequences:
   alley_2:
     video: data/sintel/training/final/alley_2
@@ -34,7 +33,8 @@ sequences:
 # Process every frame at its original resolution, as the benchmark does. A folder of images states no frame rate, so
 # `fps` gives it.
 fps: 24
-frames: {first: 0, step: 1}
+frames: {step: 1, max_side: null}
+crop: null
 
 flows:
   raft-int8:
@@ -44,6 +44,7 @@ flows:
 
 methods:
   - {algorithm: guided}
+exports: [table.csv]
 
 downloads:
   raft-things:

@@ -37,7 +37,8 @@ from flowpose.settings.flow import FinetuningWeights
 from flowpose.settings.merging import flatten
 from flowpose.settings.parts import FINETUNINGS, FLOWS, REFINEMENTS
 from planning.configuration import (
-    OWN_VIDEO_CONFIG,
+    DEFAULTS,
+    PROTOCOLS,
     Config,
     MethodEntry,
     SequenceEntry,
@@ -81,8 +82,9 @@ def make_schema() -> str:
     presets = FlowSettings, FinetuningSettings, FinetuningWeights, PaperWeights, TermSettings
     for preset in (*refinements, *(schema["$defs"][model.__name__] for model in presets)):
         preset["properties"] = {key: _allow_list(own) for key, own in preset["properties"].items()}
-    # A config may be added to another one, which has the required keys.
-    del schema["required"]
+    for name, value in flatten(DEFAULTS):
+        section = schema["$defs"]["FrameSettings"] if name.startswith("frames.") else schema
+        section["properties"][name.removeprefix("frames.")]["default"] = value
     header = "# `make docs` generates this file for editors. No run reads it.\n"
     dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
     return header + yaml.safe_dump(dialect | _drop_titles(schema), sort_keys=False, width=100)
@@ -164,15 +166,17 @@ def describe_config() -> dict[str, str]:
         + describe_parts(load_algorithms()[name].refinement, built_in)
         for name, built_in in REFINEMENTS.items()
     ]
-    own_video = [[f"`{name}`", format_value(value)] for name, value in flatten(OWN_VIDEO_CONFIG)]
+    defaults = {f"`{name}`": format_value(value) for name, value in flatten(DEFAULTS)}
+    keys = [[name, defaults.get(name, own), text] for name, own, text in list_keys(Config)]
+    protocols = [[f"`{name}`", format_value(values)] for name, values in PROTOCOLS.items()]
     parts = {
         "methods": describe_methods(),
         "estimators": make_table(_KEY_HEADING, list_keys(EstimateSettings)),
         "flows": describe_parts(FlowSettings, FLOWS),
         "finetunings": describe_parts(FinetuningSettings, FINETUNINGS),
         "refinements": "\n\n".join(refinements),
-        "keys": make_table(_KEY_HEADING, list_keys(Config)),
-        "own video": make_table(["key", "default"], own_video),
+        "keys": make_table(_KEY_HEADING, keys),
+        "protocols": make_table(["section", "its own defaults"], protocols),
         "sequence": describe_sequence(),
     }
     # The links in the keys' descriptions start from the folder of the configs.

@@ -4,6 +4,7 @@
 # "walk" and "stool" come from OpenCap's visualizer (Apache License 2.0). They show participants of a study: use
 # them to measure, and do not publish the videos or pictures of them.
 dataset: evidence
+exports: [table.csv]
 crop: person
 frames: {first: 0, rate: 30, max_side: 320}
 

@@ -2,6 +2,7 @@
 #     make results-good-poses C2F=<folder>
 # The recording is that of benchmarks/configs/h36m_sample.yaml. The simulated estimators have a part of C2F's error.
 dataset: good-poses
+exports: [table.csv]
 
 sequences:
   S9 Posing 1:

@@ -2,6 +2,7 @@
 # full size and in float32. `make bench-scale C2F=<folder>` adds this file to config/h36m.yaml, and measures how much
 # disk these flows take once they are rounded.
 dataset: h36m-full-size
+exports: [table.csv]
 flow_step_px: 0
 
 human36m: null
@@ -12,7 +13,9 @@ sequences:
     truth: {format: npz, file: data/h36m-sample/labels.npz}
 fps: 10
 intrinsics: [1149.68, 1147.59, 508.85, 508.06]
-frames: {first: 192, step: 1, count: 11}
+frames: {first: 192, step: 1, count: 11, max_side: null}
+crop: null
+follow: null
 estimators:
   c2f: {pose: &c2f {format: npz, file: data/h36m-sample/c2f.npz}, keypoints: *c2f, error_mm: 70}
 

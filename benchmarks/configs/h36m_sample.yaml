@@ -2,6 +2,7 @@
 #     make results-h36m-poses C2F=<folder>
 # docs/explanations/benchmarks.md says where the files are from. The workflow does not download them.
 dataset: h36m-sample
+exports: [table.csv]
 
 sequences:
   S9 Posing 1:

@@ -2,6 +2,7 @@
 #     make results-h36m C2F=<folder>
 # That command adds this file to config/h36m_fast.yaml.
 dataset: h36m-sample-fast
+exports: [table.csv]
 
 human36m: null
 sequences:

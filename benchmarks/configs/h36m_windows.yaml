@@ -1,6 +1,7 @@
 # The paper's fast mode in three windows of the one real recording of Human3.6M (h36m_sample.yaml).
 #     make results-h36m-modes C2F=<folder>
 dataset: h36m-windows
+exports: [table.csv]
 
 # Each window has 30 pairs, and lies in the middle of a third of the 394 frames. That rule was fixed before the first run.
 sequences:

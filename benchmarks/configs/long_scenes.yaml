@@ -2,6 +2,7 @@
 #     make results-long-scenes
 # benchmarks/scenes/README.md describes the scenes, docs/reference/config.md all keys.
 dataset: long-scenes
+exports: [table.csv]
 
 # The pose comes from MediaPipe.
 follow: mediapipe
@@ -41,7 +42,8 @@ sequences:
 
 # Every frame at its original resolution.
 focal_length: 280 px
-frames: {first: 0, step: 1}
+frames: {step: 1, max_side: null}
+crop: null
 
 methods:
   - {name: "the paper's method, fast mode", algorithm: paper, cycles: [1, 2]}

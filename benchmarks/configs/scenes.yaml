@@ -3,6 +3,7 @@
 #     snakemake --cores 2 --configfile benchmarks/configs/scenes.yaml
 # benchmarks/scenes/README.md describes the scenes, docs/reference/config.md all keys.
 dataset: scenes
+exports: [table.csv]
 
 # The paper's row takes most of the time.
 methods:
@@ -97,4 +98,5 @@ sequences:
 # Every frame at its original resolution.
 fps: 30
 focal_length: 560 px
-frames: {first: 0, step: 1}
+frames: {step: 1, max_side: null}
+crop: null

@@ -3,6 +3,7 @@
 #     make results-sintel
 # Scenes that are not there are left out, and the table names them.
 dataset: sintel-small
+exports: [table.csv]
 allow_missing: true
 
 methods:
@@ -37,7 +38,8 @@ sequences:
 
 # Every frame at its original resolution.
 fps: 24
-frames: {first: 0, step: 1}
+frames: {step: 1, max_side: null}
+crop: null
 
 downloads:
   # From RAFT's authors, or else the same file from a Python package.

@@ -20,7 +20,7 @@ import yaml
 from faulty_runs import Fault, Server, end_survivors
 from filelock import FileLock
 from stand_ins import prepare
-from toy import N_FRAMES, TABLE, Run, copy_sources, write_inputs, write_video
+from toy import N_FRAMES, TABLE, WHOLE_FRAMES, Run, copy_sources, write_inputs, write_video
 
 import flowpose
 from flowpose.io.storage.stamps import Stamps
@@ -121,6 +121,7 @@ def make_config(on: Callable[[str], bool]) -> dict:
         # The toy's joints are random, and form no human body.
         "trust_inputs": True,
         "frames": {"first": 0, "step": 2, "count": 3, "width": 64},
+        **WHOLE_FRAMES,
         "sequences": sequences,
         "exclude": ["left"] if on("exclude") else [],
         "flows": {"own": {"model": "network.py:build", "files": ["shift.json"]}},
@@ -141,6 +142,7 @@ def make_second_config(first: dict) -> dict:
         "trust_inputs": True,
         "device": "cpu",
         "frames": first["frames"],
+        **WHOLE_FRAMES,
         "sequences": {"left": first["sequences"]["left"]},
         "flows": {"own": first["flows"]["own"] | {"weights": WEIGHTS}},
         "methods": [{"algorithm": "initial", "estimator": "toy", "flow": "own"}],

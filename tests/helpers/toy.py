@@ -42,12 +42,15 @@ NETWORKS = [
 ]
 GUIDED = {"algorithm": "guided", "estimator": "toy", "flow": "small"}
 PAPER = {"algorithm": "paper", "estimator": "toy", "flow": "small"}
+# The toy videos show no person whom a tracker could follow.
+WHOLE_FRAMES = {"crop": None, "follow": None, "exports": ["table.csv"]}
 CONFIG = {
     "dataset": "toy",
     "device": "cpu",
     # The toy's joints are random, and form no human body.
     "trust_inputs": True,
-    "frames": {"first": FIRST, "step": STEP},
+    "frames": {"first": FIRST, "step": STEP, "max_side": None},
+    **WHOLE_FRAMES,
     "sequences": {
         name: {
             "video": f"inputs/{video}",

@@ -35,6 +35,8 @@ STUDY = {
     "dataset": "toy",
     "device": "cpu",
     "frames": {"first": 0, "step": 1, "max_side": 32},
+    "crop": None,
+    "follow": None,
     "sequences": {
         "spot": {
             "video": "inputs/clips/spot.mkv",

@@ -1322,7 +1322,7 @@ $defs:
       `width` and `max_side`.'
     properties:
       first:
-        default: 1
+        default: 0
         description: 'Index of the first frame to process. Index 0 is the video''s first frame, or the
           frame at the
 
@@ -1335,13 +1335,13 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: Process every n-th frame. The default is 5, unless `rate` is set.
+        description: 'Process every n-th frame. With `rate: null`, the default is 5.'
       rate:
         anyOf:
         - exclusiveMinimum: 0
           type: number
         - type: 'null'
-        default: null
+        default: 30
         description: "Roughly how many frames to process from each second of video. Set either this key\
           \ or `step`.\n    "
       count:
@@ -1384,7 +1384,7 @@ $defs:
           minimum: 16
           type: integer
         - type: 'null'
-        default: null
+        default: 640
         description: 'Maximum length in px of the longer side of the cropped frames; larger frames are
           scaled down,
 
@@ -1822,10 +1822,11 @@ $defs:
         description: 'With `crop: person`, the crop follows the keypoints of this estimator, so that all
           methods
 
-          get the same crop. The default is `mediapipe`. If the estimator uses flowpose''s own tracker,
-          as
+          get the same crop. If the estimator uses flowpose''s own tracker, as `mediapipe` does, the frames
 
-          `mediapipe` does, the frames before the person appears and after the person leaves are dropped.'
+          before the person appears and after the person leaves are dropped. With another `crop`, `null`
+
+          keeps these frames.'
       video:
         description: A video, or a folder of numbered images.
         minLength: 1
@@ -2261,7 +2262,7 @@ properties:
     - const: person
       type: string
     - type: 'null'
-    default: null
+    default: person
     description: 'The region to process: `[x, y, width, height]` in px of the original video, `person`
       for a
 
@@ -2348,13 +2349,16 @@ properties:
     - pattern: ^[\w-]+$
       type: string
     - type: 'null'
-    default: null
+    default: mediapipe
     description: 'With `crop: person`, the crop follows the keypoints of this estimator, so that all methods
 
-      get the same crop. The default is `mediapipe`. If the estimator uses flowpose''s own tracker, as
+      get the same crop. If the estimator uses flowpose''s own tracker, as `mediapipe` does, the frames
 
-      `mediapipe` does, the frames before the person appears and after the person leaves are dropped.'
+      before the person appears and after the person leaves are dropped. With another `crop`, `null`
+
+      keeps these frames.'
   dataset:
+    default: video
     description: Name of the dataset; results are in `results/<dataset>/`.
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
     type: string
@@ -2851,6 +2855,8 @@ properties:
   methods:
     default:
     - algorithm: guided
+      flow: dis
+      refinement: guided-sparse
     description: The [methods](#methods) to run, as rows of the results table.
     items:
       $ref: '#/$defs/MethodEntry'
@@ -2897,7 +2903,11 @@ properties:
     - 0
   exports:
     default:
-    - table.csv
+    - angles.csv
+    - peaks.csv
+    - pose.npz
+    - pose.csv
+    - page.html
     description: The [files](../docs/reference/exports.md) to make if Snakemake is given no target.
     items:
       enum:

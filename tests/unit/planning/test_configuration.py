@@ -15,7 +15,7 @@ from snakemake.utils import update_config
 import flowpose
 from flowpose.api.settings import parse_flow, parse_part, parse_video
 from flowpose.errors import InputError
-from flowpose.settings import PoseSettings, VideoSettings
+from flowpose.settings import FrameSettings, PoseSettings, VideoSettings
 from planning.configuration import Config
 
 ROOT = Path(__file__).parents[3]
@@ -132,10 +132,19 @@ def test_a_video_has_the_same_settings_in_any_config_and_in_python_but_for_its_s
     assert parts == {"flow": flow, "crop_flow": flow, "refinement": refinement}
 
 
-def test_sequences_have_the_defaults_for_own_videos_only_without_a_dataset(config):
-    assert read_dataset(config)["walk"].settings.frames.step == 5
-    del config["dataset"]
-    assert read_dataset(config)["walk"].settings.frames.rate == 30
+def test_a_name_changes_no_default(config):
+    named, unnamed = Config.read(config), Config.read({"sequences": config["sequences"]})
+    assert named.model_dump() | {"dataset": "video"} == unnamed.model_dump()
+    assert (named.frames.rate, named.frames.max_side, named.crop) == (30, 640, "person")
+
+
+@pytest.mark.parametrize("more", [{}, {"dataset": "mine"}])
+def test_a_data_set_brings_its_protocol(more):
+    h36m, threedpw = (Config.read({name: {}} | more) for name in ("human36m", "threedpw"))
+    assert h36m.frames == FrameSettings(first=1, step=5) and not (h36m.crop or h36m.follow)
+    assert threedpw.frames == FrameSettings(first=0, rate=30, max_side=320)
+    assert (threedpw.crop, threedpw.fps) == ("person", 30)
+    assert h36m.exports == threedpw.exports == ["table.csv"]
 
 
 def test_the_config_given_is_not_changed(config):
@@ -243,10 +252,10 @@ def test_a_download_that_cannot_be_fetched_is_refused(config, downloads, line):
     ("common", "own", "changes"),
     [
         ({"step": 6}, {"rate": 10}, {"step": None, "rate": 10}),
-        ({"rate": 10}, {"step": 2}, {"step": 2}),
+        ({"rate": 10}, {"step": 2}, {"step": 2, "rate": None}),
         ({"rate": 10}, {"end": "7"}, {"step": None, "rate": 10, "end": 7}),
-        ({"max_side": 320}, {"width": 224}, {"width": 224}),
-        ({"width": 224}, {"width": None}, {}),
+        ({"max_side": 320}, {"width": 224}, {"width": 224, "max_side": None}),
+        ({"width": 224}, {"width": None}, {"max_side": None}),
     ],
 )
 def test_what_a_sequence_says_comes_first(config, common, own, changes):

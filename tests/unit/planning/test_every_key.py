@@ -46,6 +46,8 @@ STUDY = {
     "flows": {"own": {"model": "my.py:build"}},
     "estimators": {"earlier": {"keypoints": {"format": "people", "file": "{sequence}.h5"}}},
 }
+# The frames then depend on no estimator.
+WHOLE = {"crop": None, "follow": None}
 # For each key whose type does not suggest a value. It differs from that of every dataset above.
 VALUES = {
     "action": "Walking",
@@ -221,7 +223,7 @@ def test_a_key_of_a_part_changes_only_the_file_of_that_part(files):
     for name in ("filter", "paper", "guided"):
         algorithm = load_algorithms()[name]
         places[f"refinements.{algorithm.parts['refinement']}."] = algorithm.refinement
-    for prefix, key, changed in try_keys(STUDY | DATA_SETS["sequences"], places):
+    for prefix, key, changed in try_keys(STUDY | DATA_SETS["sequences"] | WHOLE, places):
         assert changed, prefix + key
         names = [file.removeprefix("sequences/walk/") for file in changed - {"tables"}]
         own = "priors/mediapipe" if key == "error_mm" else prefix.rstrip(".").replace(".", "/")

@@ -58,14 +58,18 @@ _DEMO_FILES = "resources/demo"
 # The values of the key `flow_step_px` as numbers. 0 stands for float32.
 FLOW_STEPS_PX = {f"1/{n}": 1 / n for n in (128, 64, 32, 16, 8)} | {0: 0.0}
 _DEFAULT_FLOW_STEP = "1/128"
-# The defaults of a config with `videos`, or without `dataset`.
-OWN_VIDEO_CONFIG = OWN_VIDEO | {
+# Further keys have their defaults in `Config`.
+DEFAULTS: dict[str, Any] = OWN_VIDEO | {
     # A study compares flows, and at 320 px RAFT can be worse than DIS.
     "frames": {"first": 0, "rate": 30, "max_side": 640},
-    "dataset": "video",
     "follow": "mediapipe",
-    "methods": [OWN_VIDEO_METHOD],
-    "exports": ["angles.csv", "peaks.csv", "pose.npz", "pose.csv", "page.html"],
+}
+_ONLY_TABLE = {"methods": [{"algorithm": "guided"}], "exports": ["table.csv"]}
+_EVERY_FIFTH = {"first": 1, "step": 5, "max_side": None}
+# What a data set's section changes in the defaults, by the section's name.
+PROTOCOLS: dict[str, dict[str, Any]] = {
+    "human36m": {"frames": _EVERY_FIFTH, "crop": None, "follow": None, **_ONLY_TABLE},
+    "threedpw": {"frames": {"max_side": 320}, "fps": 30, **_ONLY_TABLE},
 }
 
 
@@ -223,8 +227,9 @@ class SequenceSettings(VideoSettings):
 
     follow: PartName | None = None
     """With `crop: person`, the crop follows the keypoints of this estimator, so that all methods
-    get the same crop. The default is `mediapipe`. If the estimator uses flowpose's own tracker, as
-    `mediapipe` does, the frames before the person appears and after the person leaves are dropped.
+    get the same crop. If the estimator uses flowpose's own tracker, as `mediapipe` does, the frames
+    before the person appears and after the person leaves are dropped. With another `crop`, `null`
+    keeps these frames.
     """
 
 
@@ -324,7 +329,7 @@ class Config(SequenceSettings):
     RAFT. docs/reference/config.md explains every key.
     """
 
-    dataset: DatasetName
+    dataset: DatasetName = "video"
     """Name of the dataset; results are in `results/<dataset>/`."""
 
     videos: Text | None = None
@@ -363,7 +368,7 @@ class Config(SequenceSettings):
     """Named presets for [refining a pose](#refinements)."""
 
     methods: Annotated[list[MethodEntry], Field(min_length=1, validate_default=True)] = [
-        {"algorithm": "guided"}
+        OWN_VIDEO_METHOD
     ]
     """The [methods](#methods) to run, as rows of the results table."""
 
@@ -386,7 +391,7 @@ class Config(SequenceSettings):
     step takes less disk space. `0` stores float32, without any rounding.
     """
 
-    exports: list[ExportedFile] = ["table.csv"]
+    exports: list[ExportedFile] = ["angles.csv", "peaks.csv", "pose.npz", "pose.csv", "page.html"]
     """The [files](../docs/reference/exports.md) to make if Snakemake is given no target."""
 
     allow_missing: bool = False
@@ -416,6 +421,7 @@ class Config(SequenceSettings):
     threedpw: ThreeDpw | None = None
 
     _sweeps: dict[str, dict[str, Sweep]] = PrivateAttr()
+    _written: Mapping[str, Any] = PrivateAttr()
 
     @classmethod
     def names_videos(cls, values: Mapping[str, Any]) -> bool:
@@ -440,7 +446,7 @@ class Config(SequenceSettings):
         if isinstance(sequences, Mapping):
             sequences = any(get_value(entry, "video") for entry in sequences.values())
         has_own = sequences or values.get("videos") or get_value(values, "extract.videos")
-        has_section = any(values.get(name) is not None for name in ("human36m", "threedpw"))
+        has_section = any(values.get(name) is not None for name in PROTOCOLS)
         return bool(has_own or (has_section and "dataset" in values))
 
     @classmethod
@@ -464,6 +470,7 @@ class Config(SequenceSettings):
         problem = f"one of {', '.join(SOURCES)} must be set"
         has_videos = config.sequences or config.human36m or config.threedpw or config.extract
         check(has_videos, "config", problem, "for example, add --config videos=my.mp4")
+        config._written = values
         config._add_variants(sweeps)
         unused = config._find_unused_in_benchmark() | config._find_replaced_by_sequences()
         given = sorted(name for name in unused if get_value(values, name) is not None)
@@ -489,6 +496,11 @@ class Config(SequenceSettings):
         The attributes of these two names also have the variants that the lists give.
         """
         return self._sweeps
+
+    @property
+    def written(self) -> Mapping[str, Any]:
+        """The keys as the user wrote them, without any default."""
+        return self._written
 
     @property
     def folder(self) -> str:
@@ -600,15 +612,14 @@ def _spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
             folder or table cannot be read.
     """
     # `human36m: {}` is valid: all its keys have defaults.
-    sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
+    sections = [name for name in PROTOCOLS if values.get(name) is not None]
     sources = [name for name in SOURCES if values.get(name) or name in sections]
     adds_keys = "videos" in sources and isinstance(values.get("sequences"), Mapping)
     sources = [name for name in sources if not (adds_keys and name == "sequences")]
     problem = f"only one of {', '.join(SOURCES)} may be set"
     check(len(sources) < 2, " and ".join(sources), problem, "remove the others")
-    defaults = {"estimators": ESTIMATORS, "flows": FLOWS, "finetunings": FINETUNINGS}
-    if "videos" in sources or "dataset" not in values:
-        defaults |= OWN_VIDEO_CONFIG
+    defaults = merge(DEFAULTS, PROTOCOLS[sections[0]] if sections else {})
+    defaults |= {"estimators": ESTIMATORS, "flows": FLOWS, "finetunings": FINETUNINGS}
     if "human36m" in sources and get_value(values, "estimators.metro") is None:
         metro = locate_paper_estimates(values.get("downloads") or ())
         defaults["estimators"] = ESTIMATORS | {"metro": metro}

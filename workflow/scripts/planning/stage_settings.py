@@ -30,6 +30,7 @@ from planning.given_files import digest_file, digest_user_code
 from planning.methods import INITIAL, Method, Study
 from planning.named_videos import check_same_video
 from planning.networks import digest_library_code, locate_weights
+from planning.other_defaults import check_same_defaults
 from planning.rows import describe_cycles, list_linked
 from planning.sequence import SourceFiles, VideoSequence
 
@@ -110,7 +111,8 @@ def is_current(dataset: Dataset, key: str, text: str) -> bool:
         False if the content differs, or if the file is not valid JSON.
 
     Raises:
-        InputError: The existing results are from a different video with the same file name.
+        InputError: The existing results are from a different video with the same file name, or
+            have other defaults.
     """
     try:
         old = json.loads(Path(locate_settings(dataset.folder, key)).read_bytes())
@@ -120,6 +122,8 @@ def is_current(dataset: Dataset, key: str, text: str) -> bool:
     old_paths, paths = old.pop("paths"), new.pop("paths")
     if "video" in old_paths and old["files"]["video"] != new["files"]["video"]:
         check_same_video(paths["video"], old_paths["video"], dataset[key.split("/")[1]].folder)
+    if old != new and key.startswith("sequences/") and key.split("/")[2] == "frames":
+        check_same_defaults(dataset.config, dataset[key.split("/")[1]], old["values"])
     return old == new
 
 

@@ -95,7 +95,7 @@ class FrameSettings(Model):
     """
 
     step: Count | None = None
-    """Process every n-th frame. The default is 5, unless `rate` is set."""
+    """Process every n-th frame. With `rate: null`, the default is 5."""
 
     rate: Positive | None = None
     """Roughly how many frames to process from each second of video. Set either this key or `step`.
