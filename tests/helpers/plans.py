@@ -14,9 +14,9 @@ from snakemake.parser import parse
 from snakemake.settings.enums import Quietness
 from snakemake.settings.types import ConfigSettings, DAGSettings, OutputSettings, ResourceSettings
 
+from planning.comparison import Comparison
 from planning.configuration import Config
 from planning.dataset import Dataset
-from planning.methods import Study
 from planning.stage_settings import format_settings
 from tools import ROOT
 from tools.generate import load_algorithms
@@ -42,7 +42,7 @@ def touch(*paths: str) -> None:
 def read_dataset(values: dict) -> Dataset:
     """Validate a config as a run does."""
     config = Config.read(values)
-    return Dataset(config, Study(config, load_algorithms()))
+    return Dataset(config, Comparison(config, load_algorithms()))
 
 
 def make_settings(dataset: Dataset, key: str) -> dict:

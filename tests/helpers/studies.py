@@ -26,11 +26,11 @@ def make_scores(values, n_frames=10, rate_hz=10.0, **fields):
 
 
 def make_row(name, compared_with=INITIAL, settings=None, **parts):
-    """The name begins with the label, which is also the algorithm."""
-    label = name.partition(",")[0]
-    algorithm = {INITIAL: "initial", "true flow": "truth"}.get(label, label)
-    baseline = compared_with if algorithm == label else None
-    return MethodRow(f"id of {name}", name, label, algorithm, parts, baseline, settings or {})
+    """The name begins with the entry, which is also the algorithm."""
+    entry = name.partition(",")[0]
+    algorithm = {INITIAL: "initial", "true flow": "truth"}.get(entry, entry)
+    baseline = compared_with if algorithm == entry else None
+    return MethodRow(f"id of {name}", name, entry, algorithm, parts, baseline, settings or {})
 
 
 def make_two_factors():
@@ -73,7 +73,7 @@ def make_sweep(mode="fast"):
     for rate, gain in (0.1, [1, 2, 6]), (0.001, 0):
         row = make_row(f"paper, learning_rate {rate}", settings=settings | {key: rate})
         seeds = [(seed, f"{row.id} {seed}") for seed in (0, 1, 7)]
-        rows.append(replace(row, id=seeds[0][1], stem="paper", swept=[key], seeds=seeds))
+        rows.append(replace(row, id=seeds[0][1], series="paper", swept=[key], seeds=seeds))
         for (_, id), noise in zip(seeds, (-1, 0, 4), strict=True):
             errors = initial - gain + noise * np.array([1, 2, 0])
             runs.append((replace(row, id=id), {"epe_px": errors}))

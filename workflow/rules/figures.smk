@@ -56,7 +56,7 @@ use rule draw_page as draw_overlay with:
 rule draw_methods:
     """Draw example poses and flows of the main methods, and the mean errors of all methods."""
     input:
-        unpack(lambda w: example_results(choose_examples(study), choose_sequence(dataset))),
+        unpack(lambda w: example_results(choose_examples(comparison), choose_sequence(dataset))),
         unpack(losses_and_true_flow),
         code=code("figures/draw_methods"),
         settings=settings("tables"),
@@ -78,8 +78,8 @@ rule draw_methods:
         ENVIRONMENT
     params:
         contents=lambda w: UserTexts(dataset.describe_tables()),
-        examples=lambda w: UserTexts(names=[method.name for method in choose_examples(study)]),
-        trained=lambda w: UserTexts(name=getattr(choose_trained(study), "name", "")),
+        examples=lambda w: UserTexts(names=[method.name for method in choose_examples(comparison)]),
+        trained=lambda w: UserTexts(name=getattr(choose_trained(comparison), "name", "")),
     message:
         announce("Drawing the figure of the methods")
     script:
@@ -117,7 +117,7 @@ rule draw_sweep:
 rule draw_cycles:
     """Draw a sequence's pose and flow before and after the paper's method, and each cycle's error."""
     input:
-        unpack(lambda w: example_results(choose_finetuned(study), w.sequence)),
+        unpack(lambda w: example_results(choose_finetuned(comparison), w.sequence)),
         unpack(lambda w: shown_target(w.sequence)),
         code=code("figures/draw_cycles"),
         settings=settings("cycles"),
@@ -143,7 +143,7 @@ rule draw_cycles:
 
 use rule draw_cycles as draw_mean_cycles with:
     input:
-        unpack(lambda w: example_results(choose_finetuned(study), choose_sequence(dataset))),
+        unpack(lambda w: example_results(choose_finetuned(comparison), choose_sequence(dataset))),
         unpack(lambda w: shown_target(choose_sequence(dataset))),
         code=code("figures/draw_cycles"),
         settings=settings("cycles"),

@@ -34,7 +34,10 @@ rule refine_pose:
         estimate=INITIAL_POSE,
         keypoints=KEYPOINTS,
         # The sparse flow is in keypoints.h5.
-        flow=branch(lambda w: study.refinements[w.refinement].flow == "dense", then=INITIAL_FLOW),
+        flow=branch(
+            lambda w: comparison.presets.refinements[w.refinement].flow == "dense",
+            then=INITIAL_FLOW,
+        ),
         trigger=run_if_missing(GUIDED_POSE),
     output:
         GUIDED_POSE,

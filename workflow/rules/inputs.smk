@@ -93,7 +93,7 @@ def is_continued(w):
 
 def lifter(refinement):
     """Return the user's own weights for the 2D-to-3D lifting network, if a refinement has any."""
-    network = study.refinements[refinement].network
+    network = comparison.presets.refinements[refinement].network
     return given(network) if isinstance(network, str) else []
 
 
@@ -166,15 +166,15 @@ def short_minutes(w, attempt):
 
 def scored_results(w):
     """Return the inputs for scoring a method: its final pose and flow, and the references."""
-    method = study[w.method]
+    method = comparison[w.method]
     files = {
         "paths": settings(f"results/{w.method}"),
-        "pose": study.locate(method, "pose", w.sequence),
+        "pose": comparison.locate(method, "pose", w.sequence),
         "estimate": INITIAL_POSE.format(**w, **method.parts),
         "keypoints": KEYPOINTS.format(**w, **method.parts),
     }
     if method.has("flow"):
-        files["flow"] = study.locate(method, "flow", w.sequence)
+        files["flow"] = comparison.locate(method, "flow", w.sequence)
         files |= {"frames": FRAMES.format(**w), **person_mask(w)}
     return files | true_flow_for(method, w.sequence)
 
@@ -218,13 +218,13 @@ def swept_scores(w):
     """List the score files for sweep.png; exit if the study has no sweep."""
     with exit_on_input_error():
         remedy = "list several values in a preset, as in learning_rate: [1.0e-4, 1.0e-3]"
-        check(has_sweep(study), "sweep.png", "no method has a sweep", remedy)
+        check(has_sweep(comparison), "sweep.png", "no method has a sweep", remedy)
     return all_scores(w)
 
 
 def exported(w):
     """Look up the method that an export or a page shows."""
-    return find_exported(study, w.row)
+    return find_exported(comparison, w.row)
 
 
 def exported_poses(w):
@@ -232,13 +232,13 @@ def exported_poses(w):
     return {
         "before": INITIAL_POSE.format(sequence=w.sequence, **exported(w).parts),
         "keypoints": KEYPOINTS.format(sequence=w.sequence, **exported(w).parts),
-        "after": study.locate(exported(w), "pose", w.sequence),
+        "after": comparison.locate(exported(w), "pose", w.sequence),
     }
 
 
 def exported_flow(w):
     """Return the final flow of the exported method; exit if the method has no flow."""
-    return study.locate(find_exported(study, w.row, needs_flow=True), "flow", w.sequence)
+    return comparison.locate(find_exported(comparison, w.row, needs_flow=True), "flow", w.sequence)
 
 
 def exported_estimator(w):
@@ -250,13 +250,16 @@ def flows_of_page(w):
     """Return the initial and the final flow of the method on a page, if the method has a flow."""
     if not exported(w).has("flow"):
         return {}
-    initial = study.get_initial_estimate(exported(w))
-    return {"initial_flow": study.locate(initial, "flow", w.sequence), "flow": exported_flow(w)}
+    initial = comparison.get_initial_estimate(exported(w))
+    return {
+        "initial_flow": comparison.locate(initial, "flow", w.sequence),
+        "flow": exported_flow(w),
+    }
 
 
 def evaluation(w):
     """Return the ground truth, and the scores before and after the method that a page shows."""
-    rows = study.get_initial_estimate(exported(w)), exported(w)
+    rows = comparison.get_initial_estimate(exported(w)), exported(w)
     return {
         "truth": TRUTH.format(**w),
         "scores": [SCORES.format(**w, method=row.id) for row in rows],
@@ -275,14 +278,14 @@ def example_results(methods, sequence):
     return {
         "frames": FRAMES.format(sequence=sequence),
         "truth": TRUTH.format(sequence=sequence),
-        "example_poses": [study.locate(method, "pose", sequence) for method in methods],
-        "example_flows": [study.locate(method, "flow", sequence) for method in methods],
+        "example_poses": [comparison.locate(method, "pose", sequence) for method in methods],
+        "example_flows": [comparison.locate(method, "flow", sequence) for method in methods],
     }
 
 
 def shown_target(sequence):
     """Return the further inputs from which cycles.png makes the first target again."""
-    _, method = choose_finetuned(study)
+    _, method = choose_finetuned(comparison)
     return {
         "finetuning": settings(f"finetunings/{method.parts['finetuning']}"),
         "keypoints": KEYPOINTS.format(sequence=sequence, **method.parts),
@@ -291,7 +294,7 @@ def shown_target(sequence):
 
 def environment_of_target(w):
     """Return the conda environment for cycles.png, in which a user's target must be able to run."""
-    _, method = choose_finetuned(study)
+    _, method = choose_finetuned(comparison)
     has_own = "target" in CONFIG.finetunings[method.parts["finetuning"]].functions
     return environment_of_flow(method.parts) if has_own else ENVIRONMENT
 
@@ -299,7 +302,9 @@ def environment_of_target(w):
 def cycles_of(sequences):
     """List the scores after each cycle of the paper's method, for the curves of cycles.png."""
     runs = (
-        ids for item in describe_cycles(study)["curves"] for ids in (item["ids"], *item["repeats"])
+        ids
+        for item in describe_cycles(comparison)["curves"]
+        for ids in (item["ids"], *item["repeats"])
     )
     ids = dict.fromkeys(id for run in runs for id in run)
     return [SCORES.format(sequence=name, method=id) for name in sequences for id in ids]
@@ -307,8 +312,8 @@ def cycles_of(sequences):
 
 def losses_and_true_flow(w):
     """Return the losses and the true flow of the example's sequence, for figure.png."""
-    sequence, methods = choose_sequence(dataset), choose_examples(study)
+    sequence, methods = choose_sequence(dataset), choose_examples(comparison)
     # The panel has room for the finetunings of one method.
-    trained = choose_trained(study)
-    losses = study.locate(trained, "losses", sequence) if trained else []
+    trained = choose_trained(comparison)
+    losses = comparison.locate(trained, "losses", sequence) if trained else []
     return {"losses": losses, **true_flow_for(methods[0], sequence)}

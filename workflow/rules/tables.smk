@@ -20,7 +20,7 @@ rule score:
     log:
         f"{LOGS}/score.{{method}}.log",
     wildcard_constraints:
-        method=any_of(study.by_id),
+        method=any_of(comparison.by_id),
     priority: SCORE_PRIORITY
     conda:
         ENVIRONMENT

@@ -56,7 +56,7 @@ def test_the_first_call_writes_a_project_that_can_be_moved(study):
     dataset = read_dataset(read_config())
     rows = [
         (row.algorithm, row.parts.get("finetuning"), row.parts.get("cycles"))
-        for row in dataset.study.methods
+        for row in dataset.comparison.methods
     ]
     assert rows == [
         *(("initial", None, None), ("filter", None, None), ("paper", "fast", 1)),

@@ -274,7 +274,7 @@ def test_weights_are_swept_and_a_missing_file_stops_the_planning(tmp_path, monke
         read_dataset(config)
     Path("my.py").write_text("def term(flow): ...")
     dataset, weights = read_dataset(config), []
-    for name in dataset.study.list_names("finetuning"):
+    for name in dataset.comparison.list_names("finetuning"):
         content = make_settings(dataset, f"finetunings/{name}")
         values = content["values"]
         weights.append((values["weights"]["photometric"], values["terms"]["mine"]["weight"]))

@@ -86,7 +86,7 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(
         names = ["kept", *load(name)["exclude"]]
         touch(table, *(Path(table).with_name(f"{each}.npz") for each in names))
         Path(table).write_text("video\n" + "".join(f"{each}.mp4\n" for each in names))
-    assert read_dataset(load(name)).study.methods
+    assert read_dataset(load(name)).comparison.methods
     schema.validate(load(name))
     with pytest.raises(jsonschema.ValidationError):
         schema.validate(load(name) | {"refinements": {"guided": {"sigma_flow_m": 0}}})
@@ -94,9 +94,11 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(
 
 @pytest.mark.parametrize(("name", "epochs"), [("h36m.yaml", 8), ("sintel_paper.yaml", 50)])
 def test_the_papers_experiments_have_its_schedule(name, epochs):
-    study = read_dataset(load(name)).study
-    flow, finetuning = map(study.list_settings(study.shown).get, ("flow", "finetuning"))
-    assert (study.shown.algorithm, study.shown.parts["cycles"]) == ("paper", 2)
+    comparison = read_dataset(load(name)).comparison
+    flow, finetuning = map(
+        comparison.presets.list_settings(comparison.shown).get, ("flow", "finetuning")
+    )
+    assert (comparison.shown.algorithm, comparison.shown.parts["cycles"]) == ("paper", 2)
     assert (flow["model"], flow["iterations"], flow["inference"]) == ("raft_large", 20, "exact")
     assert (finetuning["mode"], finetuning["epochs"]) == ("exact", epochs)
     assert flow["precision"] == ("tf32" if name == "h36m.yaml" else "float32")
@@ -128,7 +130,7 @@ def test_a_video_has_the_same_settings_in_any_config_and_in_python_but_for_its_s
     assert found == expected
     flow = parse_flow("flow", defaults["flow"]).model_dump(mode="json")
     refinement = parse_part("refinement", defaults["refinement"], PoseSettings).model_dump()
-    parts = dataset.study.list_settings(dataset.study.shown)
+    parts = dataset.comparison.presets.list_settings(dataset.comparison.shown)
     assert parts == {"flow": flow, "crop_flow": flow, "refinement": refinement}
 
 
@@ -298,4 +300,4 @@ def test_a_person_is_refused_in_a_sequence_without_numbered_people(config):
 def test_the_ablation_can_be_added_to_the_clips():
     values = load("evidence.yaml")
     update_config(values, yaml.safe_load((ROOT / "config/ablation.yaml").read_text()))
-    assert "no-repair" in read_dataset(values).study.refinements
+    assert "no-repair" in read_dataset(values).comparison.presets.refinements

@@ -9,8 +9,8 @@ from plans import make_settings, plan, read_dataset, touch
 
 from flowpose.errors import InputError
 from planning import networks
+from planning.comparison import Comparison
 from planning.configuration import Config
-from planning.methods import Study
 from running.start_of_run import list_warnings
 from tools.generate import load_algorithms
 
@@ -42,8 +42,8 @@ def read(*methods, **keys):
 
 
 def list_baselines(*methods):
-    study = read(*methods).study
-    return {row.name: study.describe(row)["compared_with"] for row in study.methods}
+    comparison = read(*methods).comparison
+    return {row.name: comparison.describe(row)["compared_with"] for row in comparison.methods}
 
 
 def test_each_row_is_compared_with_its_initial_estimate():
@@ -92,7 +92,7 @@ def test_methods_share_their_common_results():
     ],
 )
 def test_each_initial_estimate_has_one_row(methods, initial):
-    rows = read(*methods).study.methods
+    rows = read(*methods).comparison.methods
     assert [row.parts["flow"] for row in rows if row.algorithm == "initial"] == initial
 
 
@@ -110,7 +110,9 @@ def test_each_initial_estimate_has_one_row(methods, initial):
     ],
 )
 def test_a_name_has_only_the_parts_that_differ(entry, names):
-    assert [row.name for row in read(entry).study.methods if row.algorithm != "initial"] == names
+    assert [
+        row.name for row in read(entry).comparison.methods if row.algorithm != "initial"
+    ] == names
 
 
 @pytest.mark.parametrize(
@@ -126,14 +128,14 @@ def test_a_name_has_only_the_parts_that_differ(entry, names):
     ],
 )
 def test_the_final_results_of_a_method(entry, pose, flow):
-    study = read(entry).study
-    assert study.locate(study.shown, "pose", "a").endswith(pose)
-    assert study.locate(study.shown, "flow", "a").endswith(flow)
+    comparison = read(entry).comparison
+    assert comparison.locate(comparison.shown, "pose", "a").endswith(pose)
+    assert comparison.locate(comparison.shown, "flow", "a").endswith(flow)
 
 
 def test_a_new_name_or_order_changes_no_path():
     renamed = [entry | {"name": f"row {n}"} for n, entry in enumerate(EXAMPLE["methods"])]
-    one, other = read(*EXAMPLE["methods"]).study, read(*renamed[::-1]).study
+    one, other = read(*EXAMPLE["methods"]).comparison, read(*renamed[::-1]).comparison
     assert {row.id for row in one.methods} == {row.id for row in other.methods}
 
 
@@ -162,7 +164,7 @@ def test_a_grid_can_be_compared_with_one_of_its_rows():
 
 def test_the_baseline_of_a_grid_is_no_control():
     grid = PAPER | {"cycles": [1, 2], "compared_with": "paper, 1 cycle"}
-    assert read(FILTER, grid).study.shown.name == "paper, 1 cycle"
+    assert read(FILTER, grid).comparison.shown.name == "paper, 1 cycle"
 
 
 def test_the_estimator_decides_however_many_other_parts_are_equal():
@@ -176,7 +178,7 @@ def test_the_name_of_a_row_wins_over_the_same_label_of_its_grid():
     grid = GUIDED | {"crop_flow": ["raft-int8", "dis"]}
     control = GUIDED | {"name": "control", "crop_flow": "dis", "compared_with": "guided"}
     assert list_baselines(grid, control)["control"] == "guided"
-    assert read(grid, show="guided").study.shown.name == "guided"
+    assert read(grid, show="guided").comparison.shown.name == "guided"
 
 
 CYCLES = PAPER | {"cycles": [1, 2]}
@@ -220,9 +222,13 @@ def test_no_comparison_is_guessed_or_dropped(methods, message):
 
 def test_the_last_method_that_is_no_control_is_shown():
     methods = PAPER | {"cycles": [1, 2]}, GUIDED, FILTER | {"compared_with": "guided"}
-    assert read(*methods).study.shown.name == "guided"
-    study = read(*methods, show="paper, 1 cycle").study
-    assert study.shown is study.by_folder[""] is study.by_folder["methods/paper-1-cycle/"]
+    assert read(*methods).comparison.shown.name == "guided"
+    comparison = read(*methods, show="paper, 1 cycle").comparison
+    assert (
+        comparison.shown
+        is comparison.by_folder[""]
+        is comparison.by_folder["methods/paper-1-cycle/"]
+    )
 
 
 def test_the_settings_of_a_part_never_depend_on_the_method():
@@ -238,16 +244,20 @@ def test_the_settings_of_a_part_never_depend_on_the_method():
 
 def test_keys_change_a_built_in_part_but_no_other_one():
     parts = {"guided-sparse": {"repair": False}, "guided": {"network": False}, "new": {}}
-    study = read(GUIDED | {"refinement": list(parts)}, refinements=parts).study
-    found = [(item.flow, item.repair, item.network) for item in study.refinements.values()]
+    comparison = read(GUIDED | {"refinement": list(parts)}, refinements=parts).comparison
+    found = [
+        (item.flow, item.repair, item.network) for item in comparison.presets.refinements.values()
+    ]
     assert found == [("sparse", False, True), ("dense", True, False), ("dense", True, True)]
 
 
 def test_a_new_algorithm_needs_no_built_in_refinement():
     parts = {"estimator": "mediapipe", "refinement": "narrow"}
     algorithms = load_algorithms() | {"median": replace(load_algorithms()["filter"], parts=parts)}
-    study = Study(Config.read(EXAMPLE | {"methods": [{"algorithm": "median"}]}), algorithms)
-    assert [row.id for row in study.methods] == [
+    comparison = Comparison(
+        Config.read(EXAMPLE | {"methods": [{"algorithm": "median"}]}), algorithms
+    )
+    assert [row.id for row in comparison.methods] == [
         "initial.mediapipe.none",
         "median.mediapipe.narrow",
     ]

@@ -31,8 +31,8 @@ def test_only_raft_gets_the_defaults_of_raft():
 
 @pytest.mark.parametrize(("method", "crop_flow"), [({}, "none"), ({"crop_flow": "dis"}, "dis")])
 def test_a_folder_is_adapted_only_with_a_crop_flow(method, crop_flow):
-    study = read_dataset(configure({"model": FOLDER}, **method)).study
-    assert study.shown.parts["crop_flow"] == crop_flow
+    comparison = read_dataset(configure({"model": FOLDER}, **method)).comparison
+    assert comparison.shown.parts["crop_flow"] == crop_flow
 
 
 @pytest.mark.parametrize(

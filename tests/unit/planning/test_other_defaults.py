@@ -47,7 +47,7 @@ def keeps_frames(keys):
 )
 def test_the_printed_lines_keep_the_results(stored, written):
     store(stored)
-    with pytest.raises(InputError, match="results/mine: .* other defaults") as error:
+    with pytest.raises(InputError, match=r"results/mine: .* other defaults") as error:
         keeps_frames(written)
     lines = [line for line in str(error.value).splitlines() if line.startswith(" ")]
     assert keeps_frames(written | yaml.safe_load("\n".join(lines)))

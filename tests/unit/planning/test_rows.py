@@ -33,7 +33,7 @@ def test_each_video_has_its_picture_and_the_study_shows_one_with_labels():
 
 
 def test_a_curve_has_every_cycle_and_needs_no_further_training():
-    curves = describe_cycles(read_dataset(STUDY).study)["curves"]
+    curves = describe_cycles(read_dataset(STUDY).comparison)["curves"]
     paper = "paper.mediapipe.raft-int8.{}.paper.{}".format
     initial = "initial.mediapipe.raft-int8"
     assert {curve["label"]: (curve["ids"], curve["is_control"]) for curve in curves} == {
@@ -48,4 +48,4 @@ def test_a_curve_has_every_cycle_and_needs_no_further_training():
 
 
 def test_the_picture_shows_a_row_that_trains():
-    assert choose_finetuned(read_dataset(STUDY).study)[1].label == "fast"
+    assert choose_finetuned(read_dataset(STUDY).comparison)[1].entry == "fast"

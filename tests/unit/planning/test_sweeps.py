@@ -37,7 +37,7 @@ def list_baselines(*methods, **keys):
 
 def test_rates_are_rows_and_seeds_are_runs_with_their_own_settings():
     dataset = read(PAPER, CONTROL, fast={"learning_rate": RATES, "seed": [0, 7], "epochs": 2})
-    _, *swept, control = dataset.study.methods
+    _, *swept, control = dataset.comparison.methods
     assert [row.name for row in swept] == [f"paper, learning_rate {rate}" for rate in RATES]
     names = [run.parts["finetuning"] for row in swept for run in row.runs]
     values = [make_settings(dataset, f"finetunings/{name}")["values"] for name in names]
@@ -79,12 +79,12 @@ def test_the_default_rate_is_that_of_the_network():
 
 
 def test_a_built_in_value_is_the_default_and_equal_values_count_once():
-    study = read(
+    comparison = read(
         PAPER | {"flow": "raft-int8"},
         flows={"raft-int8": {"iterations": ["6", 20, 6]}},
         fast={"limb_width": ["3%", "3.0 %"]},
-    ).study
-    assert study.list_names("flow", "finetuning") == [
+    ).comparison
+    assert comparison.list_names("flow", "finetuning") == [
         "raft-int8",
         "raft-int8--iterations-20",
         "fast",
@@ -127,7 +127,7 @@ def test_the_area_of_the_crops_multiplies_no_initial_flow():
     dataset = read({"algorithm": ["guided", "drawn"]}, flows=flows)
     rows = dataset.describe_tables()["methods"]
     assert [row["algorithm"] for row in rows] == ["initial"] * 2 + ["guided"] * 4 + ["drawn"] * 2
-    assert len(dataset.study.list_names("flow")) == 2
+    assert len(dataset.comparison.list_names("flow")) == 2
     keys = "flow.iterations", "crop_flow.iterations", "crop_flow.crop_area_px"
     assert [rows[5]["settings"][key] for key in keys] == [8, 8, 20_000]
 
@@ -135,19 +135,23 @@ def test_the_area_of_the_crops_multiplies_no_initial_flow():
 def test_a_refinement_takes_nested_lists_and_keeps_those_that_are_lists_anyway():
     term = {"function": "my.py:term", "weight": [0, 0.5], "files": ["my.py", "a.mp4"]}
     paper = {"weights": {"flow": [0.01, 1], "prior": 7}, "terms": {"mine": term}}
-    study = read(PAPER, refinements={"paper": paper}).study
-    presets = [study.refinements[row.parts["refinement"]] for row in study.methods[1:]]
+    comparison = read(PAPER, refinements={"paper": paper}).comparison
+    presets = [
+        comparison.presets.refinements[row.parts["refinement"]] for row in comparison.methods[1:]
+    ]
     found = [(item.weights.flow, item.terms["mine"].weight) for item in presets]
     assert found == [(0.01, 0), (0.01, 0.5), (1, 0), (1, 0.5)]
     assert all(item.weights.prior == 7 and item.terms["mine"].files[1] for item in presets)
     # The first finetuning precedes the refinement.
-    assert len({study.locate(row, "losses", "a")[0] for row in study.methods[1:]}) == 1
+    assert len({comparison.locate(row, "losses", "a")[0] for row in comparison.methods[1:]}) == 1
 
 
 def test_many_lists_give_short_and_distinct_names():
     keys = [f"sigma_{name}_m" for name in ("prior", "keypoint", "flow", "bone", "trunk")]
     refinements = {"guided": {key: [0.123, 0.456] for key in keys}}
-    names = read({"algorithm": "guided"}, refinements=refinements).study.list_names("refinement")
+    names = read({"algorithm": "guided"}, refinements=refinements).comparison.list_names(
+        "refinement"
+    )
     assert len(names) == 32 and max(map(len, names)) < 60
 
 
@@ -162,7 +166,7 @@ def test_many_lists_give_short_and_distinct_names():
         ({"fast": {"seed": list(range(201))}}, r"finetunings.fast: .*201.*200"),
         (
             {"fast": {"seed": list(range(101))}, "flows": {"raft": {"iterations": [1, 2]}}},
-            r"paper: .*202.*200",
+            r"methods.0: .*202.*200",
         ),
         ({"flows": {"dis": {"iterations": [1, 2]}}}, r"flows.dis.iterations: no effect"),
         ({"flows": {"raft": {"files": [1.5, 2]}}}, r"flows.raft.files.0: "),
@@ -182,7 +186,7 @@ def test_only_several_values_get_a_plot_and_a_curve_has_all_seeds():
     assert figure not in list_targets(read(PAPER, fast={"seed": [0, 1], "epochs": [2]}))
     dataset = read(PAPER, fast={"seed": [0, 1], "epochs": [1, 3]})
     assert figure in list_targets(dataset)
-    (curve,) = describe_cycles(dataset.study)["curves"]
+    (curve,) = describe_cycles(dataset.comparison)["curves"]
     assert [curve["ids"][-1], *(ids[-1] for ids in curve["repeats"])] == [
         f"paper.mediapipe.raft.{name}.paper.2" for name in ("fast", "fast--seed-1")
     ]
@@ -190,15 +194,15 @@ def test_only_several_values_get_a_plot_and_a_curve_has_all_seeds():
 
 def test_the_figure_prefers_a_method_to_a_control_that_names_no_baseline():
     control = CONTROL | {"compared_with": None}
-    study = read(PAPER, control).study
-    assert [row.name for row in choose_examples(study)] == ["initial estimate", "paper"]
-    assert choose_trained(study).name == "paper"
-    study = read(control).study
-    assert choose_examples(study)[-1].name == "control" and choose_trained(study) is None
+    comparison = read(PAPER, control).comparison
+    assert [row.name for row in choose_examples(comparison)] == ["initial estimate", "paper"]
+    assert choose_trained(comparison).name == "paper"
+    comparison = read(control).comparison
+    assert choose_examples(comparison)[-1].name == "control" and choose_trained(comparison) is None
 
 
 def test_show_needs_a_value_only_if_the_list_has_several():
-    shown = read(PAPER, CONTROL, fast={"learning_rate": [1e-3]}, show="paper").study.shown
+    shown = read(PAPER, CONTROL, fast={"learning_rate": [1e-3]}, show="paper").comparison.shown
     assert shown.name == "paper, learning_rate 0.001"
     with pytest.raises(InputError, match="several rows"):
         read(PAPER, fast={"learning_rate": RATES}, show="paper")
@@ -210,7 +214,7 @@ def test_a_control_keeps_its_seeds_if_the_seed_builds_the_network(flow, n_runs):
         "flows": {"mine": {"model": "my.py:build"}},
         "finetunings": {"no-steps": {"seed": [1, 2]}},
     }
-    control = read(PAPER | {"flow": flow, "finetuning": "no-steps"}, **keys).study.methods[-1]
+    control = read(PAPER | {"flow": flow, "finetuning": "no-steps"}, **keys).comparison.methods[-1]
     assert len(control.runs) == n_runs
 
 
@@ -233,3 +237,12 @@ def test_sweeps_without_a_common_value_are_not_compared():
     finetunings = {"fast": {"epochs": [1, 2]}, "own": {"epochs": [2, 3]}}
     with pytest.raises(InputError, match=r'mine, epochs 3.*"paper, epochs 1", "paper, epochs 2"'):
         read(PAPER, own, finetunings=finetunings)
+
+
+@pytest.mark.parametrize(("n_cycles", "n_seeds"), [(100, 1), (50, 3), (3, 50)])
+def test_the_limit_covers_the_lists_of_a_method_and_of_its_presets_together(n_cycles, n_seeds):
+    entry = PAPER | {"cycles": list(range(1, n_cycles + 1))}
+    fast = {"seed": list(range(n_seeds))}
+    assert len(read(entry, fast=fast).comparison.runs) == n_cycles * n_seeds + 1
+    with pytest.raises(InputError, match=rf"methods.0: .* {3 * n_cycles * n_seeds} .*200"):
+        read(entry | {"flow": ["raft", "raft-int8", "raft-exact"]}, fast=fast)

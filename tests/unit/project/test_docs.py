@@ -156,4 +156,4 @@ def test_the_examples_of_configs_are_valid(name, tmp_path, monkeypatch):
         for file in files or ([] if Config.names_videos(keys) else ["config/config.yaml"]):
             update_config(values, yaml.safe_load((ROOT / file).read_text()))
         update_config(values, keys)
-        assert read_dataset({"dataset": "mine"} | values).study.methods
+        assert read_dataset({"dataset": "mine"} | values).comparison.methods

@@ -3,7 +3,7 @@
 from flowpose.errors import check
 
 MAX_CYCLES = 100
-# Of the lists in a preset, and in all presets of one method. Seeds count.
+# Of the lists in a preset, and in an entry of `methods` with all its presets. Seeds count.
 MAX_COMBINATIONS = 200
 # The jobs into which the workflow divides a data set.
 MAX_SHARDS = 10_000

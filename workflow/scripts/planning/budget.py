@@ -11,7 +11,7 @@ from flowpose.errors import format_count
 from flowpose.io.storage.atomic import format_size, measure_free
 from planning.cost import Extent, measure_frames, read_extent
 from planning.job_costs import EXPORT, KINDS, Usage, estimate_usage
-from planning.jobs import Plan, Video
+from planning.jobs import PendingJobs, Video
 
 # Opening a video takes time, so a few of them stand for a large data set.
 _MAX_OPENED = 8
@@ -23,7 +23,7 @@ _ENCODING_BYTES, _SCRATCH_BYTES = 14, 8
 Measured = list[tuple[Video, Extent]]
 
 
-def describe_duration(plan: Plan, cores: int | None) -> str:
+def describe_duration(plan: PendingJobs, cores: int | None) -> str:
     """Say in one sentence how long a run takes, or return "" if that is not known.
 
     Args:
@@ -34,7 +34,7 @@ def describe_duration(plan: Plan, cores: int | None) -> str:
     return _describe_total(plan, _sum_rows(plan, measured), cores) if measured else ""
 
 
-def describe_budget(plan: Plan, cores: int | None, *, opens_all: bool = False) -> str:
+def describe_budget(plan: PendingJobs, cores: int | None, *, opens_all: bool = False) -> str:
     """Make a table of the jobs, times, memory and disk space of a run, and say what it rests on.
 
     Args:
@@ -90,7 +90,7 @@ def _open(video: Video) -> Extent | None:
     return extent
 
 
-def _sum_rows(plan: Plan, measured: Measured) -> dict[str, list[Usage]]:
+def _sum_rows(plan: PendingJobs, measured: Measured) -> dict[str, list[Usage]]:
     """Estimate the usage of each job, by the name of the job's row in the table."""
     usages = defaultdict(list)
     for video, extent in measured:
@@ -113,7 +113,7 @@ def _format_table(heading: str, rows: dict[str, list[Usage]]) -> list[str]:
     return [name.ljust(first) + "".join(map(str.rjust, cells, others)) for name, *cells in lines]
 
 
-def _describe_total(plan: Plan, rows: dict[str, list[Usage]], cores: int | None) -> str:
+def _describe_total(plan: PendingJobs, rows: dict[str, list[Usage]], cores: int | None) -> str:
     """Say how long the jobs take on the GPU or the cores, whichever is the limit."""
     gpu_s, cpu_s, *_ = map(sum, zip(*(job for row in rows.values() for job in row), strict=True))
     start = f"This takes {'up to about' if plan.is_bound else 'roughly'}"
@@ -124,7 +124,7 @@ def _describe_total(plan: Plan, rows: dict[str, list[Usage]], cores: int | None)
     return f"{start} {format_duration(cpu_s / cores)} on {format_count(cores, 'core')}."
 
 
-def _list_notes(plan: Plan, measured: Measured) -> Iterator[str]:
+def _list_notes(plan: PendingJobs, measured: Measured) -> Iterator[str]:
     """Say what the table rests on, and which space on the disk the table leaves out."""
     yield "All figures are estimates, for RAFT and for one core of an AMD EPYC."
     if plan.has_gpu:

@@ -363,7 +363,7 @@ class Config(SequenceSettings):
     finetunings: dict[PartName, FinetuningSettings] = {}
     """Named presets for [finetuning a flow network](#finetunings)."""
 
-    # The keys of a refinement depend on the algorithm that uses it, so `Study` validates them.
+    # The keys of a refinement depend on the algorithm that uses it, so `Presets` validates them.
     refinements: dict[PartName, dict[str, Any]] = {}
     """Named presets for [refining a pose](#refinements)."""
 

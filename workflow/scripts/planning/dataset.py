@@ -20,6 +20,7 @@ from flowpose.settings import DETECTOR, DOWNLOADS, LANDMARKS, EstimateSettings
 from flowpose.settings.merging import flatten
 from flowpose.settings.parts import ESTIMATORS
 from flowpose.settings.video import unpack_detector
+from planning.comparison import Comparison
 from planning.configuration import SOURCES, TRUTH_KEYS, Config
 from planning.human36m import (
     find_missing_videos,
@@ -28,11 +29,12 @@ from planning.human36m import (
     locate_paper_estimates,
 )
 from planning.labels import match_truth_files
-from planning.methods import TRUE_FLOW_ROW, Study, describe_preset
+from planning.method_names import TRUE_FLOW_ROW
 from planning.named_videos import describe_subfolders
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import is_named_by
 from planning.pose_models import check_models
+from planning.presets import describe_preset
 from planning.sequence import VideoSequence
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
@@ -49,8 +51,8 @@ class Dataset:
 
     Args:
         config: The validated config.
-        study: The methods that the config compares. Input files are required only for the pose and
-            flow estimators that these methods use.
+        comparison: The methods that the config compares. Input files are required only for the
+            pose and flow estimators that these methods use.
         is_module: Whether another workflow includes this one as a Snakemake module. The rules of
             that workflow may then create the files that the config names.
 
@@ -69,18 +71,20 @@ class Dataset:
             their poses from the same file.
     """
 
-    def __init__(self, config: Config, study: Study, is_module: bool = False) -> None:
-        self.config, self.study, self.is_module = config, study, is_module
+    def __init__(self, config: Config, comparison: Comparison, is_module: bool = False) -> None:
+        self.config, self.comparison, self.is_module = config, comparison, is_module
         self.folder = config.folder
         self.left_out: dict[str, str] = {}
-        self.estimators = study.list_names("estimator")
+        self.estimators = comparison.list_names("estimator")
         self._all = {
             name: VideoSequence(
                 name, f"{self.folder}/{name}", entry, config.settings_for(entry), self.estimators
             )
             for name, entry in self._list_entries().items()
         }
-        self.flows = {name: config.flows[name] for name in study.list_names("flow", "crop_flow")}
+        self.flows = {
+            name: config.flows[name] for name in comparison.list_names("flow", "crop_flow")
+        }
         downloads = (f"{DOWNLOADS}/{name}" for name in config.list_downloads())
         self._downloads = (*CHECKPOINTS.values(), *downloads)
         self.missing = self._find_excluded()
@@ -203,13 +207,15 @@ class Dataset:
             reasons why other sequences were skipped, a note for the captions, and the metrics to
             show.
         """
-        study, rows = self.study, []
+        comparison, rows = self.comparison, []
         estimators = {name: self._list_changes(name) for name in self.estimators}
-        for method in study.methods:
-            changes = estimators[method.parts["estimator"]] + study.list_changes(method)
-            rows.append(study.describe(method) | {"changes": changes})
+        for method in comparison.methods:
+            changes = estimators[method.parts["estimator"]] + comparison.presets.list_changes(
+                method
+            )
+            rows.append(comparison.describe(method) | {"changes": changes})
         if any(sequence.true_flow for sequence in self.sequences.values()):
-            names = {"id": "truth", "name": TRUE_FLOW_ROW, "label": TRUE_FLOW_ROW}
+            names = {"id": "truth", "name": TRUE_FLOW_ROW, "entry": TRUE_FLOW_ROW}
             rest = {"algorithm": "truth", "parts": {}, "compared_with": None, "settings": {}}
             rows.append(names | rest)
         labels = {
@@ -319,7 +325,9 @@ class Dataset:
         """
         config, frames = self.config, self.config.frames
         modes = [flow.inference for flow in self.flows.values()]
-        modes += [config.finetunings[name].mode for name in self.study.list_names("finetuning")]
+        modes += [
+            config.finetunings[name].mode for name in self.comparison.list_names("finetuning")
+        ]
         differences = {
             "cropped frames": config.crop,
             "scaled frames": frames.width or frames.max_side,

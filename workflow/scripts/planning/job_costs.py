@@ -17,7 +17,7 @@ from planning.cost import (
     estimate_job,
     guess_exact_finetuning,
 )
-from planning.jobs import Job, Plan
+from planning.jobs import Job, PendingJobs
 
 
 class Kind(NamedTuple):
@@ -84,7 +84,7 @@ _FLOW_BYTES = {0: 6.2, 1 / 128: 0.6, 1 / 64: 0.28, 1 / 32: 0.19, 1 / 16: 0.13, 1
 _WEIGHTS_BYTES = 21e6
 
 
-def estimate_usage(job: Job, extent: Extent, plan: Plan) -> Usage:
+def estimate_usage(job: Job, extent: Extent, plan: PendingJobs) -> Usage:
     """Estimate what one job of a plan takes, given the number and the size of its frames."""
     kind, mpx = KINDS[job.kind], extent.frame_px / 1e6
     own = Usage(mb=_SMALL_JOB_MB)

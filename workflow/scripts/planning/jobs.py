@@ -44,7 +44,7 @@ class Video:
 
 
 @dataclass(frozen=True)
-class Plan:
+class PendingJobs:
     """The jobs of a run. A job can get this object, and measure the videos in its environment.
 
     Attributes:
@@ -64,7 +64,7 @@ class Plan:
     is_bound: bool
 
 
-def plan_jobs(dataset: Dataset, changed: Collection[str] | None, *, has_gpu: bool) -> Plan:
+def plan_jobs(dataset: Dataset, changed: Collection[str] | None, *, has_gpu: bool) -> PendingJobs:
     """List the jobs whose results are missing, or may be outdated.
 
     Args:
@@ -95,7 +95,7 @@ def plan_jobs(dataset: Dataset, changed: Collection[str] | None, *, has_gpu: boo
         changed is None or not Path(path).exists() or path.endswith("/table.csv")
         for path in list_targets(dataset)
     )
-    return Plan(videos, n_exports, dataset.folder, dataset.config.step_px, has_gpu, is_bound)
+    return PendingJobs(videos, n_exports, dataset.folder, dataset.config.step_px, has_gpu, is_bound)
 
 
 def _concerns(key: str, sequence: str) -> bool:
@@ -120,37 +120,37 @@ def _outdates(key: str, result: str) -> bool:
 
 def _list_jobs(dataset: Dataset, sequence: VideoSequence) -> Iterator[tuple[str, Job]]:
     """Yield the path of each result of a sequence with its job, and with repetitions."""
-    study, folder = dataset.study, sequence.folder
+    comparison, folder = dataset.comparison, sequence.folder
     if sequence.follows_tracker or any(
         each.are_tracked for each in sequence.used_estimators.values()
     ):
         yield f"{folder}/people.h5", Job("tracking")
     yield f"{folder}/frames.h5", Job("frames")
     yield f"{folder}/truth.h5", Job("labels")
-    for method in study.by_id.values():
-        for step in study.get_initial_estimate(method), method:
+    for method in comparison.by_id.values():
+        for step in comparison.get_initial_estimate(method), method:
             yield from _list_own_jobs(dataset, step, sequence.name)
     for name in list_scored(dataset, sequence.name):
-        preset = study[name].parts.get("flow", "") if name in study.by_id else ""
+        preset = comparison[name].parts.get("flow", "") if name in comparison.by_id else ""
         flow = dataset.config.flows.get(preset)
         yield f"{folder}/scores/{name}.h5", Job("score", flow)
 
 
 def _list_own_jobs(dataset: Dataset, method: Method, sequence: str) -> Iterator[tuple[str, Job]]:
     """Yield the jobs that make a method's final pose, its last weights and its final flow."""
-    study, config = dataset.study, dataset.config
+    comparison, config = dataset.comparison, dataset.config
     kinds = {INITIAL: "initial pose", "paper": "paper's pose", "drawn-paper": "paper's pose"}
     kind = kinds.get(method.algorithm, "other pose")
-    yield study.locate(method, "pose", sequence), Job(kind)
+    yield comparison.locate(method, "pose", sequence), Job(kind)
     if not method.has("flow"):
         return
-    flow, path = config.flows[method.parts["flow"]], study.locate(method, "flow", sequence)
+    flow, path = config.flows[method.parts["flow"]], comparison.locate(method, "flow", sequence)
     if method.algorithm == INITIAL:
         yield path, Job("initial flow", flow)
     elif method.has("finetuning") and method.algorithm != "drawn-paper":
         finetuning = config.finetunings[method.parts["finetuning"]]
         if changes_network(finetuning):
-            for weights in study.locate(method, "losses", sequence):
+            for weights in comparison.locate(method, "losses", sequence):
                 yield weights, Job("finetuning", flow, finetuning)
         yield path, Job("finetuned flow", flow, finetuning)
     elif method.has("crop_flow"):

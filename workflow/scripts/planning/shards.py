@@ -105,7 +105,7 @@ class Shards:
         """
         # With conda, Snakemake's own environment lacks our packages.
         if self._section and not self._uses_conda:
-            from flowpose.command.plan import Plan
+            from flowpose.command.plan import ExtractionPlan
 
-            Plan(self.keys.for_clips()).locate_flow_weights()
+            ExtractionPlan(self.keys.for_clips()).locate_flow_weights()
             self.data.check_folder()

@@ -25,9 +25,10 @@ from flowpose.settings.fields import is_function
 from flowpose.settings.functions import FunctionSettings
 from flowpose.settings.video import unpack_detector
 from planning.code_digest import digest_modules, digest_rule
+from planning.comparison import Comparison
 from planning.dataset import Dataset
 from planning.given_files import digest_file, digest_user_code
-from planning.methods import INITIAL, Method, Study
+from planning.methods import INITIAL, Method
 from planning.named_videos import check_same_video
 from planning.networks import digest_library_code, locate_weights
 from planning.other_defaults import check_same_defaults
@@ -133,7 +134,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
     `key` names the part. For example, "flows/raft" is the flow estimator "raft" of the config.
     Snakemake reruns the jobs of that part if anything in the result changes.
     """
-    config, study = dataset.config, dataset.study
+    config, comparison = dataset.config, dataset.comparison
     match key.split("/"):
         case ["code", "figures", "draw_page"]:
             # Only the page and the overlay read this file, so new links repeat no other export.
@@ -141,7 +142,7 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
         case ["code", *name]:
             return Content(code=digest_rule("/".join(name)))
         case ["results", method_id]:
-            return Content(_locate_row(dataset, study[method_id]))
+            return Content(_locate_row(dataset, comparison[method_id]))
         case ["flows", name]:
             flow = config.flows[name]
             weights = locate_weights(flow)
@@ -157,8 +158,8 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             finetuning = config.finetunings[name]
             user_code = _list_user_code(finetuning.functions.values())
             return Content(finetuning.dump_for_reruns(), user_code=user_code)
-        case ["refinements", name] if name in study.refinements:
-            return _describe_refinement(study.refinements[name])
+        case ["refinements", name] if name in comparison.presets.refinements:
+            return _describe_refinement(comparison.presets.refinements[name])
         case ["sequences", name, *rest]:
             return _describe_sequence(dataset, dataset[name], rest)
         case ["labels"]:
@@ -167,24 +168,26 @@ def _describe(dataset: Dataset, key: str, uses_conda: bool) -> Content:
             # Only a hash: the names of a thousand sequences would not fit on a command line.
             digest = digest_value(dataset.describe_tables())
             # With these values, a dry run can say what has changed.
-            methods = {row.name: {"algorithm": row.algorithm, **row.parts} for row in study.methods}
-            for row in filter(lambda row: row.seeds, study.methods):
+            methods = {
+                row.name: {"algorithm": row.algorithm, **row.parts} for row in comparison.methods
+            }
+            for row in filter(lambda row: row.seeds, comparison.methods):
                 methods[row.name]["seeds"] = list(row.seeds)
             keys = config.model_dump(mode="json", include={"exclude", "metrics", "note"})
             # `flowpose.load` finds each seed's scores by these IDs.
             seeds = {
                 row.name: {seed: run.id for seed, run in zip(row.seeds, row.runs, strict=True)}
-                for row in study.methods
+                for row in comparison.methods
                 if row.seeds
             }
             return Content({"digest": digest, "methods": methods, "seeds": seeds, **keys})
         case [*_, "method"]:
-            method = study.by_folder[key.removesuffix("method")]
+            method = comparison.by_folder[key.removesuffix("method")]
             return Content(
-                {"method": method.id, "name": method.name, **_locate_results(study, method)}
+                {"method": method.id, "name": method.name, **_locate_results(comparison, method)}
             )
         case ["cycles"]:
-            return Content(describe_cycles(study))
+            return Content(describe_cycles(comparison))
         case ["custom"]:
             return Content(config.custom)
     raise InputError(f"{key}: no such settings (does any entry of methods select this preset?)")
@@ -211,26 +214,26 @@ def _list_user_code(functions: Iterable[FunctionSettings]) -> dict[str, list[str
     return user_code
 
 
-def _locate_results(study: Study, method: Method) -> dict[str, str]:
+def _locate_results(comparison: Comparison, method: Method) -> dict[str, str]:
     """Return the paths of the final pose file and flow file that one configured method produces.
 
     The keys are "pose" and, if the method uses optical flow, "flow". The paths are relative to the
     results folder of a video.
     """
     results = ("pose", "flow") if method.has("flow") else ("pose",)
-    return {result: _shorten(study.locate(method, result, "{sequence}")) for result in results}
+    return {result: _shorten(comparison.locate(method, result, "{sequence}")) for result in results}
 
 
 def _locate_row(dataset: Dataset, method: Method) -> dict[str, Any]:
     """Add the method's initial estimates and trainings to `_locate_results`, for `load`."""
-    study, finetuning = dataset.study, method.parts.get("finetuning")
-    initial = _locate_results(study, replace(method, algorithm=INITIAL))
-    files: dict[str, Any] = {**_locate_results(study, method), "estimate": initial["pose"]}
+    comparison, finetuning = dataset.comparison, method.parts.get("finetuning")
+    initial = _locate_results(comparison, replace(method, algorithm=INITIAL))
+    files: dict[str, Any] = {**_locate_results(comparison, method), "estimate": initial["pose"]}
     if method.has("flow"):
         files["initial_flow"] = initial["flow"]
     # A row without steps needs no training, but may find the files of one from earlier.
     if method.has("finetuning") and changes_network(dataset.config.finetunings[finetuning]):
-        files["losses"] = list(map(_shorten, study.locate(method, "losses", "{sequence}")))
+        files["losses"] = list(map(_shorten, comparison.locate(method, "losses", "{sequence}")))
     return files
 
 

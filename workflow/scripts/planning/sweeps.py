@@ -142,7 +142,7 @@ def is_same_value(first: Any, second: Any) -> bool:
 
 
 def check_combinations(count: int, where: str) -> None:
-    """Raise an InputError if the lists of a preset or of a method have too many combinations."""
+    """Raise an InputError if the lists of a preset or of an entry have too many combinations."""
     problem = f"the lists give {count} combinations, which is past the limit of {MAX_COMBINATIONS}"
     check(count <= MAX_COMBINATIONS, where, problem, "shorten a list")
 

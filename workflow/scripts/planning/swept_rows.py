@@ -4,7 +4,6 @@ Seeds give no further rows, but further *runs* of one row.
 """
 
 import json
-import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import product
@@ -14,7 +13,7 @@ from flowpose._utils.validation import Model
 from flowpose.evaluation.tables.controls import list_idle_without_steps
 from flowpose.flow.learning_rates import find_learning_rate
 from flowpose.settings import FinetuningSettings, FlowSettings
-from planning.sweeps import Sweep, check_combinations, read_values
+from planning.sweeps import Sweep, read_values
 
 SEED = "finetuning.seed"
 # This key acts only if its preset is the `crop_flow`.
@@ -36,20 +35,14 @@ class SweptRow:
     seeds: dict[int, str] = field(default_factory=dict)
 
 
-def list_swept_rows(sweeps: Mapping[str, Sweep], where: str) -> list[SweptRow]:
+def list_swept_rows(sweeps: Mapping[str, Sweep]) -> list[SweptRow]:
     """Combine the lists of a method's presets. Without a list, there is one row.
 
     Args:
         sweeps: The preset of each part that the method uses, such as "flow", in the method's order.
-        where: The method's name, for the error.
-
-    Raises:
-        InputError: The lists have too many combinations.
     """
     # If `flow` and `crop_flow` are one preset, they take the same value from its list.
     presets = {(sweep.section, sweep.name): sweep for sweep in sweeps.values()}
-    lengths = (len(items) for sweep in presets.values() for items in sweep.lists.values())
-    check_combinations(math.prod(lengths), where)
     rows: dict[str, SweptRow] = {}
     for combination in product(*(sweep.list_combinations() for sweep in presets.values())):
         row = _choose_variants(sweeps, dict(zip(presets, combination, strict=True)))

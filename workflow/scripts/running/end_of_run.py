@@ -42,11 +42,11 @@ def describe_results(dataset: Dataset, since: float, needs_table: bool = False) 
 
     sequence, results = choose_sequence(dataset), Path(dataset.folder)
     folder, lines = results / sequence, [*dataset.describe_labels(), f"Results: {_show(results)}"]
-    exports, study = list(map(Path, dataset.list_exports())), dataset.study
-    if len(study.list_main() + study.list_own()) > 2 and any(map(is_new, exports)):
+    exports, comparison = list(map(Path, dataset.list_exports())), dataset.comparison
+    if len(comparison.list_main() + comparison.list_own()) > 2 and any(map(is_new, exports)):
         advice = advise_key("show", "NAME")
         lines.append(
-            f"Pages and exports show the method {study.shown.name!r}. For another, {advice}."
+            f"Pages and exports show the method {comparison.shown.name!r}. For another, {advice}."
         )
     if (table := results / "main_table.md").exists() and (needs_table or is_new(table)):
         path = _show(results / "table.md")
@@ -70,14 +70,14 @@ def describe_results(dataset: Dataset, since: float, needs_table: bool = False) 
 
 def _name_finetuned(dataset: Dataset, sequence: str) -> list[str]:
     """Name the picture and the results of the paper's method for one sequence, if it has run."""
-    if not (rows := list_finetuned(study := dataset.study)):
+    if not (rows := list_finetuned(comparison := dataset.comparison)):
         return []
     files = {
         "picture": Path(dataset[sequence].folder, "cycles.png"),
-        "finetuned flow": Path(study.locate(rows[-1], "flow", sequence)),
+        "finetuned flow": Path(comparison.locate(rows[-1], "flow", sequence)),
         # The weights are beside the file of their training's losses.
-        "weights": Path(study.locate(rows[-1], "losses", sequence)[-1]).with_suffix(".pt"),
-        "refined pose": Path(study.locate(rows[-1], "pose", sequence)),
+        "weights": Path(comparison.locate(rows[-1], "losses", sequence)[-1]).with_suffix(".pt"),
+        "refined pose": Path(comparison.locate(rows[-1], "pose", sequence)),
     }
     if not changes_network(dataset.config.finetunings[rows[-1].parts["finetuning"]]):
         del files["weights"]
@@ -118,7 +118,7 @@ def _can_make(dataset: Dataset, path: Path) -> bool:
     if Path(dataset.folder) not in path.parent.parents:
         return False
     sequence, *rest = path.relative_to(dataset.folder).parts
-    method = dataset.study.by_folder.get(f"methods/{rest[1]}/" if rest[0] == "methods" else "")
+    method = dataset.comparison.by_folder.get(f"methods/{rest[1]}/" if rest[0] == "methods" else "")
     if not (method and sequence in dataset.sequences):
         return False
     return method.has("flow") or path.name not in ("flo", "kitti")

@@ -32,14 +32,14 @@ def check_exact_finetunings(dataset: Dataset, finetunings: Collection[str]) -> N
     Raises:
         InputError: The estimated processor time is more than two hours.
     """
-    study, seconds = dataset.study, 0.0
+    comparison, seconds = dataset.comparison, 0.0
     exact = {name for name in finetunings if dataset.config.finetunings[name].mode == "exact"}
     for sequence in dataset.sequences.values():
         pending = {
             result: dataset.config.finetunings[method.parts["finetuning"]]
-            for method in study.runs
+            for method in comparison.runs
             if method.parts.get("finetuning") in exact
-            for result in study.locate(method, "losses", sequence.name)
+            for result in comparison.locate(method, "losses", sequence.name)
             if not Path(result).exists()
         }
         if pending and (extent := measure_frames(sequence.video, sequence.settings)):
@@ -63,7 +63,7 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
     Returns:
         The messages to print before the workflow starts.
     """
-    study, sequences = dataset.study, dataset.sequences.values()
+    comparison, sequences = dataset.comparison, dataset.sequences.values()
     estimators = dataset.estimators
     followed = {item.followed for item in sequences if item.followed_sources}
     warnings = [
@@ -74,7 +74,7 @@ def list_warnings(dataset: Dataset, values: Mapping[str, Any]) -> list[str]:
         if name != "mediapipe"
         or all(item.get_estimator(n).keypoints for item in sequences for n in estimators)
     ]
-    parts = [method.written_parts for method in study.methods]
+    parts = [method.written_parts for method in comparison.methods]
     used = {
         "estimators": [*estimators, *followed],
         "flows": [item.get(part) for item in parts for part in ("flow", "crop_flow")],

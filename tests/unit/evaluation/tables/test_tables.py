@@ -96,7 +96,7 @@ def test_the_main_table_has_units_and_the_control_for_the_epe_at_the_joints(writ
 def test_the_main_table_has_an_own_variant_and_its_difference(write_study):
     variants = [
         (
-            replace(make_row("guided", "guided"), id=name, name=name, label=name),
+            replace(make_row("guided", "guided"), id=name, name=name, entry=name),
             {"mpjpe_mm": ERRORS},
         )
         for name in ("controlled steps", "control: no flow")

@@ -12,7 +12,7 @@ from torchvision.models.optical_flow import raft_small
 
 import flowpose
 from flowpose import steps
-from flowpose.command.plan import Plan
+from flowpose.command.plan import ExtractionPlan
 from flowpose.doubts import Doubt, VerdictError
 from flowpose.flow.networks.fast_weights import is_marked, mark
 from flowpose.flow.networks.raft.network import RaftNetwork
@@ -102,7 +102,7 @@ def test_every_flow_from_scratch_is_refused(clip, flows, trained, keys, tmp_path
         lambda: steps.finetune(clip, clip.pose, flow=keys),
         lambda: flowpose.bootstrap(clip, flow=keys),
         lambda: flowpose.video_flow(FRAMES, fps=25, people=0, flow=keys),
-        lambda: Plan(ExtractionSettings(flow=keys)),
+        lambda: ExtractionPlan(ExtractionSettings(flow=keys)),
         lambda: read_dataset(config | {"methods": [{"algorithm": "paper", "flow": "own"}]}),
         lambda: read_dataset(config | {"methods": [{"algorithm": "guided", "crop_flow": "own"}]}),
     ):

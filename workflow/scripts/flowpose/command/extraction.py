@@ -7,7 +7,7 @@ from pathlib import Path
 from flowpose.api.networks import count_threads
 from flowpose.command.clip_collection import warn_of_missing_locks
 from flowpose.command.clip_folder import ClipFolder, read_summary
-from flowpose.command.plan import Plan
+from flowpose.command.plan import ExtractionPlan
 from flowpose.command.stamps import Task, collect_settings, list_inputs, stamp_inputs
 from flowpose.command.version import VERSION, read_version
 from flowpose.errors import check
@@ -44,7 +44,7 @@ class Extraction:
     results: ClipFolder
 
     def __init__(self, task: Task) -> None:
-        self.task, self.plan = task, Plan(task.keys)
+        self.task, self.plan = task, ExtractionPlan(task.keys)
         self.plan.add_clip_files(task.name)
         self.hashes = {path: hash_file(path) for own in self.plan.files.values() for path in own}
         delete_bytecode(self.hashes)

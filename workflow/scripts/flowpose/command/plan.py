@@ -1,7 +1,7 @@
 """Validate the settings of the command `flowpose`, and list the user's files.
 
-The class `Plan` checks the settings before any video is processed, so that a wrong one fails at
-once.
+The class `ExtractionPlan` checks the settings before any video is processed, so that a wrong one
+fails at once.
 """
 
 from collections.abc import Iterable
@@ -27,7 +27,7 @@ _EXPORTS_OF_KEY = {
 }
 
 
-class Plan:
+class ExtractionPlan:
     """The validated settings of a run of the `flowpose` command line, and the files they refer to.
 
     Everything that can be checked without opening a video is checked here, so that mistakes fail

@@ -11,7 +11,7 @@ from flowpose.arrays import File
 from flowpose.command.clip_folder import ClipFolder, ClipRow
 from flowpose.command.extraction import Extraction
 from flowpose.command.flows import FlowWriter
-from flowpose.command.plan import Plan
+from flowpose.command.plan import ExtractionPlan
 from flowpose.command.poses import SavedPoseEstimation, write_poses
 from flowpose.command.stamps import Task
 from flowpose.doubts import name_kinds
@@ -69,7 +69,7 @@ def extract_video(
     """
     with reraise_as(SettingsError):
         keys = ExtractionSettings.parse(settings or {})
-        Plan(keys)
+        ExtractionPlan(keys)
     task = Task(name_video(video), Path(video), Path(folder), keys)
     return run_steps(Extraction(task), overwrite)
 

@@ -26,7 +26,7 @@ from flowpose.arrays import File
 from flowpose.command.clip_collection import ClipCollection
 from flowpose.command.clip_folder import OVERWRITE, read_summary
 from flowpose.command.extraction import Extraction
-from flowpose.command.plan import Plan
+from flowpose.command.plan import ExtractionPlan
 from flowpose.command.stamps import Task
 from flowpose.command.table import gather
 from flowpose.command.version import VERSION
@@ -121,7 +121,7 @@ def extract_videos(
     with reraise_as(SettingsError):
         keys = ExtractionSettings.parse(settings or {})
         # This checks the settings, and downloads RAFT before the workers start.
-        (plan := Plan(keys.for_clips())).locate_flow_weights()
+        (plan := ExtractionPlan(keys.for_clips())).locate_flow_weights()
         data = ClipCollection(videos, Path(out), keys)
     data.check_folder()
     # One clip must not stop a data set, but its user should not learn of it only after days.

@@ -105,11 +105,11 @@ def list_series(study: StudyDescription, key: str) -> list[Series]:
     rows = list(study.methods.values())
     swept = [row for row in rows if key in row.swept]
     names = {row.name for row in swept}
-    stems = {row.stem for row in swept}
+    names = {row.series for row in swept}
 
     def is_reference(row: MethodRow) -> bool:
         baseline = study.methods.get(row.compared_with or "")
-        if row.is_control and baseline and baseline.stem in stems:
+        if row.is_control and baseline and baseline.series in names:
             return True
         # An initial estimate, or a control that names no baseline, belongs to what it starts from.
         starts = (_has_same_start(row, other) for other in swept)
@@ -122,7 +122,7 @@ def list_series(study: StudyDescription, key: str) -> list[Series]:
             others = [
                 f"{name.partition('.')[2]} {row.cells[name]}" for name in row.swept if name != key
             ]
-            groups[", ".join([row.stem or row.name, *others]), key in row.swept].append(row)
+            groups[", ".join([row.series or row.name, *others]), key in row.swept].append(row)
     return [Series(label, own, is_swept) for (label, is_swept), own in groups.items()]
 
 

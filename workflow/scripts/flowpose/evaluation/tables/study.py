@@ -51,9 +51,9 @@ class MethodRow:
     Attributes:
         id: The identifier under which the method's results are saved. Methods that compute exactly
             the same thing share it.
-        name: The unique display name. It is `label`, followed by preset names if they are needed.
-        label: The short display name. It is used in tables that have separate columns for the
-            presets.
+        name: The unique display name. It is `entry`, followed by preset names if they are needed.
+        entry: The name of the method's entry in the config. It is used in tables that have separate
+            columns for the presets.
         algorithm: The name of the algorithm, such as "guided" for flowpose's own refinement, or
             "initial" for the unrefined estimate.
         parts: The preset chosen for each component, and the number of refinement rounds, such as
@@ -63,7 +63,7 @@ class MethodRow:
         settings: The values in effect in those presets, by keys such as "refinement.sigma_flow_m".
         changes: For each preset that differs from the built-in one of its name, or else from the
             defaults, a text such as "refinement paper (weights.flow: 0.1)".
-        stem: If a preset has lists, the name without the swept values, which a sweep shares.
+        series: If a preset has lists, the name without the swept values, which a sweep shares.
         swept: The keys of `settings` whose values come from lists, apart from the seed.
         seeds: If the seed is a list, each seed with the identifier of its results. The first one is
             `id`.
@@ -71,13 +71,13 @@ class MethodRow:
 
     id: str
     name: str
-    label: str
+    entry: str
     algorithm: str
     parts: Mapping[str, str | int] = field(default_factory=dict)
     compared_with: str | None = None
     settings: Mapping[str, Any] = field(default_factory=dict)
     changes: Sequence[str] = ()
-    stem: str = ""
+    series: str = ""
     swept: Sequence[str] = ()
     seeds: Sequence[tuple[int, str]] = ()
 

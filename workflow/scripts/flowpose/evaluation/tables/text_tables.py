@@ -299,18 +299,18 @@ def _join_markdown(study: StudyDescription, sections: list[str]) -> str:
 def _name_rows(study: StudyDescription, rows: Sequence[MethodRow]) -> pd.DataFrame:
     """Build the left-hand columns of a result table, which identify the method in each row.
 
-    The first column has the method's label. If two methods share a label, further columns show how
+    The first column has the method's entry. If two methods share an entry, further columns show how
     they differ, for example in the flow network. Each parameter that the experiment sweeps over
     also gets a column.
     """
-    by_label = defaultdict(list)
+    by_entry = defaultdict(list)
     for row in rows:
-        by_label[row.label].append({"algorithm": row.algorithm, **row.parts})
-    varied = [key for parts in by_label.values() for key in find_varied(parts)]
+        by_entry[row.entry].append({"algorithm": row.algorithm, **row.parts})
+    varied = [key for parts in by_entry.values() for key in find_varied(parts)]
     keys = [key for key in ("algorithm", *PARTS, *varied) if key in varied]
     if not any("crop_flow" in row.choices for row in rows):
         keys = [key for key in keys if key != "crop_flow"]
-    values = [{"method": row.label, **vars(row), **row.parts, **row.cells} for row in rows]
+    values = [{"method": row.entry, **vars(row), **row.parts, **row.cells} for row in rows]
     shown = "method", *keys, *study.find_sweeps()
     columns = {key: [str(item.get(key, "")) for item in values] for key in shown}
     return pd.DataFrame(columns).rename(columns=lambda key: key.removeprefix("refinement."))

@@ -246,7 +246,7 @@ def upgrade_description(study: Path, values: Mapping[str, Any]) -> Content:
         return {
             "id": runs[0][1] if runs else ".".join(map(str, own.values())),
             "name": name,
-            "label": name,
+            "entry": name,
             "algorithm": own.pop("algorithm"),
             "parts": own,
             "compared_with": row["compared_with"] or None,
