@@ -98,7 +98,7 @@ def test_a_mean_video_asks_for_two_to_four_times_its_expected_gpu_hours():
         trainings = (exact, exact, control)
         jobs = [estimate_finetuning_job(extent, flow, item, **options) for item in trainings]
         jobs += 4 * [estimate_flow_job(extent, flow, **options)]
-        return [job.minutes for job in jobs]
+        return [job.choose_minutes(4) for job in jobs]
 
     mean = ask(N_PAIRS // 59)
     assert 2 < sum(mean) / (60 * 100 / 59) < 4

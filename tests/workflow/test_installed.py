@@ -49,7 +49,7 @@ def test_one_command_gives_the_table_and_names_the_results(installed, study):
     table = pd.read_csv(folder / TABLE, index_col="method")
     paper, initial = table.loc["the paper's method, fast mode, 2 cycles"], table.iloc[0]
     assert len(table) == 7 and paper["pose_flow_px"] < 0.9 * initial["pose_flow_px"]
-    assert re.search(r"takes roughly .*steps, ", text, re.DOTALL)
+    assert re.search(r"takes about .*steps, ", text, re.DOTALL)
     named = re.findall(r" (results/study/\S+)", text)
     endings = "table.md", "my/cycles.png", "flow_2.h5", "weights_2.pt", "pose_1.h5"
     assert all(any(path.endswith(ending) for path in named) for ending in endings)

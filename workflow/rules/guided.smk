@@ -47,7 +47,7 @@ rule refine_pose:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=refinement_mb("guided refinement", FRAMES),
+        mem_mb=refinement_mb("other pose", FRAMES),
     message:
         announce("{sequence}: refining the pose ({refinement})")
     script:

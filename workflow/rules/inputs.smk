@@ -1,5 +1,5 @@
 # The input functions of the rules. The argument `w` is a job's wildcards. methods.smk defines
-# `study`, which has the methods, and `dataset`, which has the sequences.
+# `comparison`, which has the methods, and `dataset`, which has the sequences.
 from flowpose.errors import check
 from flowpose.paper.cycles import changes_network, continues_flow, finetuning_reads_flow
 from planning.jobs import plan_jobs

@@ -112,7 +112,7 @@ rule refine_pose_paper:
     conda:
         TORCH_ENVIRONMENT
     resources:
-        mem_mb=refinement_mb("paper refinement", FRAMES),
+        mem_mb=refinement_mb("paper's pose", FRAMES),
     message:
         announce("{sequence}: refining the pose ({refinement}), cycle {cycle}")
     script:

@@ -9,6 +9,7 @@ from plans import plan, read_dataset, touch
 
 from planning.budget import describe_budget, describe_duration
 from planning.jobs import plan_jobs
+from planning.resources import JobResources
 
 PAPER = {"name": "fast", "algorithm": "paper", "flow": "raft-int8", "cycles": 3}
 CONTROL = PAPER | {"name": "control", "finetuning": "no-steps", "cycles": 2}
@@ -60,7 +61,7 @@ def count_real_jobs(config):
 
 def count_jobs(config, changed=()):
     videos = plan_jobs(read_dataset(config), changed, has_gpu=False).videos
-    return Counter(job.kind for video in videos for job in video.jobs)
+    return Counter(job.kind.removesuffix(" of a flow") for video in videos for job in video.jobs)
 
 
 def test_a_study_a_sweep_and_an_added_video_have_the_jobs_that_snakemake_plans():
@@ -87,7 +88,6 @@ def test_a_change_counts_what_it_can_outdate(key, trainings, scores):
     count_real_jobs(STUDY)
     jobs = count_jobs(STUDY, [key])
     assert (jobs["finetuning"], jobs["score"]) == (trainings, scores)
-    assert plan_jobs(read_dataset(STUDY), [key], has_gpu=False).is_bound == bool(scores)
 
 
 def test_the_time_follows_the_frames_and_the_cores():
@@ -121,3 +121,20 @@ def test_a_drawn_control_needs_only_the_pose_on_which_the_last_cycle_trains(cycl
     assert any(path.endswith(pose) for path in drawing.inputs)
     expected = count_jobs(config, ["tables"])
     assert expected["finetuning"] == 2 * (cycles - 1) and expected == count_real_jobs(config)
+
+
+def test_a_time_limit_is_four_times_the_printed_time_plus_ten_minutes():
+    dataset = read_dataset(STUDY | {"videos": "clips/a.mp4", "methods": [PAPER | {"cycles": 1}]})
+    note_frames(3000)
+    touch(frames := "results/video/a/frames.h5")
+    text = describe_budget(plan_jobs(dataset, (), has_gpu=False), 1)
+    resources, parts = JobResources(dataset.config, False), dataset.comparison.shown.parts
+    for row, ask, w in [
+        ("initial flows", resources.flow_minutes, {"flow": parts["flow"]}),
+        ("finetunings", resources.finetuning_minutes, parts),
+        ("finetuned flows", resources.flow_minutes, parts),
+    ]:
+        number, unit = re.search(rf"{row} +1 +- +([\d.]+) (\w+)", text).groups()
+        minutes = float(number) * {"s": 1 / 60, "min": 1, "h": 60}[unit]
+        limit = ask(w, {"frames": frames}, threads=1, attempt=1)
+        assert limit - 10 == pytest.approx(4 * minutes, rel=0.03, abs=3)

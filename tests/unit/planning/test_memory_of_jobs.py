@@ -96,7 +96,7 @@ def test_two_of_the_demos_largest_jobs_fit_into_8_gb():
 def test_the_papers_refinement_has_room_for_its_patches_of_the_flow(shape):
     """`FlowSampler` keeps a patch of 1/20 of the longer side around each of the 14 joints."""
     patches_mb = 5000 * 14 * (max(shape) / 20 + 2) ** 2 * 8 / 1e6
-    assert estimate_job("paper refinement", Extent(5000, shape)).mb > 1100 + patches_mb
+    assert estimate_job("paper's pose", Extent(5000, shape)).mb > 1100 + patches_mb
 
 
 def test_a_job_on_a_gpu_asks_for_the_same_whatever_its_frames():

@@ -1,7 +1,6 @@
 """What a run will cost: a table for a dry run and the rule `check`, and a line for a real run."""
 
 import math
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import cycle
 from pathlib import Path
@@ -9,16 +8,39 @@ from pathlib import Path
 from flowpose._utils.memory import MAX_CACHE_BYTES
 from flowpose.errors import format_count
 from flowpose.io.storage.atomic import format_size, measure_free
-from planning.cost import Extent, measure_frames, read_extent
-from planning.job_costs import EXPORT, KINDS, Usage, estimate_usage
-from planning.jobs import PendingJobs, Video
+from planning.cost import (
+    Extent,
+    Usage,
+    estimate_finetuning_job,
+    estimate_flow_job,
+    estimate_job,
+    measure_frames,
+    read_extent,
+)
+from planning.jobs import Job, PendingJobs, Video
 
 # Opening a video takes time, so a few of them stand for a large data set.
 _MAX_OPENED = 8
 # Before a person has been found, the crop is taken to be as high as allowed, and this much as wide.
 _CROP_ASPECT = 0.6
-# Bytes per pixel: of RAFT's encoded frames in the cache, and of a finetuning's own flows.
-_ENCODING_BYTES, _SCRATCH_BYTES = 14, 8
+# The kinds of jobs that each row of the table counts.
+ROWS = {
+    "frames, labels, initial poses": ("tracking", "frames", "labels", "initial pose"),
+    "initial flows": ("initial flow",),
+    "finetunings": ("finetuning",),
+    "finetuned flows": ("finetuned flow",),
+    "other flows": ("guided flow", "other flow"),
+    "refinements of the pose": ("paper's pose", "other pose"),
+    "scores": ("score", "score of a flow"),
+}
+# Bytes per pixel: of the frames, of RAFT's encoded frames in the cache, and of a finetuning's own
+# flows. The demo's frames take 1.7 to 2.1.
+_FRAME_BYTES, _JPEG_BYTES, _ENCODING_BYTES, _SCRATCH_BYTES = 1.7, 0.08, 14, 8
+# Those of a flow, by its step in px. These are the finetuned RAFT's in a recording of Human3.6M,
+# whose background is still (`make bench-scale`).
+_FLOW_BYTES = {0: 6.2, 1 / 128: 0.6, 1 / 64: 0.28, 1 / 32: 0.19, 1 / 16: 0.13, 1 / 8: 0.08}
+# The large RAFT's weights, which are also those of the finished checkpoint, and a typical export.
+_WEIGHTS_BYTES, _EXPORT_BYTES = 21e6, 1e6
 
 Measured = list[tuple[Video, Extent]]
 
@@ -31,7 +53,7 @@ def describe_duration(plan: PendingJobs, cores: int | None) -> str:
         cores: The number of cores, or None on a cluster.
     """
     measured, _ = _measure(plan.videos, _MAX_OPENED)
-    return _describe_total(plan, _sum_rows(plan, measured), cores) if measured else ""
+    return _describe_total(_sum_rows(plan, measured), cores) if measured else ""
 
 
 def describe_budget(plan: PendingJobs, cores: int | None, *, opens_all: bool = False) -> str:
@@ -53,7 +75,7 @@ def describe_budget(plan: PendingJobs, cores: int | None, *, opens_all: bool = F
     n_pairs = sum(extent.n_pairs for _, extent in measured)
     heading = f"{format_count(len(measured), 'video')} with {n_pairs:,} pairs of frames"
     table = _format_table(heading, rows | {"total": [x for row in rows.values() for x in row]})
-    total, notes = _describe_total(plan, rows, cores), _list_notes(plan, measured)
+    total, notes = _describe_total(rows, cores), _list_notes(plan, measured)
     return "\n".join([*table, "", total, *notes, *lines])
 
 
@@ -92,13 +114,33 @@ def _open(video: Video) -> Extent | None:
 
 def _sum_rows(plan: PendingJobs, measured: Measured) -> dict[str, list[Usage]]:
     """Estimate the usage of each job, by the name of the job's row in the table."""
-    usages = defaultdict(list)
-    for video, extent in measured:
-        for job in video.jobs:
-            usages[KINDS[job.kind].row].append(estimate_usage(job, extent, plan))
-    rows = {kind.row: usages[kind.row] for kind in KINDS.values()}
-    rows["tables, figures, exports"] = [EXPORT] * plan.n_exports
+    jobs = [(job, extent) for video, extent in measured for job in video.jobs]
+    rows = {
+        name: [_estimate(job, extent, plan) for job, extent in jobs if job.kind in kinds]
+        for name, kinds in ROWS.items()
+    }
+    export = estimate_job("export", measured[0][1])._replace(n_bytes=_EXPORT_BYTES)
+    rows["tables, figures, exports"] = [export] * plan.n_exports
     return {name: row for name, row in rows.items() if row}
+
+
+def _estimate(job: Job, extent: Extent, plan: PendingJobs) -> Usage:
+    """Estimate what one job takes, given the number and the size of its frames."""
+    if job.kind == "finetuning":
+        assert job.flow and job.finetuning
+        usage = estimate_finetuning_job(extent, job.flow, job.finetuning, gpu=plan.has_gpu)
+        return usage._replace(n_bytes=_WEIGHTS_BYTES)
+    if job.flow:
+        fuses = job.kind == "guided flow"
+        usage = estimate_flow_job(extent, job.flow, job.finetuning, gpu=plan.has_gpu, fuses=fuses)
+    else:
+        usage = estimate_job(job.kind, extent, n_steps=extent.n_frames)
+    if job.kind == "frames":
+        per_px = _JPEG_BYTES if extent.is_jpeg else _FRAME_BYTES
+        return usage._replace(n_bytes=extent.n_frames * extent.frame_px * per_px)
+    if job.flow or job.kind == "other flow":
+        return usage._replace(n_bytes=extent.n_pairs * extent.frame_px * _FLOW_BYTES[plan.step_px])
+    return usage
 
 
 def _format_table(heading: str, rows: dict[str, list[Usage]]) -> list[str]:
@@ -113,10 +155,10 @@ def _format_table(heading: str, rows: dict[str, list[Usage]]) -> list[str]:
     return [name.ljust(first) + "".join(map(str.rjust, cells, others)) for name, *cells in lines]
 
 
-def _describe_total(plan: PendingJobs, rows: dict[str, list[Usage]], cores: int | None) -> str:
+def _describe_total(rows: dict[str, list[Usage]], cores: int | None) -> str:
     """Say how long the jobs take on the GPU or the cores, whichever is the limit."""
     gpu_s, cpu_s, *_ = map(sum, zip(*(job for row in rows.values() for job in row), strict=True))
-    start = f"This takes {'up to about' if plan.is_bound else 'roughly'}"
+    start = "This takes about"
     if gpu_s and (cores is None or gpu_s > cpu_s / cores):
         return f"{start} {format_duration(gpu_s)} on one GPU."
     if cores is None:
@@ -145,5 +187,5 @@ def _list_notes(plan: PendingJobs, measured: Measured) -> Iterator[str]:
         yield f"The cache of encoded frames, which can be deleted, grows by {size}."
     if scratch_px:
         size = format_size(scratch_px * _SCRATCH_BYTES)
-        yield f"While it runs, each finetuning has a temporary file of up to {size}."
+        yield f"While it runs, each finetuning has a temporary file of about {size}."
     yield f"The disk of {plan.folder} has {format_size(measure_free(plan.folder))} free."

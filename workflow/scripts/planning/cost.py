@@ -1,7 +1,7 @@
-"""The main memory and the time that a job needs: one formula, and a table of its constants.
+"""The main memory and the typical time of a job: one formula, and one table of its constants.
 
-Snakemake uses the estimates to decide how many jobs run at once, and as the requests on a cluster.
-They also stop a training that would take hours because no GPU was found.
+A dry run prints these estimates. Snakemake uses them to decide how many jobs run at once, and for
+the requests on a cluster. They also stop a training that would take hours because no GPU was found.
 """
 
 import math
@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from flowpose._utils.memory import estimate_training_mb
 from flowpose.errors import FlowposeError, check
+from flowpose.paper.cycles import continues_flow
 from flowpose.paper.training.schedule import count_steps
 from flowpose.settings import FinetuningSettings, FlowSettings, VideoSettings
 
@@ -18,7 +19,7 @@ from flowpose.settings import FinetuningSettings, FlowSettings, VideoSettings
 class Cost(NamedTuple):
     """The constants of one kind of job. "mpx" stands for a million pixels of one frame.
 
-    A step is one flow in one direction, or one step of the optimiser.
+    A step is one frame, the flow of one pair of frames, or one step of the optimiser.
 
     Attributes:
         mb: The memory of the process, including the Snakemake that starts it on a cluster.
@@ -26,9 +27,9 @@ class Cost(NamedTuple):
         mb_per_mpx2: The memory of RAFT's correlation volume, which grows quadratically.
         thread_mb_per_mpx: The memory of each thread's own buffers.
         frame_mb: The memory for each frame of the video, and for each mpx of a larger frame.
+        start_s: The seconds of the job's start, most of which are imports.
         s: The seconds of a step, whatever the size of the frames.
-        s_per_mpx: The seconds of a step that more threads do not shorten.
-        core_s_per_mpx: The seconds of a step that the threads share.
+        s_per_mpx: The further seconds of a step.
     """
 
     mb: float
@@ -36,39 +37,55 @@ class Cost(NamedTuple):
     mb_per_mpx2: float
     thread_mb_per_mpx: float
     frame_mb: float
+    start_s: float
     s: float
     s_per_mpx: float
-    core_s_per_mpx: float
 
 
+# * The times are those of one core of an AMD EPYC with AVX-512, from jobs' logs for real clips.
 # * Every network is assumed to cost as much as the large RAFT, whose tensors were counted.
 #   "training" is for other networks, which lack flowpose's leaner backward pass.
 # * The `mb` of a network has room to compile RAFT to int8, or for several small pairs at once.
 # * The rows for a GPU are guesses: 10 TFLOP/s (`make results-cost`), and a wait for Python.
 # fmt: off
 COSTS = {
-    #                                  memory in MB                       seconds of a step
-    #                                  mb    mpx    mpx2  thread  frame   s     mpx   core
-    "DIS":                       Cost( 600,    100,     0,   100,  0,     0,    1,      0),
-    "DIS and fusion":            Cost( 600,    100,     0,  1000,  0,     0.5,  1,      0),
-    "network":                   Cost(2000,   1100,  1470,     0,  0,     0,    0,     42),
-    "network and fusion":        Cost(2000,   1100,  1470,  1000,  0,     1,    0,     42),
-    "GPU network":               Cost(4000,      0,     0,     0,  0,     0.08, 0.3,    0),
-    "GPU network and fusion":    Cost(4000,      0,     0,  1000,  0,     1.1,  0.3,    0),
-    "training":                  Cost(1400,  10500,  4650,     0,  0,     0,    0,    120),
-    "RAFT training":             Cost(1400,  10750,  1850,     0,  0,     0,    0,     85),
-    "recomputing training":      Cost(1400,   2500,  1470,     0,  0,     0,    0,    110),
-    "GPU training":              Cost(4000,      0,     0,     0,  0,     0.2,  0.74,   0),
-    "guided refinement":         Cost( 600,     50,     0,     0,  0.5,   0,    0,      0),
-    "paper refinement":          Cost(1100,     50,     0,     0,  0.6,   0,    0,      0),
+    #                                memory in MB                        seconds
+    #                                mb    mpx    mpx2  thread  frame   start  step  mpx
+    "tracking":                 Cost( 600,      0,     0,     0,  0,     2,    0.08,   0),
+    "frames":                   Cost( 600,      0,     0,     0,  0,     1,    0,      0.05),
+    "labels":                   Cost( 600,      0,     0,     0,  0,     1,    0,      0),
+    "initial pose":             Cost( 600,      0,     0,     0,  0,     1,    0,      0.03),
+    "DIS":                      Cost( 600,    100,     0,   100,  0,     2,    0,      0.35),
+    "DIS and fusion":           Cost( 600,    100,     0,  1000,  0,     2,    0.3,    0.3),
+    "network":                  Cost(2000,   1100,  1470,     0,  0,     8,    0,     20),
+    "network and fusion":       Cost(2000,   1100,  1470,  1000,  0,     5,    0.3,   20),
+    "continued flow":           Cost(2000,   1100,  1470,     0,  0,     6,    0,      1.5),
+    "GPU network":              Cost(4000,      0,     0,     0,  0,     7,    0.08,   0.3),
+    "GPU network and fusion":   Cost(4000,      0,     0,  1000,  0,     5,    0.4,    0.3),
+    "other flow":               Cost( 600,      0,     0,     0,  0,     1,    0,      0.08),
+    "fast training":            Cost(2000,   1100,  1470,     0,  0,     7,    0,      3),
+    "training":                 Cost(1400,  10500,  4650,     0,  0,     7,    0,    120),
+    "RAFT training":            Cost(1400,  10750,  1850,     0,  0,     7,    0,     85),
+    "recomputing training":     Cost(1400,   2500,  1470,     0,  0,     7,    0,    110),
+    "GPU training":             Cost(4000,      0,     0,     0,  0,     7,    0.2,    0.74),
+    "paper's pose":             Cost(1100,     50,     0,     0,  0.6,   7,    0.01,   0.03),
+    "other pose":               Cost( 600,     50,     0,     0,  0.5,   1.2,  0.01,   0),
+    "score":                    Cost( 600,      0,     0,     0,  0,     1.2,  0,      0),
+    "score of a flow":          Cost( 600,      0,     0,     0,  0,     1.2,  0,      0.04),
+    "export":                   Cost( 600,      0,     0,     0,  0,     4,    0,      0),
 }
 # fmt: on
-# The table is for a network with up to this many iterations.
-_ITERATIONS = 20
-# A time limit is this multiple of the expected time, plus some minutes for the start of the job.
-_TIME_MARGIN, _START_MINUTES = 2, 10
+# The table is for a network with this many iterations. Its encoders take as long as some more.
+_ITERATIONS, _ENCODER_ITERATIONS = 20, 8
+# A core loads the frames of a GPU's step, and stores its flow, in this many seconds for each mpx.
+_FEEDING_S = 0.03
+# The guided method's crops have a limited size.
+_CROP_AREA_PX = 150_000
+# A time limit is a multiple of the typical time, plus some minutes for a slow start. An older CPU
+# takes several times as long, whereas the guess for a GPU is that of a slow one.
+_CPU_MARGIN, _GPU_MARGIN, _START_MINUTES = 4, 2, 10
 # If RAFT needs more than this to store the activations of a training step, the job reserves only
-# what it needs to recompute them. That takes about 1.5 times as long.
+# what it needs to recompute them.
 _MAX_STORED_MB = 4000
 # With `device: auto`, exact finetunings may take this long without a GPU.
 _MAX_EXACT_HOURS = 2
@@ -98,55 +115,92 @@ class Extent(NamedTuple):
         return math.prod(self.shape)
 
 
-class Request(NamedTuple):
-    """The memory in MB, and the time limit in minutes, of a job's first attempt."""
+class Usage(NamedTuple):
+    """The seconds of a GPU and of one core, the memory in MB, and the bytes left on the disk."""
 
-    mb: int
-    minutes: int
+    gpu_s: float = 0
+    cpu_s: float = 0
+    mb: int = 0
+    n_bytes: float = 0
+
+    def choose_minutes(self, threads: int) -> int:
+        """Choose the time limit for the first attempt of a job with this many threads."""
+        seconds = max(_GPU_MARGIN * self.gpu_s, _CPU_MARGIN * self.cpu_s / threads)
+        return _START_MINUTES + math.ceil(seconds / 60)
 
 
 def estimate_job(
-    kind: str, extent: Extent, *, n_steps: int = 0, threads: int = 1, iterations: int | None = None
-) -> Request:
-    """Estimate the memory and the time that a job should request.
+    kind: str,
+    extent: Extent,
+    *,
+    n_steps: int = 0,
+    threads: int = 1,
+    iterations: int | None = None,
+    share: float = 1,
+) -> Usage:
+    """Estimate the memory and the typical time of a job.
 
     Args:
         kind: The job's row in `COSTS`.
         extent: The number and the size of the frames.
-        n_steps: The number of flows and optimiser steps that the job computes.
+        n_steps: The number of frames, flows or optimiser steps that the job computes.
         threads: The job's number of threads.
         iterations: The number of the network's iterations, if it is known.
+        share: The part of the table's work on the pixels that a step does.
     """
     cost, mpx = COSTS[kind], extent.frame_px / 1e6
     depth = max(1, (iterations or 0) / _ITERATIONS)
-    mb = (
+    mb = math.ceil(
         cost.mb
         + (cost.mb_per_mpx * depth + cost.thread_mb_per_mpx * threads) * mpx
         + cost.mb_per_mpx2 * mpx**2
         + cost.frame_mb * extent.n_frames * max(1, mpx)
     )
-    step_s = depth * (cost.s + (cost.s_per_mpx + cost.core_s_per_mpx / threads) * mpx)
-    return Request(math.ceil(mb), _START_MINUTES + math.ceil(_TIME_MARGIN * n_steps * step_s / 60))
+    seconds = cost.start_s + n_steps * depth * (cost.s + cost.s_per_mpx * mpx * share)
+    if kind.startswith("GPU"):
+        # A job holds its GPU while it starts.
+        return Usage(seconds, cost.start_s + n_steps * _FEEDING_S * mpx, mb)
+    return Usage(0, seconds, mb)
 
 
 def estimate_flow_job(
-    extent: Extent, flow: FlowSettings, *, threads: int = 1, gpu: bool = False, fuses: bool = False
-) -> Request:
-    """Estimate the request of a job that computes the optical flow of a video.
+    extent: Extent,
+    flow: FlowSettings,
+    finetuning: FinetuningSettings | None = None,
+    *,
+    threads: int = 1,
+    gpu: bool = False,
+    fuses: bool = False,
+) -> Usage:
+    """Estimate what a job takes that computes the optical flow of a video.
 
     Args:
-        extent: The number and the size of the images.
+        extent: The number and the size of the frames.
         flow: The settings of the flow estimator.
+        finetuning: The settings of the training that has changed the network, if any.
         threads: The job's number of threads.
-        gpu: Whether the job has a GPU.
-        fuses: Whether the job is the guided method's, which also fuses several flows.
+        gpu: Whether a network runs on a GPU.
+        fuses: Whether the job is the guided method's, which fuses several flows of crops.
     """
-    kind = "GPU network" if gpu else "network" if flow.is_network else "DIS"
+    kind, share = "DIS", 1.0
+    if flow.is_network and gpu:
+        kind = "GPU network"
+    elif finetuning and continues_flow(flow, finetuning):
+        kind = "continued flow"
+    elif flow.is_network:
+        iterations = min(flow.iterations or _ITERATIONS, _ITERATIONS)
+        kind = "network"
+        share = (_ENCODER_ITERATIONS + iterations) / (_ENCODER_ITERATIONS + _ITERATIONS)
+        # Only the exact inference has no backward flow.
+        share /= 2 if flow.precision == "int8" or flow.inference == "exact" else 1
     if fuses:
         kind += " and fusion"
-    # Only the exact inference has no backward flow.
-    n_steps = extent.n_pairs * (1 if flow.inference == "exact" else 2)
-    return estimate_job(kind, extent, n_steps=n_steps, threads=threads, iterations=flow.iterations)
+        if (flow.crop_area_px or 0) > extent.frame_px:
+            side = math.isqrt(flow.crop_area_px)
+            extent = Extent(extent.n_frames, (side, side))
+        share *= (flow.crop_area_px or _CROP_AREA_PX) / extent.frame_px
+    options = {"threads": threads, "iterations": flow.iterations, "share": share}
+    return estimate_job(kind, extent, n_steps=extent.n_pairs, **options)
 
 
 def estimate_finetuning_job(
@@ -156,8 +210,8 @@ def estimate_finetuning_job(
     *,
     threads: int = 1,
     gpu: bool = False,
-) -> Request:
-    """Estimate the request of a job that finetunes a flow network on a video.
+) -> Usage:
+    """Estimate what a job takes that finetunes a flow network on a video.
 
     Args:
         extent: The number and the size of the frames.
@@ -169,7 +223,7 @@ def estimate_finetuning_job(
     is_raft, iterations = flow.kind.is_optimised, flow.iterations
     if is_raft and finetuning.mode == "fast":
         # A step of the fast mode costs at most as much as a flow.
-        kind = "GPU network" if gpu else "network"
+        kind = "GPU network" if gpu else "fast training"
     elif gpu:
         kind = "GPU training"
     elif is_raft:
@@ -178,10 +232,12 @@ def estimate_finetuning_job(
     else:
         kind = "training"
     n_steps = count_steps(finetuning, extent.n_pairs)
-    if finetuning.batch_norm == "train":
-        # The job first estimates its own flows.
-        n_steps += extent.n_pairs
-    return estimate_job(kind, extent, n_steps=n_steps, threads=threads, iterations=iterations)
+    own = estimate_job(kind, extent, n_steps=n_steps, threads=threads, iterations=iterations)
+    # With BatchNorm in training, the job first estimates its own flows.
+    flows = (
+        estimate_flow_job(extent, flow, gpu=gpu) if finetuning.batch_norm == "train" else Usage()
+    )
+    return Usage(own.gpu_s + flows.gpu_s, own.cpu_s + flows.cpu_s, own.mb)
 
 
 def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> float:
@@ -194,7 +250,7 @@ def guess_exact_finetuning(finetuning: FinetuningSettings, extent: Extent) -> fl
     Returns:
         The processor time in seconds, summed over all cores.
     """
-    step_s = COSTS["RAFT training"].core_s_per_mpx * extent.frame_px / 1e6
+    step_s = COSTS["RAFT training"].s_per_mpx * extent.frame_px / 1e6
     return count_steps(finetuning, extent.n_pairs) * step_s
 
 

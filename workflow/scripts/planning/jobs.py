@@ -22,8 +22,8 @@ class Job:
     """What the cost of a job depends on, apart from the frames.
 
     Attributes:
-        kind: A key of `job_costs.KINDS`.
-        flow: The settings of the flow that the job computes, finetunes or scores.
+        kind: A key of `budget.ROWS`.
+        flow: The settings of the flow that the job computes or finetunes.
         finetuning: The settings of the finetuning that the job does, or whose result it uses.
     """
 
@@ -53,7 +53,6 @@ class PendingJobs:
         folder: The folder of the results.
         step_px: The step to which stored flows are rounded.
         has_gpu: Whether the networks run on a GPU.
-        is_bound: Whether settings have changed, so that fewer jobs than these may run.
     """
 
     videos: list[Video]
@@ -61,7 +60,6 @@ class PendingJobs:
     folder: str
     step_px: float
     has_gpu: bool
-    is_bound: bool
 
 
 def plan_jobs(dataset: Dataset, changed: Collection[str] | None, *, has_gpu: bool) -> PendingJobs:
@@ -73,7 +71,7 @@ def plan_jobs(dataset: Dataset, changed: Collection[str] | None, *, has_gpu: boo
             jobs of the study.
         has_gpu: Whether the networks run on a GPU.
     """
-    videos, is_bound = [], False
+    videos = []
     for sequence in dataset.sequences.values():
         jobs = dict[str, Job]()
         for path, job in _list_jobs(dataset, sequence):
@@ -86,7 +84,6 @@ def plan_jobs(dataset: Dataset, changed: Collection[str] | None, *, has_gpu: boo
             for path in stored
             if any(_outdates(key, path.removeprefix(f"{sequence.folder}/")) for key in keys)
         }
-        is_bound |= bool(outdated)
         if pending := [job for path, job in jobs.items() if path not in stored - outdated]:
             frames = f"{sequence.folder}/frames.h5"
             frames = "" if frames in outdated else frames
@@ -95,7 +92,7 @@ def plan_jobs(dataset: Dataset, changed: Collection[str] | None, *, has_gpu: boo
         changed is None or not Path(path).exists() or path.endswith("/table.csv")
         for path in list_targets(dataset)
     )
-    return PendingJobs(videos, n_exports, dataset.folder, dataset.config.step_px, has_gpu, is_bound)
+    return PendingJobs(videos, n_exports, dataset.folder, dataset.config.step_px, has_gpu)
 
 
 def _concerns(key: str, sequence: str) -> bool:
@@ -132,8 +129,8 @@ def _list_jobs(dataset: Dataset, sequence: VideoSequence) -> Iterator[tuple[str,
             yield from _list_own_jobs(dataset, step, sequence.name)
     for name in list_scored(dataset, sequence.name):
         preset = comparison[name].parts.get("flow", "") if name in comparison.by_id else ""
-        flow = dataset.config.flows.get(preset)
-        yield f"{folder}/scores/{name}.h5", Job("score", flow)
+        kind = "score of a flow" if preset in dataset.config.flows else "score"
+        yield f"{folder}/scores/{name}.h5", Job(kind)
 
 
 def _list_own_jobs(dataset: Dataset, method: Method, sequence: str) -> Iterator[tuple[str, Job]]:

@@ -5,7 +5,6 @@ Each new attempt of a job gets more memory and time.
 """
 
 import importlib.util
-import math
 import os
 import re
 import shutil
@@ -20,7 +19,7 @@ from pathlib import Path
 from planning.configuration import Config
 from planning.cost import (
     Extent,
-    Request,
+    Usage,
     estimate_finetuning_job,
     estimate_flow_job,
     estimate_job,
@@ -138,7 +137,7 @@ class JobResources:
 
     def flow_minutes(self, w: Named, input: Named, threads: int, attempt: int) -> int:
         """Choose the time limit of a job that computes optical flow."""
-        return attempt * self._estimate_flow(w, input, threads).minutes
+        return attempt * self._estimate_flow(w, input, threads).choose_minutes(threads)
 
     def finetuning_mb(self, w: Named, input: Named, threads: int, attempt: int) -> int:
         """Estimate the memory of a finetuning."""
@@ -146,17 +145,15 @@ class JobResources:
 
     def finetuning_minutes(self, w: Named, input: Named, threads: int, attempt: int) -> int:
         """Choose the time limit of a finetuning."""
-        return attempt * self._estimate_finetuning(w, input, threads).minutes
+        return attempt * self._estimate_finetuning(w, input, threads).choose_minutes(threads)
 
-    def _estimate_flow(self, w: Named, input: Named, threads: int) -> Request:
+    def _estimate_flow(self, w: Named, input: Named, threads: int) -> Usage:
         flow, extent = self.config.flows[name_flow(w)], _read_input_extent(input)
-        on_crops, gpu = bool(w.get("crop_flow")), bool(self.flow_gpus(w))
-        if on_crops and (flow.crop_area_px or 0) > extent.frame_px:
-            side = math.isqrt(flow.crop_area_px)
-            extent = Extent(extent.n_frames, (side, side))
-        return estimate_flow_job(extent, flow, threads=threads, gpu=gpu, fuses=on_crops)
+        finetuning = self.config.finetunings.get(w.get("finetuning", ""))
+        options = {"gpu": bool(self.flow_gpus(w)), "fuses": bool(w.get("crop_flow"))}
+        return estimate_flow_job(extent, flow, finetuning, threads=threads, **options)
 
-    def _estimate_finetuning(self, w: Named, input: Named, threads: int) -> Request:
+    def _estimate_finetuning(self, w: Named, input: Named, threads: int) -> Usage:
         flow, finetuning = self.config.flows[w["flow"]], self.config.finetunings[w["finetuning"]]
         extent, gpu = _read_input_extent(input), bool(self.flow_gpus(w))
         return estimate_finetuning_job(extent, flow, finetuning, threads=threads, gpu=gpu)
