@@ -78,7 +78,7 @@ def sum_time(row: pd.Series) -> float:
     for log in (path.read_text() for path in logs if not _POSE_LOG.match(path.name)):
         # The first line of a log names the job's outputs.
         is_needed = any(path in log.partition("\n")[0] for path in needed)
-        if is_needed and (time := re.search(r"processor time: (\S+) s", log)):
+        if is_needed and (time := re.search(r"the computation alone took (\S+) s", log)):
             is_partial = "reusing checkpoint" in log or "resuming" in log
             seconds.append(np.nan if is_partial else float(time[1]))
     return sum(seconds) if seconds else np.nan

@@ -34,12 +34,21 @@ BOMB = "a0: &a0 [x, x]\n" + "".join(
         ("a: 1".encode("utf-16"), "save it as UTF-8"),
         (b"a: 1\nframes: {step: 2\nfps: 3\n", "line 3: not valid YAML.*line 2"),
         (b"dataset: 2024-13-01", "quotes"),
+        (b"finetunings: {fast: {seed: [1:5]}}", "fast.seed.0: .*1:5.*base 60"),
+        (b"frames: {count: 1:30}", "frames.count: .*base 60"),
+        (b"flows: {start: {iterations: 2:12}}", "base 60"),
+        (b"fps: 1:2.5", "fps: .*base 60"),
     ],
-    ids=range(11),
+    ids=range(15),
 )
 def test_a_config_is_refused_with_the_cause(content, message):
     with pytest.raises(InputError, match=f"^my.yaml.*{message}"):
         parse_config(content, "my.yaml")
+
+
+def test_a_time_may_have_minutes():
+    values = parse_config(b"frames: {start: 1:30, end: 1:02:03.5}\nnote: '16:9'", "my.yaml")
+    assert values == {"frames": {"start": 90, "end": 3723.5}, "note": "16:9"}
 
 
 def test_harmless_zeros_aliases_and_a_byte_order_mark_pass():

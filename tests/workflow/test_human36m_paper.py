@@ -132,9 +132,10 @@ def test_the_real_recording_runs_rows_of_the_whole_data_set():
     assert all(row in whole for row in sample)
 
 
-def test_all_missing_licensed_files_are_named_by_the_planning(folder):
-    failed = run(folder, PAPER, "-n")
-    assert not failed.ok
+@pytest.mark.parametrize("more", [[], ["--forcerun", "all", "results/h36m/cycles.png"]])
+def test_all_missing_licensed_files_are_named_by_the_planning(folder, more):
+    failed = run(folder, PAPER, *more, "-n")
+    assert not failed.ok and "Traceback" not in failed.text
     assert re.search(f"human36m: .*{re.escape(str(folder))}", failed.text)
     assert set(re.findall("^ +(data/.*)", failed.text, re.MULTILINE)) == {
         "data/h36m/S9/Videos/*.60457274.mp4",

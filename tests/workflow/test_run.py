@@ -169,9 +169,16 @@ def test_figure_and_report(finished):
         assert words in page
     # The log must not contain messages about the fonts of the PDF.
     log = finished.folder / "results/logs/toy/draw_methods.log"
-    assert len(log.read_text().splitlines()) == 2
+    assert len(log.read_text().splitlines()) == 3
     tex = (finished.folder / "results" / "toy" / "table.tex").read_text()
     assert re.search(" 2 sequences.* toy", tex)
+
+
+def test_a_log_has_the_whole_processor_time(finished):
+    """Importing PyTorch takes far longer than the toy's flow."""
+    log = (finished.folder / "results/toy/right/logs/estimate_flow.small.log").read_text()
+    (whole,), (part,) = (re.findall(rf"{x} (\S+) s", log) for x in ("processor time:", "took"))
+    assert float(whole) > float(part) + 0.5
 
 
 def test_finetuned_weights_can_be_used_again(finished):

@@ -7,6 +7,7 @@ from planning.networks import locate_weights
 from planning.resources import choose_short_minutes, name_flow, rank_sequences, share_cores
 from planning.rows import choose_examples, choose_finetuned, choose_sequence, describe_cycles
 from planning.rows import choose_trained, find_exported, has_sweep, list_linked, list_scored
+from planning.rows import require_sequences
 from planning.stand_ins import link_if_needed
 
 # --- The files that the config names ---
@@ -203,10 +204,7 @@ def scores_of(sequence):
 
 def all_scores(w):
     """List the score files of all sequences; exit if there are no sequences."""
-    with exit_on_input_error():
-        dataset.check_human36m()
-        check(dataset.sequences, CONFIG.dataset, "no sequences", "are all excluded or missing?")
-    return [path for sequence in dataset.sequences for path in scores_of(sequence)]
+    return [path for sequence in require_sequences(dataset) for path in scores_of(sequence)]
 
 
 def gathered_scores(w):

@@ -1930,11 +1930,13 @@ $defs:
               pattern: ^[^{}]+$
               type: string
             camera:
-              minLength: 1
-              type: string
+              anyOf:
+              - minLength: 1
+                type: string
+              - type: 'null'
+              default: null
           required:
           - file
-          - camera
           type: object
         - additionalProperties: false
           properties:
@@ -2485,11 +2487,13 @@ properties:
           pattern: ^([^{}]|\{\w+\})+$
           type: string
         camera:
-          minLength: 1
-          type: string
+          anyOf:
+          - minLength: 1
+            type: string
+          - type: 'null'
+          default: null
       required:
       - file
-      - camera
       type: object
     - additionalProperties: false
       properties:

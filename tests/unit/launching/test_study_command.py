@@ -7,13 +7,16 @@ import sys
 from pathlib import Path
 from unittest.mock import Mock
 
+import numpy as np
 import pytest
 import yaml
 from plans import read_dataset, touch
+from snakemake.cli import parse_config
 
 from flowpose.__main__ import main as flowpose_main
 from flowpose.errors import InputError
 from flowpose.home import HOME
+from launching.calm import nest_key
 from launching.config_text import set_keys
 from launching.study import EXPERIMENTS, main
 from planning.configuration import Config
@@ -247,3 +250,66 @@ def test_without_the_extra_the_command_names_it(monkeypatch, capsys):
     with pytest.raises(SystemExit, match="2"):
         flowpose_main()
     assert 'pip install "flowpose[workflow]"' in capsys.readouterr().err
+
+
+def write_multiview(name, *cameras):
+    np.savez(f"labels/{name}.npz", joints_world_mm=np.ones((3, 14, 3)), cameras=cameras)
+
+
+def test_the_format_of_the_labels_follows_from_their_content(study):
+    write_multiview("walk", "front")
+    write_multiview("jump", "side")
+    np.savez("labels/calibration.npz", K=np.eye(3))
+    study("clips", "--truth", "labels/{sequence}.npz")
+    assert read_config()["truth"] == {"format": "multiview", "file": "labels/{sequence}.npz"}
+
+
+@pytest.mark.parametrize(
+    ("suffix", "name", "keys"),
+    [
+        ("npz", "multiview", {"camera": "front"}),
+        ("json", "opencap", {"calibration": "cameras.npz", "camera": "front"}),
+        ("pkl", "3dpw", {"person_id": 0}),
+    ],
+)
+def test_labels_that_need_a_further_key_are_refused_with_that_key(study, suffix, name, keys):
+    write_multiview("walk", "front", "side")
+    Path("labels/walk.json").write_text('{"time": [], "bodies": {}}')
+    touch("labels/walk.pkl")
+    arguments = "clips", "--truth", (file := f"labels/{{sequence}}.{suffix}")
+    with pytest.raises(InputError, match=f"format {name}") as error:
+        study(*arguments)
+    assert re.findall(r"truth\.(\w+)=", str(error.value)) == list(keys) and not CONFIG.exists()
+    study(*arguments, "--config", *(f"truth.{key}={value}" for key, value in keys.items()))
+    assert read_config()["truth"] == {"format": name, "file": file, **keys}
+
+
+def test_labels_of_two_formats_are_refused(study):
+    write_multiview("walk", "front")
+    np.savez("labels/jump.npz", joints=["neck"])
+    with pytest.raises(InputError, match="several formats: multiview, npz"):
+        study("clips", "--truth", "labels/{sequence}.npz")
+
+
+def test_a_dotted_key_works_in_the_first_call_and_in_later_ones(study):
+    items = (
+        "frames.count=3",
+        "frames.start=1:30",
+        "custom.a.b=x/{sequence}, y: z",
+        "custom.c=[1, a]",
+    )
+    study("clips", "--config", *items)
+    config = read_config()
+    assert config["frames"] == {"rate": 10, "max_side": 640, "count": 3, "start": 90}
+    assert config["custom"] == {"a": {"b": "x/{sequence}, y: z"}, "c": [1, "a"]}
+    passed = parse_config(list(map(nest_key, items)))
+    assert passed["frames"] == {"count": "3", "start": "90"}
+    assert passed["custom"] == {"a": config["custom"]["a"], "c": ["1", "a"]}
+    assert "--config frames={count: 4}" in study("--config", "frames.count=4")
+
+
+@pytest.mark.parametrize("item", ["frames.=3", ".count=3", "1a=2", "frames.count=1:30"])
+def test_a_wrong_item_of_a_later_call_gets_one_line(study, item):
+    study("clips")
+    with pytest.raises(SystemExit, match=r"^--config [^\n]*$"):
+        study("--config", item)

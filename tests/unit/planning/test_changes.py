@@ -29,6 +29,7 @@ def in_walk(**keys):
         ({"flow_step_px": "1/16"}, "flow_step_px: 1/128 -> 1/16"),
         ({"custom": {"limit": 2}}, "custom.limit: null -> 2"),
         ({"methods": [METHOD | {"cycles": 3}]}, "methods.mine.cycles: 2 -> 3"),
+        ({"methods": [METHOD, METHOD | {"name": "b"}]}, 'methods: the row "b" is new'),
         ({"frames": {"count": 5}}, "frames.count: null -> 5"),
         (in_walk(height=1.7), "sequences.walk.height: null -> 1.7"),
         (in_walk(truth=WALK["truth"] | {"camera": "b"}), "sequences.walk.truth.camera: a -> b"),

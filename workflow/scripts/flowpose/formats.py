@@ -109,7 +109,7 @@ FORMATS: dict[str, dict[str, Format]] = {
             "labels.datasets.h36m_labels:read_h36m_labels",
             ("file", "file_2d", "subject", "action", "camera"),
         ),
-        "multiview": Format("labels.datasets.joint_labels:read_multiview", ("file", "camera")),
+        "multiview": Format("labels.datasets.joint_labels:read_multiview", optional=("camera",)),
         "none": Format("labels.datasets.joint_labels:read_no_labels", ()),
         "npz": Format("labels.datasets.joint_labels:read_npz_labels"),
         "opencap": Format(

@@ -19,9 +19,10 @@ from flowpose.io.storage.user_files import suggest_path
 from flowpose.settings import merge
 from flowpose.settings.config_file import decode_config, parse_config, parse_value
 from flowpose.settings.merging import get_value
-from launching.calm import run_snakemake
+from launching.calm import nest_key, run_snakemake
 from launching.config_text import set_keys
 from launching.folder import CONFIG, TEMPLATE, is_study, set_up
+from launching.truth_format import choose_format
 from planning.configuration import Config
 from planning.labels import match_truth_files
 
@@ -181,8 +182,9 @@ def _compose_config(given: Namespace) -> str:
     else:
         base, changes = TEMPLATE / "config.yaml", [{"videos": given.videos}, *changes]
     if given.truth:
-        truth = {"format": "coco" if given.truth.lower().endswith(".json") else "npz"}
-        changes.insert(0, {"truth": truth | {"file": given.truth}})
+        keys = get_value(reduce(merge, _list_changes(given), dict[str, Any]()), "truth") or {}
+        name = get_value(keys, "format") or choose_format(given.truth, keys)
+        changes.insert(0, {"truth": {"format": name, "file": given.truth}})
     return reduce(set_keys, changes, decode_config(base.read_bytes(), base))
 
 
@@ -190,7 +192,7 @@ def _list_changes(given: Namespace) -> list[dict[str, Any]]:
     """List the keys of each --configfile, and then those of each item of --config."""
     changes = list(map(_read, given.configfile))
     for item in given.config:
-        name, _, text = item.partition("=")
+        name, _, text = nest_key(item).partition("=")
         try:
             changes.append({name: parse_value(text, f"--config {name}")})
         except yaml.YAMLError:

@@ -92,6 +92,8 @@ def _compare(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Iter
         before, after = old.get(name), new.get(name)
         if isinstance(before, dict) and isinstance(after, dict):
             yield from _compare(before, after, f"{prefix}{name}.")
+        elif prefix == "methods.":
+            yield f'methods: the row "{name}" is {"new" if after else "gone"}'
         elif before != after:
             yield f"{prefix}{name}: {_show(before)} -> {_show(after)}"
 

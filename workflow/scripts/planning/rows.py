@@ -11,6 +11,7 @@ from planning.configuration import TRUTH_KEYS
 from planning.dataset import Dataset
 from planning.given_files import exit_on_input_error
 from planning.methods import INITIAL, Method
+from planning.sequence import VideoSequence
 
 
 def list_targets(dataset: Dataset) -> list[str]:
@@ -45,11 +46,19 @@ def list_scored(dataset: Dataset, sequence: str) -> list[str]:
     return [*ids, "truth"] if dataset[sequence].true_flow else ids
 
 
+@exit_on_input_error()
+def require_sequences(dataset: Dataset) -> dict[str, VideoSequence]:
+    """Return a study's sequences, or exit with what is missing."""
+    dataset.check_human36m()
+    check(dataset.sequences, dataset.config.dataset, "no sequences", "are all excluded or missing?")
+    return dataset.sequences
+
+
 def choose_sequence(dataset: Dataset) -> str:
     """Choose the sequence that the study's figures show: the first with labels, or the first."""
-    sequences = dataset.sequences
+    sequences = require_sequences(dataset)
     labelled = (name for name, item in sequences.items() if any(map(item.has_labels, TRUTH_KEYS)))
-    return next(labelled, next(iter(sequences), ""))
+    return next(labelled, next(iter(sequences)))
 
 
 @exit_on_input_error()

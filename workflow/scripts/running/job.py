@@ -315,14 +315,10 @@ def print_to_log(snakemake) -> Iterator[None]:
 
 @contextmanager
 def timed() -> Iterator[None]:
-    """Log the processor time that the enclosed code takes, summed over all threads.
-
-    Scripts wrap their main computation in this context manager. Unlike Snakemake's `benchmark`
-    files, the logged time then excludes starting Python and loading a network.
-    """
+    """Log the processor time of a script's main computation, without loading a network."""
     start = time.process_time()
     yield
-    logging.info("processor time: %.3f s", time.process_time() - start)
+    logging.info("the computation alone took %.3f s of the cores", time.process_time() - start)
 
 
 def log_terms(pose) -> None:
@@ -358,6 +354,8 @@ def logged(snakemake) -> Iterator[None]:
     recorder = _start_record(snakemake, log)
     try:
         yield
+        # The first four times are those of this process since Python's start, and of its children.
+        logging.info("processor time: %.2f s, with Python's start", sum(os.times()[:4]))
         logging.info("finished")
         recorder.end(written=_hash_exports(snakemake))
     except KeyboardInterrupt:

@@ -65,6 +65,8 @@ def read_joints_npz(path: File) -> Arrays:
             `joints`. Or it lacks one of the format's arrays, but has an array with a similar name.
     """
     arrays = read_npz(path)
+    is_multiview = "joints_world_mm" in arrays and "joints" not in arrays
+    check(not is_multiview, path, "this file has calibrated cameras", "set `format: multiview`")
     names = arrays.get("joints", np.empty(0))
     has_coordinates = names.ndim > 1 and np.issubdtype(names.dtype, np.number)
     problem = "the array joints has coordinates, but must have the joints' names"
@@ -179,7 +181,7 @@ def get_strings(data: Arrays, path: File, name: str) -> tuple[str, ...]:
     )
 
 
-def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
+def make_camera_reader(path: File, camera: str | None) -> Callable[..., np.ndarray]:
     """Load a multi-camera npz file, and return a function that reads the arrays of one camera.
 
     The file lists the camera names in the array `cameras`. The arrays to be read have one entry per
@@ -188,7 +190,7 @@ def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
 
     Args:
         path: The npz file, such as a calibration of several cameras.
-        camera: One of the names in the array `cameras`.
+        camera: One of the names in the array `cameras`, or None for the file's only camera.
 
     Returns:
         A function `read(name, *shape)` that returns the camera's entry of the named array as
@@ -200,7 +202,10 @@ def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
     """
     data = read_npz(path)
     cameras = get_strings(data, path, "cameras")
-    problem = f"expected camera {camera}, found {', '.join(cameras)}"
-    check(camera in cameras, path, problem, "choose one of the cameras in the file")
+    camera = cameras[0] if camera is None and len(cameras) == 1 else camera
+    problem = (
+        f"expected {f'camera {camera}' if camera else 'one camera'}, found {', '.join(cameras)}"
+    )
+    check(camera in cameras, path, problem, "set the key `camera` to one of these")
     index = cameras.index(camera)
     return lambda name, *shape: get_numbers(data, path, name, len(cameras), *shape)[index]

@@ -16,6 +16,8 @@ _TOO_LARGE: Message = f"the config has more than {MAX_CONFIG_CHARACTERS:,} chara
 _TOO_DEEP: Message = f"nested more than {MAX_CONFIG_DEPTH} levels deep, or within itself"
 # YAML reads a leading zero as octal. For 0 to 7, that makes no difference.
 _OCTAL = re.compile(r"[-+]?0[0_]*[1-7][0-7_]+")
+# YAML reads 1:30 as 90. Only a time is meant that way.
+_TIMES = {"start", "end"}
 
 
 def parse_config(content: bytes, file: object) -> dict[str, Any]:
@@ -27,7 +29,7 @@ def parse_config(content: bytes, file: object) -> dict[str, Any]:
 
     Raises:
         InputError: The config is not UTF-8 or not YAML, is too large or too deeply nested, has a
-            key twice or an octal number, or has no keys at its top level.
+            key twice, a number in base 8 or 60, or has no keys at its top level.
     """
     check(len(content) <= MAX_CONFIG_CHARACTERS, file, _TOO_LARGE, "list the videos in a table")
     try:
@@ -118,7 +120,7 @@ def _walk(node: yaml.Node, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, .
 
 
 def _find_misread(path: tuple[str, ...], node: yaml.Node) -> Iterator[tuple[yaml.Node, Message]]:
-    """Yield the node if it is an octal number, or else its keys that override an earlier one."""
+    """Yield the node if it is a number in base 8 or 60, or its keys that are written twice."""
     if isinstance(node, yaml.MappingNode):
         lines: dict[str, int] = {}
         for key, _ in node.value:
@@ -133,4 +135,8 @@ def _find_misread(path: tuple[str, ...], node: yaml.Node) -> Iterator[tuple[yaml
     elif node.tag.endswith(":int") and _OCTAL.fullmatch(str(node.value)):
         problem = f"YAML would read {node.value} in line {node.start_mark.line + 1} as octal"
         remedy = "leave out the leading zeros, or write it in quotes"
+        yield node, f"{'.'.join(path) or node.value}: {problem} ({remedy})"
+    elif node.tag.endswith((":int", ":float")) and ":" in node.value and not _TIMES & {*path[-1:]}:
+        problem = f"YAML would read {node.value} in line {node.start_mark.line + 1} in base 60"
+        remedy = "write a range as a list, such as [1, 2, 3], and a text in quotes"
         yield node, f"{'.'.join(path) or node.value}: {problem} ({remedy})"

@@ -53,14 +53,15 @@ _OPENSIM_SKELETON = Skeleton.with_midpoints(
 )
 
 
-def read_multiview(file: File, camera: str) -> Labels:
+def read_multiview(file: File, camera: str | None = None) -> Labels:
     """Read 3D joints in world coordinates from an npz file with calibrated cameras.
 
     Args:
         file: An npz file with the array `joints_world_mm` of shape (F, 14, 3), and the calibration
             of the cameras (see resources/demo/README.md). A joint that is NaN or exactly at the
             origin counts as missing.
-        camera: The camera that filmed the video, as named in the file's array `cameras`.
+        camera: The camera that filmed the video, as named in the file's array `cameras`. A file
+            with one camera needs no name.
 
     Returns:
         The 14 joints of METRO_14 in metres in this camera's coordinates, and their projections in
@@ -223,7 +224,9 @@ def _check_camera_coordinates(
     check(not is_wrong, where, "the projected 3D joints do not fit joints_2d", remedy)
 
 
-def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, source: str) -> Labels:
+def _project_to_camera(
+    world_mm: Joints3D, calibration: File, camera: str | None, source: str
+) -> Labels:
     """Convert ground-truth joints from world to camera coordinates, and project them to 2D.
 
     Returns:
