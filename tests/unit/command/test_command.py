@@ -209,6 +209,7 @@ def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(search
     run("--height 1.5 --people 1")
     ours = {"shots.csv", "tracks.h5", "people.png", "people/1/pose.npz", "people/1/pose.csv"}
     ours |= {"people/1/angles.csv", "people/1/peaks.csv"}
+    ours |= {f"refined/1/{name}.h5" for name in ("pose_0", "keypoints", "pose_1")}
     assert list_dates().keys() == mine | ours
     assert len(searches) == 1 and "bvh, flo, flow.h5, kitti, trc" in caplog.text
     assert "--people 2" in caplog.text and re.search(r"WARNING.*people/2/pose.bvh", caplog.text)
@@ -232,6 +233,24 @@ def test_a_run_that_must_fail_does_not_cost_the_flow():
     (OUT / "people/1/pose.csv").write_text("mine")
     run("--end 0.3 --export flo", status=1)
     assert list_dates().keys() == dates.keys()
+
+
+def test_a_further_export_refines_nothing_and_equals_that_of_a_first_run(searches, monkeypatch):
+    keys = {"frames": {"end": 0.4}, "heights": [1.5], "people": 2, "page": False}
+    exports = {"exports": ["bvh", "glb", "trc", "c3d", "coco", "openpose"]}
+    first = flowpose.steps.extract_video("two.mkv", "first", keys | exports)
+    flowpose.steps.extract_video("two.mkv", "later", keys)
+    monkeypatch.setattr("flowpose.api.poses.refine_pose", None)
+    later = flowpose.steps.extract_video("two.mkv", "later", keys | exports)
+    files = [file for file in Path("first").rglob("[!.]*.*") if ".flowpose" not in file.parts]
+    for file in (file for file in files if file.suffix != ".h5"):
+        assert file.read_bytes() == Path("later", *file.parts[1:]).read_bytes(), file
+    assert len(files) > 20 and list(first) == list(later) == [1, 2]
+    assert (first.warnings, first.doubts) == (later.warnings, later.doubts)
+    for one, other in zip(first.values(), later.values(), strict=True):
+        assert (one.pose.origin, one.pose.terms) == (other.pose.origin, other.pose.terms)
+        np.testing.assert_array_equal(one.pose.loss, other.pose.loss)
+        np.testing.assert_array_equal(one.joints_world, other.joints_world)
 
 
 def test_a_flow_stays_until_a_run_has_another_value_of_one_of_its_inputs(searches):

@@ -81,7 +81,10 @@ def test_the_table_has_every_clip_and_no_failure_stops_the_others(out):
     ]
     assert table["error"][2:].isna().all() and "detector" in table["warnings"][3]
     assert take_events(out.parent) == ["MediaPipe", *table["name"]]
-    assert {file.name for file in out.rglob("*.h*")} == {"tracks.h5", "tracks.h5.json"}
+    assert {file.name for file in out.rglob("*.h*") if "refined" not in file.parts} == {
+        "tracks.h5",
+        "tracks.h5.json",
+    }
 
 
 def test_the_jpegs_have_the_true_motion_of_every_pair(out):

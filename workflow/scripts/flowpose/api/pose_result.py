@@ -2,8 +2,10 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
+from functools import cached_property
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING
 
 from flowpose._utils.streams import LazyStream
 from flowpose.api.clip import make_progress_bar
@@ -13,7 +15,6 @@ from flowpose.arrays import File, Flows
 from flowpose.doubts import Doubt, gather_doubts
 from flowpose.errors import check
 from flowpose.exports.pose_formats import write_coco
-from flowpose.frames.frame_selection import select_span
 from flowpose.frames.video.file_names import name_video
 from flowpose.frames.video.snapshot import Snapshot
 from flowpose.frames.video.source import VideoSource
@@ -28,6 +29,9 @@ from flowpose.viz.overlay import draw_moments, write_overlay
 from flowpose.viz.page import draw_page
 from flowpose.viz.summary import summarise_people
 
+if TYPE_CHECKING:
+    import pandas as pd
+
 
 class VideoPoses(dict[int, Person]):
     """The people of a video with their 3D poses, as a dictionary from their numbers to `Person`s.
@@ -37,8 +41,6 @@ class VideoPoses(dict[int, Person]):
     as in `del people[2]`. A Jupyter notebook shows a few frames with the skeletons.
 
     Attributes:
-        shots: A pandas table with a row for each shot (uninterrupted take) of the video. The
-            columns are the shot's first and last frame, and their times in s.
         warnings: The warnings that were logged while the poses were estimated.
         video: The opened video, with a hash that tells whether the file has changed since.
         settings: The validated arguments that describe the video, such as `frames` and `cuts`.
@@ -60,15 +62,20 @@ class VideoPoses(dict[int, Person]):
         people: Mapping[int, Person],
         video: Snapshot,
         header: FramesHeader,
+        whole: FramesHeader,
         settings: VideoSettings,
         warnings: list[str],
         doubts: Sequence[Doubt] = (),
     ) -> None:
         super().__init__(people)
         self.video, self.header, self.warnings = video, header, warnings
-        self.settings, self.span = settings, select_span(settings.frames, video.header.time)
-        self.shots = tabulate_shots(video.header.select(self.span).with_cuts(header.video.cuts))
-        self._doubts = doubts
+        self.settings, self.span = settings, whole.frame_range
+        self._whole, self._doubts = whole, doubts
+
+    @cached_property
+    def shots(self) -> "pd.DataFrame":
+        """A table with a row for each shot: its first and last frame, and their times in s."""
+        return tabulate_shots(self._whole)
 
     @property
     def doubts(self) -> tuple[Doubt, ...]:

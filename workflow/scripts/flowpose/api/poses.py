@@ -39,7 +39,12 @@ from flowpose.people.scene import place_people
 from flowpose.settings import EstimateSettings, PoseSettings, VideoSettings
 from flowpose.settings.extraction import PeopleSettings
 from flowpose.settings.video import unpack_detector
+from flowpose.types.initial_estimate import InitialEstimate
 from flowpose.types.people import People
+from flowpose.types.pose import Pose
+
+# A person's initial estimate and refined pose.
+Refined = tuple[InitialEstimate, Pose]
 
 _log = logging.getLogger(__name__)
 
@@ -182,9 +187,9 @@ class PoseEstimation:
             # A model without boxes finds the people itself, so the choice has to wait for it.
             if not estimator.has_boxes:
                 chosen = self.choose(keypoints, header)
-            people = refine_poses(video, plan, keypoints, poses, chosen)
-        placed = place_people(people, plan.heights)
-        return VideoPoses(placed, video, header, plan.video, warnings, keypoints.doubts)
+            people = self.refine(keypoints, poses, chosen)
+        whole = video.header.select(check_span(video, plan.video)).with_cuts(cuts)
+        return VideoPoses(people, video, header, whole, plan.video, warnings, keypoints.doubts)
 
     def find_cuts(self) -> tuple[list[int], list[Doubt]]:
         """Return the result of `search_cuts`, and the doubts about the frames that it has read."""
@@ -223,10 +228,24 @@ class PoseEstimation:
         run = partial(run_models, self.video.source, header, plan.estimator, plan.video)
         return run(tracks=tracks, chosen=chosen, device=plan.keys.device, progress=bar)
 
+    def refine(
+        self, keypoints: People, poses: People | None, chosen: list[int]
+    ) -> dict[int, Person]:
+        """Refine the poses of the chosen people, as `refine_poses` does, and `place` them."""
+        return self.place(refine_poses(self.video, self.plan, keypoints, poses, chosen))
+
+    def place(self, refined: dict[int, Refined]) -> dict[int, Person]:
+        """Put the people on a common ground, and mark their poses as those of this video."""
+        people = {
+            number: Person(initial, replace(pose, origin=self.video.identify(initial.header)))
+            for number, (initial, pose) in refined.items()
+        }
+        return place_people(people, self.plan.heights)
+
 
 def refine_poses(
     video: Snapshot, plan: PosePlan, keypoints: People, poses: People | None, chosen: list[int]
-) -> dict[int, Person]:
+) -> dict[int, Refined]:
     """Refine the 3D poses of the chosen people, using their 2D keypoints and the optical flow.
 
     The initial 3D poses are matched to the people by their bounding boxes. If `poses` has no boxes,
@@ -277,7 +296,7 @@ def refine_poses(
 
 def _refine_one(
     video: Snapshot, plan: PosePlan, keypoints: People, poses: People | None, number: int
-) -> Person:
+) -> Refined:
     """Refine the 3D pose of one person by fitting it to the 2D keypoints and their optical flow.
 
     `keypoints` and `poses` hold the initial estimates of all people in the video, and `number` is
@@ -297,7 +316,8 @@ def _refine_one(
     initial = replace(initial, pose=add_doubts(initial.pose, *of_frames))
     error_mm, bar = plan.estimator.error_mm, make_progress_bar("Refining a pose")
     pose = refine_pose(initial, plan.refinement, height=height, error_mm=error_mm, progress=bar)
-    return Person(initial, replace(pose, origin=video.identify(header)))
+    # Only the refinement needs the flow, which would fill the memory in a long video.
+    return replace(initial, joint_flow=None, background=None), pose
 
 
 def _warn_of_nobody(people: People, settings: VideoSettings) -> None:

@@ -8,7 +8,8 @@ from pathlib import Path
 from flowpose._utils.messages import sum_up_warnings
 from flowpose.api.clip import load_mediapipe, make_progress_bar
 from flowpose.api.pose_result import VideoPoses
-from flowpose.api.poses import PoseEstimation, check_span
+from flowpose.api.poses import PoseEstimation, check_span, refine_poses
+from flowpose.command.clip_folder import read_summary
 from flowpose.command.extraction import NO_PROVENANCE, Extraction
 from flowpose.doubts import Doubt
 from flowpose.errors import InputError, ModelError, format_count, reraise_as
@@ -18,8 +19,15 @@ from flowpose.estimates.tracking.find_people import log_people, plan_tracking, t
 from flowpose.estimates.tracking.shot_tracking import join_tracks
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.people_file import read_groups, read_people, write_people
+from flowpose.io.storage.pose_file import (
+    read_initial_estimate,
+    read_pose,
+    write_initial_estimate,
+    write_pose,
+)
 from flowpose.io.storage.result_folder import status
 from flowpose.io.storage.shots_file import read_first_frames, write_shots
+from flowpose.people.person import Person
 from flowpose.people.writers import POSE_WRITERS
 from flowpose.settings import VideoSettings
 from flowpose.types.people import People
@@ -60,7 +68,12 @@ class SavedPoseEstimation(PoseEstimation):
     def choose(self, people: People, header: FramesHeader) -> list[int]:
         """Draw everybody with their numbers as people.png, and then choose who gets a pose."""
         draw = partial(draw_people, people=people, video=self.video.source, fps=self.video.fps)
-        self._extraction.update("people.png", draw)
+        results = self._extraction.results
+        # The picture may show an estimator's people, whose settings only the poses' stamp has.
+        if not (
+            read_summary(results.path) and all(map(results.is_current, ["people.png", "poses"]))
+        ):
+            self._extraction.update("people.png", draw)
         return super().choose(people, header)
 
     def run_models(
@@ -75,6 +88,35 @@ class SavedPoseEstimation(PoseEstimation):
             write_people(path, outputs, self._extraction.make_provenance("model.h5"))
 
         return read_groups(self._extraction.update("model.h5", write))
+
+    def refine(
+        self, keypoints: People, poses: People | None, chosen: list[int]
+    ) -> dict[int, Person]:
+        """Refine the poses, and save them under refined/, together with each person's tables."""
+        people: dict[int, Person] = {}
+
+        def write(path: Path) -> None:
+            refined = refine_poses(self.video, self.plan, keypoints, poses, chosen)
+            provenance = self._extraction.make_provenance("poses")
+            for number, (initial, pose) in refined.items():
+                before, joints, after = _locate_refined(path.parent, number)
+                write_initial_estimate(before, joints, initial, provenance)
+                write_pose(after, pose, provenance)
+            people.update(self.place(refined))
+            _save_each(people, ["angles.csv", "peaks.csv", "pose.npz", "pose.csv"], path)
+
+        folder = self._extraction.update("poses", write).parent
+        if people:
+            return people
+        saved = {folder / file for file in self._extraction.results.entries["poses"].files}
+        files = {number: _locate_refined(folder, number) for number in chosen}
+        return self.place(
+            {
+                number: (read_initial_estimate(before, joints), read_pose(after, with_loss=True))
+                for number, (before, joints, after) in files.items()
+                if after in saved
+            }
+        )
 
     def _track_missing_shots(self, settings: VideoSettings) -> People:
         """Track the people shot by shot, with a checkpoint for each, and join the shots' tracks."""
@@ -93,11 +135,15 @@ class SavedPoseEstimation(PoseEstimation):
         return join_tracks(shots, plan.header, plan.used, networks.name, str(video))
 
 
-def write_poses(extraction: Extraction, people: VideoPoses) -> None:
-    """Write each person's pose files, and the requested exports that need no dense flow."""
+def _locate_refined(folder: Path, number: int) -> tuple[Path, Path, Path]:
+    """Name the files of a person's initial pose, keypoints and refined pose, as in a study."""
+    own = folder / "refined" / str(number)
+    return own / "pose_0.h5", own / "keypoints.h5", own / "pose_1.h5"
+
+
+def write_exports(extraction: Extraction, people: VideoPoses) -> None:
+    """Write the requested exports that need no dense flow."""
     asked, video = extraction.results.asked, extraction.task.video
-    defaults = ["angles.csv", "peaks.csv", "pose.npz", "pose.csv"]
-    extraction.update("poses", partial(_save_each, people, defaults))
     for file in POSE_WRITERS:
         if (name := file.removeprefix("pose.")) in asked and name != "glb":
             extraction.update(name, partial(_save_each, people, [file]))
@@ -112,7 +158,7 @@ def write_poses(extraction: Extraction, people: VideoPoses) -> None:
         extraction.update("overlay.mp4", people.save)
 
 
-def _save_each(people: VideoPoses, names: list[str], path: Path) -> None:
+def _save_each(people: dict[int, Person], names: list[str], path: Path) -> None:
     """Save each person's pose in the files `names`, such as "pose.bvh", in a folder per person.
 
     The folders are created under `people` in the parent folder of `path`. For example, with the

@@ -12,7 +12,7 @@ from flowpose.command.clip_folder import ClipFolder, ClipRow
 from flowpose.command.extraction import Extraction
 from flowpose.command.flows import FlowWriter
 from flowpose.command.plan import ExtractionPlan
-from flowpose.command.poses import SavedPoseEstimation, write_poses
+from flowpose.command.poses import SavedPoseEstimation, write_exports
 from flowpose.command.stamps import Task
 from flowpose.doubts import name_kinds
 from flowpose.errors import SettingsError, reraise_as
@@ -32,7 +32,7 @@ def extract_video(
     writes each person's joints and joint angles, and a web page. docs/reference/command.md lists
     all files.
 
-    Tracks and flows that are already in the folder are reused if the video, the settings and
+    Tracks, poses and flows that are already in the folder are reused if the video, the settings and
     flowpose's code are unchanged. Outdated results are deleted. As an exception, exported optical
     flow is kept after an update of flowpose, because it is slow to compute. Files that flowpose did
     not write are never deleted or replaced.
@@ -90,7 +90,7 @@ def run_steps(extraction: Extraction, overwrite: bool = False) -> VideoPoses:
             people = SavedPoseEstimation(extraction).run()
             # The arrays of all tracks would otherwise stay in memory while the flow is computed.
             return_freed_memory()
-            write_poses(extraction, people)
+            write_exports(extraction, people)
             flows.write(people)
         extraction.check_unchanged()
         n_frames = len(flows.frames["flow.h5"].index)

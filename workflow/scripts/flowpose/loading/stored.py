@@ -8,7 +8,6 @@ from typing import Any
 from flowpose._utils.streams import LazyStream, Stream
 from flowpose.errors import check
 from flowpose.frames.video.file_names import hash_video
-from flowpose.frames.video.rotation import rotate_video
 from flowpose.frames.video.snapshot import Snapshot
 from flowpose.io.storage.flow_file import open_flows
 from flowpose.io.storage.hashes import hash_file
@@ -26,8 +25,12 @@ class StoredVideo(Snapshot):
     """
 
     def __init__(self, path: Path, digest: str, fps: float | None, rotate: int) -> None:
-        self._given, self._path, self.source = path, path, rotate_video(path, rotate)
-        self.digest, self.fps, self.rotate = digest, fps, rotate
+        super().__init__(path, fps, rotate)
+        self._path, self.digest = path, digest
+
+    def _hash_files(self) -> list[tuple[Path, str]]:
+        """Hash nothing, because the results have the hash."""
+        return []
 
     def check_unchanged(self, frames: object = None) -> None:
         """Check that the video is still there, with the content from which the results were made.

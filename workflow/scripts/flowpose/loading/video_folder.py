@@ -28,8 +28,8 @@ from flowpose.io.storage.versions import upgrade_pose_export, upgrade_video
 from flowpose.loading.stored import StoredVideo, open_flow_results, stream_file
 from flowpose.people.person import Person
 from flowpose.settings import VideoSettings
-from flowpose.types.initial_estimate import TrackInfo
-from flowpose.types.pose import CameraEstimate, Pose
+from flowpose.types.initial_estimate import InitialEstimate, TrackInfo
+from flowpose.types.pose import CameraEstimate, EstimateTraits, Keypoints, Pose
 
 # The files that describe the video and the run's settings. A folder need not have any of them.
 _DESCRIBING = "tracks.h5", "model.h5", "flow.h5"
@@ -62,39 +62,24 @@ class SavedPoses(VideoPoses):
         # A copy of the folder may lack the hidden entries.
         check(stamp or (files and not entries), folder, "the poses are not finished yet", remedy)
         with wrap_parse_errors(folder / "shots.csv", "a table of shots", remedy):
-            self.shots = pd.read_csv(folder / "shots.csv", index_col="shot")
-            self.span = range(self.shots["first_frame"].min(), self.shots["last_frame"].max() + 1)
+            shots = pd.read_csv(folder / "shots.csv", index_col="shot")
+            span = range(shots["first_frame"].min(), shots["last_frame"].max() + 1)
         arrays = {n: _read_arrays(files[n], stamp, n == min(files)) for n in sorted(files)}
         describing = next((folder / name for name in _DESCRIBING if (folder / name).exists()), None)
-        self.video = _refer_to_video(folder, stamp, describing)
-        self.header = self._make_header(describing, list(arrays.values()))
-        self.settings = VideoSettings(fps=self.video.fps, rotate=self.video.rotate)
-        self.update({n: _SavedPerson(n, own, self.header.video) for n, own in arrays.items()})
-        self._doubts = gather_doubts(*(Doubt(*d) for e in entries.values() for d in e.doubts))
-        texts = (text for entry in entries.values() for text in entry.warnings)
-        self.warnings = list(dict.fromkeys([*texts, *(doubt.message for doubt in self.doubts)]))
+        video = _refer_to_video(folder, stamp, describing)
+        whole = header = _make_header(video, shots, span, describing, list(arrays.values()))
+        if used := [own["frame"] - span.start for own in arrays.values()]:
+            # The frames from the first person's entry to the last exit.
+            header = whole.select(
+                range(min(map(min, used)), max(map(max, used)) + 1, used[0][1] - used[0][0])
+            )
+        people = {n: _SavedPerson(n, own, header.video) for n, own in arrays.items()}
+        doubts = gather_doubts(*(Doubt(*d) for e in entries.values() for d in e.doubts))
+        texts = [text for entry in entries.values() for text in entry.warnings]
+        texts += [doubt.message for doubt in gather_doubts(*doubts, *people.values())]
+        settings = VideoSettings(fps=video.fps, rotate=video.rotate)
+        super().__init__(people, video, header, whole, settings, [*dict.fromkeys(texts)], doubts)
         self.flows = self._open_flows(folder / "flow.h5")
-
-    def _make_header(self, describing: Path | None, people: list[dict[str, Any]]) -> FramesHeader:
-        """Describe the video, and the frames from the first person's entry to the last exit."""
-        shots, cuts = self.shots, tuple(self.shots["first_frame"].tolist()[1:])
-        pairs = [(own["frame"], own["time_s"]) for own in people]
-        pairs += [(shots[f"{end}_frame"], shots[f"{end}_time_s"]) for end in ("first", "last")]
-        known, first = np.unique(np.concatenate([frames for frames, _ in pairs]), return_index=True)
-        times = np.concatenate([times for _, times in pairs])[first]
-        index = np.array(self.span)
-        if used := [frames for frames, _ in pairs[: len(people)]]:
-            step = int(used[0][1] - used[0][0])
-            index = np.arange(min(map(min, used)), max(map(max, used)) + 1, step)
-        if describing:
-            video = read_header(describing).video
-        else:
-            size = tuple(people[0]["video_size_px"].tolist()) if people else (1, 1)
-            names = tuple(image.name for image in list_images(Path(str(self.video.source))))
-            fps = float(np.ptp(known) / np.ptp(times))
-            video = VideoInfo(size, fps, len(names) or self.span.stop, filenames=names)
-        crop = CropTransform((0, 0, *video.size))
-        return FramesHeader(index, np.interp(index, known, times), video, crop).with_cuts(cuts)
 
     def _open_flows(self, path: Path) -> OpticalFlow | None:
         """Open the flow of the whole video, if the folder has it."""
@@ -106,6 +91,31 @@ class SavedPoses(VideoPoses):
         results = stream_file(path, open_flow_results)
         source = FlowSource(self.video, header, results, has_pose & np.any(spans, 0), is_whole=True)
         return OpticalFlow(replace(source, doubts=hdf5.read_doubts(path)))
+
+
+def _make_header(
+    source: StoredVideo,
+    shots: pd.DataFrame,
+    span: range,
+    describing: Path | None,
+    people: list[dict[str, Any]],
+) -> FramesHeader:
+    """Describe the video, and all its frames in `span`."""
+    cuts = tuple(shots["first_frame"].tolist()[1:])
+    pairs = [(own["frame"], own["time_s"]) for own in people]
+    pairs += [(shots[f"{end}_frame"], shots[f"{end}_time_s"]) for end in ("first", "last")]
+    known, first = np.unique(np.concatenate([frames for frames, _ in pairs]), return_index=True)
+    times = np.concatenate([times for _, times in pairs])[first]
+    index = np.array(span)
+    if describing:
+        video = read_header(describing).video
+    else:
+        size = tuple(people[0]["video_size_px"].tolist()) if people else (1, 1)
+        names = tuple(image.name for image in list_images(Path(str(source.source))))
+        fps = float(np.ptp(known) / np.ptp(times))
+        video = VideoInfo(size, fps, len(names) or span.stop, filenames=names)
+    crop = CropTransform((0, 0, *video.size))
+    return FramesHeader(index, np.interp(index, known, times), video, crop).with_cuts(cuts)
 
 
 def _read_arrays(path: Path, stamp: Stamp, is_first: bool) -> dict[str, Any]:
@@ -134,24 +144,14 @@ def _refer_to_video(folder: Path, stamp: Stamp, describing: Path | None) -> Stor
 
 
 class _SavedPerson(Person):
-    """A person whose attributes are the arrays of a pose.npz, and are not computed again."""
+    """A person whose attributes are the arrays of a pose.npz, and not those of newer code."""
 
     def __init__(self, number: int, arrays: dict[str, Any], video: VideoInfo) -> None:
         self._arrays, details = arrays, json.loads(str(arrays["details"]))
-        self.joints = tuple(arrays["joints"].tolist())
-        self.joints_camera, self.joints_2d = arrays["joints_3d_after"], arrays["joints_2d_after"]
-        self.initial_joints_camera = arrays["joints_3d_before"]
-        self.initial_joints_2d = arrays["joints_2d_before"]
-        self.time, self.estimated, self.seen = arrays["time_s"], arrays["estimated"], arrays["seen"]
-        self.confidence, self.carried = arrays["confidence"], arrays["carried"]
-        self.contact, self.camera_to_world = arrays["contact"], arrays["camera_to_world"]
-        self.is_refined, self.is_lifted = True, details["is_lifted"]
-        self.doubts = tuple(Doubt(*doubt) for doubt in details["doubts"])
         intrinsics = *arrays["focal_length_px"].tolist(), *arrays["principal_point_px"].tolist()
-        crop = CropTransform((0, 0, *video.size))
-        video = replace(video, intrinsics=intrinsics)
-        self.header = FramesHeader(arrays["frame"], self.time, video, crop)
-        self.track = TrackInfo(
+        video, crop = replace(video, intrinsics=intrinsics), CropTransform((0, 0, *video.size))
+        header = FramesHeader(arrays["frame"], arrays["time_s"], video, crop)
+        track = TrackInfo(
             number,
             ends_at_crossing=details["ends_at_crossing"],
             doubt=details["unsure_because"],
@@ -159,23 +159,31 @@ class _SavedPerson(Person):
             face=arrays.get("face"),
             tool_id=str(arrays["tool_id"]),
         )
-        body, feet = np.split(self.joints_camera, [len(METRO_14)], axis=1)
+        body, feet = np.split(arrays["joints_3d_after"], [len(METRO_14)], axis=1)
         root = body[:, HIPS].mean(1)
-        travels = np.broadcast_to(arrays["path_unknown"], self.time.shape)
-        self.pose = Pose(
+        travels = np.broadcast_to(arrays["path_unknown"], len(body))
+        pose = Pose(
             body - root[:, None],
             root,
-            self.joints_2d[:, : len(METRO_14)],
-            missing=tuple(np.flatnonzero(~self.estimated).tolist()),
+            arrays["joints_2d_after"][:, : len(METRO_14)],
+            missing=tuple(np.flatnonzero(~arrays["estimated"]).tolist()),
             feet=feet - body[:, ANKLE_OF] if feet.size else None,
-            confidence=self.confidence,
-            contact=self.contact,
-            camera_to_world=self.camera_to_world,
+            confidence=arrays["confidence"],
+            contact=arrays["contact"],
+            camera_to_world=arrays["camera_to_world"],
             camera_estimate=CameraEstimate(arrays.get("camera_rotation"), travels=travels),
             has_given_height=not arrays["metres_guessed"],
             has_doubtful_slope=details["has_doubtful_slope"],
-            doubts=self.doubts,
+            doubts=tuple(Doubt(*doubt) for doubt in details["doubts"]),
         )
+        initial = replace(pose, traits=EstimateTraits(needs_lifting=details["is_lifted"]))
+        keypoints = Keypoints(pose.joints_2d, arrays["confidence"][:, : len(METRO_14)])
+        super().__init__(InitialEstimate(header, initial, keypoints, track=track), pose)
+        self.joints_camera, self.joints_2d = arrays["joints_3d_after"], arrays["joints_2d_after"]
+        self.initial_joints_camera = arrays["joints_3d_before"]
+        self.initial_joints_2d = arrays["joints_2d_before"]
+        self.confidence, self.seen = arrays["confidence"], arrays["seen"]
+        self.carried = arrays["carried"]
 
     @property
     def angle_error(self) -> Float[np.ndarray, "T J"]:

@@ -93,14 +93,12 @@ def _add_placed_joints(h5: h5py.Group, pose: Pose) -> None:
     hdf5.add_joints(h5, "joints_2d", pose.joints_2d, METRO_14.joints)
 
 
-def read_pose(path: File) -> Pose:
+def read_pose(path: File, *, with_loss: bool = False) -> Pose:
     """Read the 3D pose of one person in a sequence from an HDF5 file.
-
-    The file may also hold the loss values of the optimisation that produced the pose (`loss` and
-    `terms`). They are not loaded, so that they are not copied into the results of later steps.
 
     Args:
         path: A pose file, such as pose_0.h5 or pose_1.h5.
+        with_loss: Whether to read `loss` and `terms`. A later step would copy them into its result.
 
     Returns:
         The pose as it was written, with 3D joints in metres and 2D joints in pixels of the frames.
@@ -113,6 +111,8 @@ def read_pose(path: File) -> Pose:
         travels = hdf5.read_optional(h5, "camera_travels")
         attributes = hdf5.read_attributes(h5)
         own = {name: hdf5.read(h5[_CROP_AXES], name) for name in _TURNED if _CROP_AXES in h5}
+        names = h5.get("terms", ()) if with_loss else ()
+        terms = {name: tuple(hdf5.read(h5["terms"], name).tolist()) for name in names}
         pose: Pose = hdf5.read_fields(
             h5,
             Pose,
@@ -122,8 +122,8 @@ def read_pose(path: File) -> Pose:
             repairs=hdf5.read_fields(h5, Repairs) if "repaired" in h5 else None,
             traits=_read_traits(h5),
             paper=_read_paper_variables(h5),
-            loss=None,
-            terms=None,
+            loss=hdf5.read_optional(h5, "loss") if with_loss else None,
+            terms=terms or None,
             doubts=hdf5.get_doubts(h5),
             **{name: bool(attributes[name]) for name in _FLAGS},
         )

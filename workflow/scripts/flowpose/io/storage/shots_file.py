@@ -3,7 +3,7 @@
 A user can correct the table, and pass it back to flowpose to set the cuts by hand.
 """
 
-import pandas as pd
+from typing import TYPE_CHECKING
 
 from flowpose.arrays import File
 from flowpose.errors import check
@@ -11,10 +11,13 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.io.storage.atomic import write_text
 from flowpose.io.storage.user_table import fold_heading, read_table
 
+if TYPE_CHECKING:
+    import pandas as pd
+
 _FIRST_FRAME = "first_frame"
 
 
-def tabulate_shots(header: FramesHeader) -> pd.DataFrame:
+def tabulate_shots(header: FramesHeader) -> "pd.DataFrame":
     """Make a table with the first and last frame of each shot (a stretch between cuts) of a video.
 
     Args:
@@ -25,6 +28,9 @@ def tabulate_shots(header: FramesHeader) -> pd.DataFrame:
         One row per shot, indexed by the shot's number from 1. The columns are `first_frame` and
         `last_frame` (frame numbers in the video), and `first_time_s` and `last_time_s`.
     """
+    # A further export of the command needs no table, and this import would be a fifth of its time.
+    import pandas as pd
+
     first, last = ([rows[end] for rows in header.split_at_cuts()] for end in (0, -1))
     columns = {"first_frame": header.index[first], "last_frame": header.index[last]}
     columns |= {"first_time_s": header.time[first], "last_time_s": header.time[last]}

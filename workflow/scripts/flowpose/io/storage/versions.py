@@ -11,6 +11,7 @@ a function of this module, and then sees the current layout.
   A finished checkpoint may have its weights in a second file. A sequence has fewer settings files.
 * Format 5 adds the scale and the terms of the loss to a checkpoint, and `fits_frames` to a flow.
   A study has table.json, its results have a stamp, and its scores name all files of their row.
+  The command's poses include HDF5 files, which only a run of the same version reads.
 
 Snakemake and every job import this module, so it must not import NumPy or any stage.
 """
