@@ -236,7 +236,7 @@ def test_a_run_that_must_fail_does_not_cost_the_flow():
 
 
 def test_a_further_export_refines_nothing_and_equals_that_of_a_first_run(searches, monkeypatch):
-    keys = {"frames": {"end": 0.4}, "heights": [1.5], "people": 2, "page": False}
+    keys = {"heights": [1.5], "people": 2, "page": False}
     exports = {"exports": ["bvh", "glb", "trc", "c3d", "coco", "openpose"]}
     first = flowpose.steps.extract_video("two.mkv", "first", keys | exports)
     flowpose.steps.extract_video("two.mkv", "later", keys)

@@ -1,17 +1,22 @@
-"""Debian's Chromium, for the tests of the page."""
+"""Debian's Chromium and Firefox, for the tests of the page."""
 
 import os
 import shutil
 import subprocess
 
 import pytest
+from firefox import open_firefox
 
 
-def install_chromium():
-    """As root, by apt-get."""
+def install(program, *libraries):
+    """As root, by apt-get, unless the program is there."""
+    if "FLOWPOSE_BROWSER" not in os.environ:
+        pytest.skip("left out, as it installs a browser: make test-browser")
+    if shutil.which(program):
+        return
     commands = (
         ["apt-get", "update"],
-        ["apt-get", "install", "--yes", "--no-install-recommends", "chromium"],
+        ["apt-get", "install", "--yes", "--no-install-recommends", program, *libraries],
     )
     for command in commands:
         done = subprocess.run(
@@ -22,17 +27,14 @@ def install_chromium():
             check=False,
         )
         if done.returncode:
-            pytest.fail(f"chromium cannot be installed: {done.stderr[-500:]}")
+            pytest.fail(f"{program} cannot be installed: {done.stderr[-500:]}")
 
 
 @pytest.fixture(scope="session")
 def browser():
-    if "FLOWPOSE_BROWSER" not in os.environ:
-        pytest.skip("left out, as it installs Chromium: make test-browser")
+    install("chromium")
     from playwright.sync_api import sync_playwright
 
-    if not shutil.which("chromium"):
-        install_chromium()
     with sync_playwright() as playwright:
         # A sandbox of its own is not for root.
         browser = playwright.chromium.launch(
@@ -40,3 +42,11 @@ def browser():
         )
         yield browser
         browser.close()
+
+
+@pytest.fixture(scope="session")
+def firefox(tmp_path_factory):
+    # Firefox decodes H.264 with the system's FFmpeg.
+    install("firefox-esr", "libavcodec-extra")
+    with open_firefox(tmp_path_factory.mktemp("firefox")) as page:
+        yield page

@@ -39,15 +39,15 @@ def test_the_title_of_a_preview_counts_the_frames_of_the_video():
     """Only every second frame of the video is processed."""
     header = ImageArray(list(np.zeros((5, 120, 160, 3), np.uint8)), 30.0).probe()
     header, flows = header.select(range(0, 5, 2)), {"flow": np.zeros((2, 120, 160, 2), np.float32)}
-    assert FlowPanels(header, flows).titles == ["flow"]
+    assert FlowPanels(header, flows).titles == ["flow (of every 2nd frame)"]
     for step, nth in (2, "4th"), (6, "12th"), (11, "22nd"):
         assert FlowPanels(header, flows, step).titles == [f"flow (preview of every {nth} frame)"]
 
 
-def test_the_last_frame_of_a_shot_gets_the_flow_before_it():
-    """Its own pair crosses the cut."""
+def test_the_last_frame_of_a_shot_has_no_flow():
+    """Its own pair crosses the cut, or does not exist."""
     header = ImageArray(list(np.zeros((5, 120, 160, 3), np.uint8)), 30.0).probe().with_cuts([3])
     flows = np.zeros((4, 120, 160, 2), np.float32)
-    flows[1, 50:70, 40:60, 0] = 5
-    (panel,) = next(FlowPanels(header, {"flow": list(flows)}).colour(range(2, 3), (160, 120)))
-    assert np.flatnonzero(panel[60, :, 2] < 128).tolist() == list(range(45, 65))
+    flows[:, 50:70, 40:60, 0] = 5
+    panels = FlowPanels(header, {"flow": list(flows)}).colour(range(5), (160, 120))
+    assert [(panel == 200).all() for (panel,) in panels] == [False, False, True, False, True]

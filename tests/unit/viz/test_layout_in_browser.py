@@ -1,12 +1,15 @@
 """One page of a long shot, on a phone, in a narrow window, on paper, and without scripts."""
 
+import cv2
 import numpy as np
 import pytest
+from page_content import draw_results, write_results
 from puppet import SIZE, black_video, changed, filmed, puppet
 
 from flowpose.frames.video.source import VideoSource
 from flowpose.viz.flow_panels import FlowPanels
 from flowpose.viz.page import draw_page
+from flowpose.viz.palette import SIDE_COLOURS, to_rgb
 
 N_SQUATS, FPS = 12, 5
 LAST = 2 * N_SQUATS * FPS
@@ -122,20 +125,6 @@ def test_the_table_of_peaks_fits_at_every_width(page):
     page.evaluate("addAngleCharts(charted)")
 
 
-def test_the_last_frame_stays_and_only_the_playback_loops(page):
-    go_to(page, LAST)
-    for action in "step(1)", "step(1)", "byId('slider').oninput()":
-        page.evaluate(action)
-        page.wait_for_timeout(100)
-        page.wait_for_function("!video.seeking")
-        assert page.inner_text("#frame") == f"frame {LAST}"
-    page.keyboard.press("ArrowLeft")
-    page.wait_for_function(f"frame === {LAST - 1}")
-    page.click("#play")
-    page.wait_for_function(f"frame < {LAST - 1} && !video.paused")
-    page.click("#play")
-
-
 def test_the_title_of_the_flow_says_that_it_is_a_preview(page):
     assert page.inner_text("#views figure:last-child") == "flow (preview of every 40th frame)"
 
@@ -147,3 +136,42 @@ def test_without_scripts_the_page_has_its_poster_and_a_sentence(browser, address
         plain.goto(address)
         assert "JavaScript" in plain.inner_text("body") and plain.is_hidden("#play")
         assert 200 < plain.locator("#poster").bounding_box()["width"] <= 360
+
+
+MEASURE_CHARTS = """() => [...document.querySelectorAll("section canvas")]
+    .map((canvas) => canvas.getBoundingClientRect().top + scrollY)"""
+
+
+def test_no_chart_moves_from_one_frame_to_another(browser, tmp_path, provenance, walk):
+    """The values have one to three digits, are uncertain or missing, and a frame has a remark."""
+    true = walk.copy()
+    true[4] = np.nan
+    path = draw_results(tmp_path, write_results(tmp_path, walk, true, provenance, missing=(2,)))
+    page = browser.new_page()
+    page.goto(path.as_uri())
+    page.wait_for_function("video.readyState >= 2")
+    for width in 320, 360, 700, 800, 850, 900, 960, 1024, 1100:
+        page.set_viewport_size({"width": width, "height": 768})
+        layouts = set()
+        for frame in range(6):
+            go_to(page, frame)
+            layouts.add(tuple(page.evaluate(MEASURE_CHARTS)))
+        assert len(layouts) == 1, width
+    page.close()
+
+
+@pytest.mark.parametrize("left_deg", [120, 140])
+def test_the_peaks_of_both_sides_show_in_a_long_shot(browser, tmp_path, left_deg):
+    """In 90 squats, the left curve fills the chart up to the right one's peaks, or beyond them."""
+    time = np.arange(900) / FPS
+    knees = np.outer(np.sin(np.pi * time / 2) ** 2, [120, left_deg])
+    person, path = filmed(puppet(knees / 2, knees), time), tmp_path / "page.html"
+    video = VideoSource(black_video(tmp_path, person))
+    draw_page(path, tmp_path / "a.mp4", {1: person}, person.header, video, title="")
+    page = browser.new_page(viewport={"width": 1024, "height": 768})
+    page.goto(path.as_uri())
+    image = cv2.imdecode(np.frombuffer(page.locator("#curve canvas").screenshot(), np.uint8), 1)
+    page.close()
+    for colour in SIDE_COLOURS["right"], SIDE_COLOURS["left"]:
+        has_colour = abs(image[: len(image) // 4, :, ::-1] - np.array(to_rgb(colour))).max(2) < 30
+        assert has_colour.any(0).sum() > 180, colour

@@ -79,14 +79,57 @@ def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
     curve = page.evaluate("errorCharts[4].lines[0].values.slice(0, -1)")
     np.testing.assert_allclose(curve, EPE[:, WRIST])
 
+
+def test_each_skeleton_has_a_key_and_a_look_of_its_own(opened, walk):
+    page = opened(walk, walk + [0.2, 0, 0])
+    refined = [
+        ["refined: right", "rgb(0, 114, 178) solid"],
+        ["left", "rgb(230, 159, 0) solid"],
+    ]
+    initial = ["initial estimate", "rgb(204, 121, 167) dashed"]
+    truth = ["ground truth", "rgb(0, 0, 0) solid"]
+
+    def read_keys(view):
+        return page.locator(f"{view} .key:visible").evaluate_all("""keys => keys.map((key) => {
+            const { borderTopColor, borderTopStyle } = getComputedStyle(key, "::before");
+            return [key.innerText, `${borderTopColor} ${borderTopStyle}`];
+        })""")
+
+    def count_dashes():
+        picture = page.locator("#picture canvas").screenshot()
+        image = cv2.imdecode(np.frombuffer(picture, np.uint8), 1)
+        return cv2.connectedComponents(np.uint8(abs(image - [167, 121, 204]).max(2) < 25))[0] - 1
+
     # Only a skeleton that is drawn has a key, and paper has it too.
-    keys = page.locator("#picture .key:visible")
-    assert keys.all_inner_texts() == ["ground truth"]
+    assert read_keys("#picture") == [*refined, truth] and count_dashes() == 0
     page.check("#show-before")
+    assert count_dashes() > 20
+    page.uncheck("#show-after")
+    assert read_keys("#picture") == [initial, truth]
+    page.check("#show-after")
     page.emulate_media(media="print")
-    assert keys.all_inner_texts() == ["initial estimate", "ground truth"]
-    read_colour = "key => getComputedStyle(key, '::before').borderTopColor"
-    assert [key.evaluate(read_colour) for key in keys.all()] == ["rgb(213, 94, 0)", "rgb(0, 0, 0)"]
+    assert read_keys("#picture") == [*refined, initial, truth]
+    assert read_keys("#space") == [*refined, ["not visible", "rgb(153, 153, 153) solid"]]
+
+
+def test_an_unrefined_pose_is_not_called_refined(opened, walk):
+    page = opened(walk, walk, cycles=0)
+    assert page.inner_text("#picture .key") == "initial: right"
+
+
+def test_the_legend_has_the_span_of_a_flow_and_the_last_frame_has_none(opened, walk):
+    """Every second frame is processed, and the flows of the pair 4 are 5 px long."""
+    page = opened(walk, walk)
+    page.check("#whole")
+    page.click("#views-help summary")
+    assert re.search(r"motion of 5\.\d+ px in 2 frames\.", page.inner_text("#wheel"))
+    assert page.inner_text("#views figure:last-child") == "flow_1 (of every 2nd frame)"
+    read = """panels.slice(1).map(({canvas}) => [...canvas.getContext("2d")
+        .getImageData(canvas.width / 2, canvas.height / 2, 1, 1).data])"""
+    slide_to(page, 4)
+    assert np.ptp(np.array(page.evaluate(read))[:, :3], axis=1).min() > 200
+    slide_to(page, 5)
+    np.testing.assert_allclose(np.array(page.evaluate(read))[:, :3], 200, atol=5)
 
 
 @pytest.mark.release
@@ -310,25 +353,6 @@ def test_the_3d_view_has_everybody_and_can_be_turned(browser, tmp_path, width):
     page.mouse.down()
     page.mouse.move(box["x"] + 167, box["y"] + 50)
     assert count_people(page) == 1
-
-
-@pytest.mark.release
-def test_the_skeletons_can_be_switched_and_the_initial_one_is_off_at_first(opened, walk):
-    """The left side and the initial estimate are both orange."""
-    page = opened(walk, walk)
-
-    def has_blue_and_orange():
-        slide_to(page, 1)
-        picture = page.locator("#views canvas").first.screenshot()
-        blue, _, red = cv2.imdecode(np.frombuffer(picture, np.uint8), 1).astype(int).T
-        return [(blue - red).max() > 60, (red - blue).max() > 60]
-
-    page.uncheck("#show-truth")
-    assert has_blue_and_orange() == [True, True]
-    page.uncheck("#show-after")
-    assert has_blue_and_orange() == [False, False]
-    page.check("#show-before")
-    assert has_blue_and_orange() == [False, True]
 
 
 @pytest.mark.release

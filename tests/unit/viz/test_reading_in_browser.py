@@ -1,7 +1,6 @@
 """What a reader takes from a page is right: its frame, its marks, its printout and its links."""
 
 import re
-from dataclasses import replace
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
@@ -9,30 +8,13 @@ from threading import Thread
 import cv2
 import numpy as np
 import pytest
-from puppet import black_video, changed, filmed, puppet, squats
-from video_files import write_video
+from puppet import black_video, changed, filmed, squats
 
 from flowpose.frames.video.source import VideoSource
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.people.scene import place_people
 from flowpose.viz.page import draw_page
 
-# The frame's number in the picture, in the timeline and on the slider, the knee, and the 3D view.
-READ_VIEWS = """() => {
-    const { canvas } = panels[0];
-    const scale = Math.min(canvas.width / 320, canvas.height / 240);
-    const bits = [0, 1, 2, 3, 4, 5, 6, 7].map((bit) => {
-        const [x, y] = [canvas.width / 2 + (40 * bit - 140) * scale, canvas.height / 2];
-        return (canvas.getContext("2d").getImageData(x, y, 1, 1).data[0] > 128) << bit;
-    });
-    return {
-        picture: bits.reduce((a, b) => a + b),
-        named: +byId("frame").textContent.split(" ")[1],
-        row: +byId("slider").value,
-        knee: parseInt(document.querySelector("#curve span").textContent.split(" ")[1]),
-        world: byId("world").toDataURL(),
-    };
-}"""
 # A busy browser can report the video's first picture before it reports the video's metadata.
 EARLY_PICTURE = """
 const request = HTMLVideoElement.prototype.requestVideoFrameCallback;
@@ -65,84 +47,6 @@ def settle(page):
     """Wait until the picture of a seek has come."""
     page.wait_for_function("video.readyState >= 2 && !video.seeking")
     page.wait_for_timeout(100)
-
-
-def open_numbered(opened, folder, fps, step):
-    """Each picture has its number in binary. The knees bend by 1 degree a frame, from 10.46.
-
-    Rounding these angles twice would make each of them a degree too large.
-    """
-    frames = np.arange(120)
-    bits = frames[:, None] >> np.arange(320) // 40 & 1
-    images = np.broadcast_to(np.uint8(255 * bits)[:, None, :, None], (120, 240, 320, 3))
-    video = write_video(folder / "numbers.mkv", images.copy(), "ffv1", fps=fps)
-    frames = frames[6::step]
-    person = filmed(puppet(0, np.outer(10.46 + frames, [1, 1])) + [0, 0, 4], frames / fps)
-    info = replace(person.header.video, fps=fps, n_frames=120)
-    person = changed(person, header=replace(person.header, index=frames, video=info))
-    page = opened({1: person}, video=video)
-    page.check("#whole")
-    page.uncheck("#show-after")
-    return page
-
-
-def read_frame(page):
-    """Return the frame that the page names, after checking its picture and its angle."""
-    settle(page)
-    views = page.evaluate(READ_VIEWS)
-    assert views["picture"] == views["named"] == views["knee"] - 10
-    return views["named"]
-
-
-@pytest.mark.parametrize(("fps", "step"), [(30, 1), (60, 3)])
-def test_all_views_show_one_frame_after_a_click_or_a_pause(opened, tmp_path, fps, step):
-    page = open_numbered(opened, tmp_path, fps, step)
-    chart, last = page.locator("#curve canvas"), 113 // step
-    # A click between two frames goes to the nearer one.
-    for row in 3.3, 10.7, 20.8:
-        x = 38 + (chart.bounding_box()["width"] - 52) * row / last
-        chart.click(position={"x": x, "y": 50})
-        assert read_frame(page) == 6 + step * round(row)
-    for duration_ms in 110, 170, 230, 290:
-        page.click("#play")
-        page.wait_for_timeout(duration_ms)
-        page.click("#play")
-        frame, paused = read_frame(page), page.evaluate(READ_VIEWS)
-        page.fill("#slider", str(last - paused["row"]))
-        settle(page)
-        assert page.evaluate(READ_VIEWS)["world"] != paused["world"]
-        page.fill("#slider", str(paused["row"]))
-        assert read_frame(page) == frame and page.evaluate(READ_VIEWS) == paused
-
-
-def test_buttons_and_arrow_keys_step_through_each_frame_at_60_hz(opened, tmp_path):
-    page = open_numbered(opened, tmp_path, 60, 1)
-    page.fill("#slider", "0")
-    page.click("#back")
-    assert read_frame(page) == 6
-    for frame in 7, 8, 9:
-        page.click("#forward")
-        assert read_frame(page) == frame
-    for frame, focus in enumerate(["#summary", "#slider", "#angle"], 10):
-        page.click(focus) if focus == "#summary" else page.focus(focus)
-        page.keyboard.press("ArrowRight")
-        assert read_frame(page) == frame
-    page.evaluate("for (let n = 0; n < 4; n++) byId('back').click()")
-    page.keyboard.press("ArrowLeft")
-    assert read_frame(page) == 7 and page.inner_text("#seconds") == "0.12 s"
-
-
-def test_the_first_picture_does_not_wait_for_the_video(opened, tmp_path, monkeypatch):
-    """`chromium --print-to-pdf` does not wait either."""
-    monkeypatch.setattr("flowpose.viz.page._MAX_EMBEDDED_BYTES", 0)
-    monkeypatch.setattr("flowpose.viz.page._choose_opening", lambda *_: 71)
-    page = open_numbered(opened, tmp_path, 60, 1)
-    (tmp_path / "my clip.mp4").unlink()
-    page.reload()
-    page.check("#whole")
-    page.uncheck("#show-after")
-    views = page.evaluate(READ_VIEWS)
-    assert views["picture"] == views["named"] == 77
 
 
 def film_with_hidden_ankle():

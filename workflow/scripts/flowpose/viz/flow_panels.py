@@ -29,7 +29,7 @@ _MAX_HALVED_FRACTION = 0.85
 _TABLE_STEPS, _TABLE_REACH = 100, 3
 # A flow that is slower than this fraction of the fastest one looks white.
 _MIN_VISIBLE_FRACTION = 0.01
-# The grey level for a shot that is too short to have a flow. White would mean that nothing moves.
+# The grey level for a frame without a flow. White would mean that nothing moves.
 _NO_FLOW_GREY = 200
 
 
@@ -48,15 +48,16 @@ class FlowPanels:
             The other frames then show an approximation, made from the nearest computed flow.
 
     Attributes:
-        titles: The title of each panel, which also says if the flow is a preview.
+        titles: The title of each panel, which also says which frames have a flow.
+        span: The number of the video's frames over which one flow goes.
         step: The value of the argument `step`.
     """
 
     def __init__(self, header: FramesHeader, versions: Mapping[str, Flows], step: int = 1) -> None:
         self._header, self._versions = header, list(versions.values())
-        note = ""
-        if step > 1:
-            note = f" (preview of every {_format_ordinal(step * header.frame_range.step)} frame)"
+        self.span, note = header.frame_range.step, ""
+        if step * self.span > 1:
+            note = f" ({'preview ' * (step > 1)}of every {_format_ordinal(step * self.span)} frame)"
         self.titles = [title + note for title in versions]
         self.step, self._shots = step, header.shot
         self._magnitudes_px = _choose_magnitudes(
@@ -108,9 +109,9 @@ class FlowPanels:
 
         Yields:
             For each frame, one RGB image per panel. Areas outside the flow's crop are white. The
-            whole image is grey if the frame's shot has no flow nearby.
+            whole image is grey for a frame without a flow.
         """
-        video, starts = self._header.video, self._header.index[:-1]
+        video, starts = self._header.video, self._header.index
         whole = CropTransform((0, 0, *video.size), tuple(np.divide(size, video.size).tolist()))
         read = lru_cache(maxsize=1)(self._read)
         for t in (np.searchsorted(starts, frames, "right") - 1).clip(0).tolist():
@@ -127,13 +128,14 @@ class FlowPanels:
     def _find_nearest(self, t: int) -> int | None:
         """Find the frame pair nearest to pair t for which an optical flow was computed.
 
-        Only every `step`-th pair has a flow. Pairs beyond a scene cut are not considered.
+        Only every `step`-th pair has a flow. Pairs beyond a scene cut are not considered, and
+        only a preview takes another pair than t.
 
         Returns:
             The index of that pair, or None if there is none nearby.
         """
         shot, before = self._shots, t - t % self.step
-        nearby = before - self.step, before, before + self.step
+        nearby = (before - self.step, before, before + self.step) if self.step > 1 else (t,)
         pairs = [u for u in nearby if 0 <= u < len(shot) - 1 and shot[u] == shot[u + 1] == shot[t]]
         return min(pairs, key=lambda u: abs(u - t), default=None)
 

@@ -33,6 +33,7 @@ from flowpose.viz.encoding import compute_slowdown, read_as_jpeg
 from flowpose.viz.overlay import Skeletons, format_label, list_bones, write_overlay
 from flowpose.viz.palette import (
     COLOURS,
+    PURPLE,
     SIDE_COLOURS,
     encode_png,
     format_joint,
@@ -116,6 +117,7 @@ def draw_page(
         "opening": opening,
         "titles": ["video", *(flows.titles if flows else [])],
         "flowStep": flows.step if flows else 1,
+        "flowSpan": flows.span if flows else 1,
         "warnings": [_drop_folders(text) for text in warnings],
         "evaluation": _collect_errors(people[min(people)], evaluation) if evaluation else None,
     }
@@ -128,6 +130,11 @@ def draw_page(
     fragments = COLOURS | {
         "title": html.escape(_drop_folders(title)),
         "version": __version__,
+        "right": SIDE_COLOURS["right"],
+        "left": SIDE_COLOURS["left"],
+        # The figures' colour for the initial estimate is too close to that of the left side.
+        "initial": PURPLE,
+        "pose": "refined" if all(x.is_refined for x in people.values()) else "initial",
         "method": html.escape(_drop_folders(method)),
         "video": _link_video(Path(video_file)),
         "poster": "data:image/jpeg;base64," + base64.b64encode(poster).decode(),
