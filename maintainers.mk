@@ -53,7 +53,7 @@ test-architectures: .venv/dev .venv/ptlflow
 test-slurm: .venv/dev
 	FLOWPOSE_SLURM=1 $(BIN)/python -m pytest $(ONE_RUN) tests/workflow/test_slurm.py
 
-# Tests of the page of a sequence in a browser. As root on Debian, they install Chromium if needed.
+# Tests of the page of a sequence in a browser. As root on Debian, they install Chromium and Firefox if needed.
 test-browser: .venv/dev
 	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest $(ONE_RUN) tests/unit/viz/test_*_in_browser.py
 
@@ -112,21 +112,10 @@ golden: .venv/workflow
 faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
-# Compare the fast finetuning with the exact one, ptlflow in flowpose with a direct call, and other speeds with the authors' code.
-# Time a finetuning beside busy processes.
-# BASELINE=<commit> compares the demo, VIDEO=<file or folder> or STUDY=<config>
-# with that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
-PRECISION ?= auto
-BENCH_BUSY := $(BIN)/python -m benchmarks.bench_busy
-bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(findstring scenes,$(STUDY)),$(RENDERED))
-ifdef BASELINE
-	$(BIN)/python -m benchmarks.bench_baseline "$(BASELINE)" --video "$$VIDEO" --study "$(STUDY)" \
-	  --baseline-study "$(BASELINE_STUDY)" --precision $(PRECISION)
-else
-	$(SNAKEMAKE) fetch
-	$(BENCH_BUSY)
+# Compare ptlflow in flowpose with a direct call, and RAFT and the pose's optimisation with the authors' way.
+# Each number is the median of REPEATS runs, by default 3.
+bench: .venv/workflow
 	$(BIN)/python -m benchmarks.bench --device $(or $(DEVICE),cpu)
-endif
 
 # Every feature through each interface, on a small and a large input. ONLY='flo|page' selects features, and VIDEO= another clip.
 bench-wide: .venv/workflow
@@ -134,9 +123,10 @@ bench-wide: .venv/workflow
 	  $(addprefix resources/downloads/mediapipe/mediapipe/modules/pose_,detection/pose_detection.tflite landmark/pose_landmark_full.tflite)
 	$(BIN)/python -m benchmarks.wide.run --only "$(ONLY)" $(if $(VIDEO),--video "$$VIDEO")
 
-# Only the finetuning beside busy processes.
+# A finetuning beside busy processes.
 bench-busy: .venv/workflow
-	$(BENCH_BUSY)
+	$(SNAKEMAKE) fetch
+	$(BIN)/python -m benchmarks.bench_busy
 
 # One exact training step at the paper's size, against torchvision's RAFT. It takes 18 GB, and a quarter of an hour or more.
 bench-step: .venv/workflow

@@ -6,11 +6,11 @@ also have a target in maintainers.mk.
 Speed and cost:
 
 * `bench` times the paper's method against the authors' way of computing it. Its measurements are in
-  `bench_finetuning`, `bench_flow` and `bench_networks`. `reference_flow` and `reference_pose` stand
-  in for the authors' code.
-* `bench_baseline` compares the working tree with another commit.
+  `bench_flow` and `bench_networks`. `reference_flow` and `reference_pose` stand in for the authors'
+  code.
 * `bench_busy` times a finetuning while other programs use the same cores.
-* `wide` times every feature through the command, the API and the workflow.
+* `wide` times every feature through the command, the API and the workflow. To compare two commits,
+  run it in a clone of each.
 * `bench_step` times one exact training step.
 * `h36m_cost` counts the floating-point operations of the paper's experiment.
 

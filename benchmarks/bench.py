@@ -1,14 +1,14 @@
-"""Measure the speed and the memory use of the paper's method: `make bench`.
+"""Compare the speed of the paper's method with its peers: `make bench`.
 
     python -m benchmarks.bench [--device cuda]
 
-The program compares the fast finetuning with the exact one, ptlflow's networks inside flowpose with
-direct calls, and flowpose's pose optimisation and RAFT with the authors' way of computing them.
-reference_pose.py and reference_flow.py stand in for the authors' code. All inputs are synthetic.
+The program compares ptlflow's networks inside flowpose with direct calls, and flowpose's pose
+optimisation and RAFT with the authors' way of computing them. reference_pose.py and
+reference_flow.py stand in for the authors' code. All inputs are synthetic.
 
-Except for the slow finetunings, the two sides of a comparison run alternately in one process, so
-that changes in the speed of the machine affect both, and the median time is reported. The table is
-printed and written to results/bench.csv.
+The two sides of a comparison run alternately in one process, so that changes in the speed of the
+machine affect both, and the median time is reported. The table is printed and written to
+results/bench.csv.
 """
 
 import argparse
@@ -24,7 +24,6 @@ import cv2
 import numpy as np
 import torch
 
-from benchmarks.bench_finetuning import finetuning_rows
 from benchmarks.bench_flow import flow_rows
 from benchmarks.bench_networks import network_rows
 from benchmarks.measure import make_row, time_alternately, write_rows
@@ -138,7 +137,6 @@ def run_benchmarks(arguments: argparse.Namespace) -> Iterator[dict[str, object]]
             and the image sizes (`sides`) and the `device` for RAFT.
     """
     torch.set_num_threads(1)
-    yield from finetuning_rows()
     yield from network_rows()
     yield from map(time_pose_step, arguments.frames)
     torch.set_num_threads(len(os.sched_getaffinity(0)))

@@ -1,4 +1,4 @@
-"""Time a finetuning while other programs use its cores: `make bench-busy` or `make bench`.
+"""Time a finetuning while other programs use its cores: `make bench-busy`.
 
 The benchmark shows what the environment variables of flowpose/threads.py gain, which keep PyTorch's
 waiting threads from blocking a core. Snakemake runs the job `finetune` on one camera view of the

@@ -12,10 +12,9 @@ from functools import partial
 import torch
 from torch.nn.functional import linear
 
-from benchmarks.bench_finetuning import read_peak_mb
 from benchmarks.bench_flow import make_model, moving_frames, train_step, zero_flows
 from benchmarks.h36m_cost import count_tflop
-from benchmarks.measure import make_row, time_alternately, write_rows
+from benchmarks.measure import make_row, read_peak_mb, time_alternately, write_rows
 from benchmarks.reference_flow import ITERATIONS, finetune_step_by_step
 from flowpose._utils.allocator import keep_freed_memory
 from tools.pages import make_table, write_results

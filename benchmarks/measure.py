@@ -4,9 +4,11 @@ This module is shared by the `bench*` programs, and is not a program itself.
 """
 
 import os
+import re
 import statistics
 import time
 from collections.abc import Callable, Iterable
+from pathlib import Path
 
 from tools import ROOT
 
@@ -42,16 +44,14 @@ def time_alternately(
     return tuple(statistics.median(column) for column in zip(*times, strict=True))
 
 
-def make_row(
-    name: str, value: float, unit: str, baseline: float | None = None
-) -> dict[str, object]:
+def make_row(name: str, value: float, unit: str, baseline: float) -> dict[str, object]:
     """Make one row of a benchmark table, which compares a measured value with its baseline.
 
     Args:
         name: A description of what was measured.
         value: The measurement.
         unit: The unit of the value and of the baseline, such as "s".
-        baseline: The measurement to compare with, or None if there is none.
+        baseline: The measurement to compare with.
 
     Returns:
         The four arguments by their names, and the `ratio` of the baseline to the value. For times,
@@ -62,7 +62,7 @@ def make_row(
         "value": value,
         "unit": unit,
         "baseline": baseline,
-        "ratio": baseline / value if baseline is not None else None,
+        "ratio": baseline / value,
     }
 
 
@@ -83,3 +83,9 @@ def write_rows(rows: Iterable[dict[str, object]], name: str = "bench.csv") -> No
     path.parent.mkdir(exist_ok=True)
     table.to_csv(path, index=False, float_format="%.4g")
     print(table.to_string(index=False, float_format="%.4g"))
+
+
+def read_peak_mb() -> float:
+    """Return the peak memory of this process in MB. It needs Linux."""
+    # `getrusage` would count the peak of the parent, too. Linux counts in KiB.
+    return int(re.findall(r"VmHWM:\s+(\d+)", Path("/proc/self/status").read_text())[0]) * 1024 / 1e6
