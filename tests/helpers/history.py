@@ -10,7 +10,7 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
 
@@ -159,13 +159,14 @@ def load_values(folder: Path) -> dict[tuple[str, ...], bytes | None]:
         except flowpose.InputError:
             values[key] = None
 
-    add(lambda: study.table.reset_index(), "table")
+    add(lambda: study.table.reset_index(), "", "table")
     for sequence, results in study.items():
         for name, result in results.items():
-            add(lambda x=result: x.scores, sequence, name, "scores")
-            add(lambda x=result: x.pose.joints_3d, sequence, name, "pose")
-            add(lambda x=result: x.flows and x.flows[0][::16, ::16], sequence, name, "flows")
-            add(lambda x=result: np.ravel(x.losses), sequence, name, "losses")
+            row = name, sequence, result._scores
+            add(lambda x=result: x.scores, *row, "scores")
+            add(lambda x=result: x.pose.joints_3d, *row, "pose")
+            add(lambda x=result: x.flows and x.flows[0][::16, ::16], *row, "flows")
+            add(lambda x=result: np.ravel(x.losses), *row, "losses")
     return values
 
 
@@ -283,10 +284,11 @@ class History:
             path = self.folder / name
             if "outdated" in Path(name).parts:
                 continue
-            # A run in which the fault did not strike moves outdated tables aside, unchanged.
-            if run.ok and not path.exists():
-                path = path.parent / "outdated" / path.name
-            assert path.exists() and path.read_bytes() == before[name], f"{name} is lost"
+            # A run in which the fault did not strike moves outdated tables aside, unchanged. They
+            # get a number there if the earlier ones may be the user's.
+            is_moved = run.ok and not path.exists()
+            places = path.parent.glob(f"outdated/{path.stem}*{path.suffix}") if is_moved else [path]
+            assert before[name] in (x.read_bytes() for x in places if x.exists()), f"{name} is lost"
         return run
 
     def end_survivors(self) -> None:
@@ -328,17 +330,22 @@ class History:
         Once a run has recorded all settings, that is the clean run of the present switches, unless
         a result is only of older code. Before that, `load` cannot know of the new config.
         """
-        self.states |= {clean := self.run_clean()}
+        # A target can name a result of an excluded sequence.
+        included = replace(self, switches=self.switches - {"exclude"})
+        self.states |= {clean := self.run_clean(), included.run_clean()}
         is_recorded = read_settings(clean).items() <= read_settings(self.folder).items()
         study = self.folder / "results/a"
         names = (str(path.relative_to(study)) for path in study.rglob("[!.]*.h5"))
         for_load, for_runs = Stamps(study), Stamps(study, counts_code=True)
         has_older_code = any(for_runs.find_change(x) and not for_load.find_change(x) for x in names)
-        allowed = [clean] if is_recorded and not has_older_code else self.states
+        earlier = [item for state in self.states for item in load_clean_values(state).items()]
         values = load_values(self.folder)
         for key, value in values.items():
-            expected = [None, *(load_clean_values(state).get(key) for state in allowed)]
-            assert value in expected, f"load gives a stale {key}"
+            # An earlier state may have had another name for the same row.
+            expected = [old for other, old in earlier if other[1:] == key[1:]]
+            if is_recorded and not has_older_code:
+                expected = [load_clean_values(clean).get(key)]
+            assert value in [None, *expected], f"load gives a stale {key}"
         return Counter("refused value" if x is None else "loaded value" for x in values.values())
 
     def back_up(self) -> None:

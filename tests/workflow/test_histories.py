@@ -159,6 +159,24 @@ def test_random_histories(installation, tmp_path, direction):
     assert not failures, "\n".join(failure.splitlines()[0] for failure in failures)
 
 
+@pytest.mark.release
+def test_load_gives_the_results_of_older_code_under_a_rows_new_name(history):
+    history.back_up()
+    for name in "training code", "added method":
+        history.switch(name)
+        history.check_loaded()
+    succeed(history, "--until", "write_settings")
+    assert history.check_loaded()["loaded value"]
+
+
+@pytest.mark.release
+def test_load_gives_a_new_result_of_an_excluded_sequence(history):
+    history.back_up()
+    history.switch("training code")
+    succeed(history, LAST_FLOW.replace("right", "left"))
+    assert history.check_loaded()["loaded value"]
+
+
 # --- Jobs that fail or survive ---
 
 
