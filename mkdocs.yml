@@ -58,5 +58,6 @@ nav:
       - The Python API: docs/reference/api.md
       - The authors' code: docs/reference/authors-code.md
       - Contributing: CONTRIBUTING.md
+      - Speed: docs/explanations/speed.md
       - Changelog: CHANGELOG.md
       - Notices: NOTICE.md

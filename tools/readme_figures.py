@@ -14,6 +14,7 @@ _JHMDB = "docs/explanations/benchmarks.md", "make results-jhmdb HALF=test: error
 _H36M = "README.md", "make results-h36m: errors"
 _ANGLES = "docs/reference/exports.md", "make results-clips: angles"
 _PAPER = "the paper's method, fast mode, 2 cycles"
+_DRAWN = "control: the guided pose, drawn over the flow"
 
 
 def read_table(page: str, name: str) -> dict[str, dict[str, str]]:
@@ -41,6 +42,7 @@ _FIGURES: dict[str, Callable[[], int | str]] = {
     "jhmdb paper": lambda: round(compute_gain(_JHMDB, _PAPER)),
     "jhmdb control": lambda: math.ceil(compute_gain(_JHMDB, "control: fast mode without training")),
     "jhmdb guided": lambda: round(compute_gain(_JHMDB, "the guided method")),
+    "jhmdb drawn": lambda: round(compute_gain(_JHMDB, _DRAWN)),
     "h36m paper": lambda: round(compute_gain(_H36M, _PAPER)),
     "angles": describe_angles,
 }

@@ -3,7 +3,7 @@
     python -m benchmarks.wide.run [--video my.mp4] [--only PATTERN]
 
 Each program runs once, in a new process with one thread. All rows go to results/bench-wide.csv. A
-whole run on the default clip also writes its table into docs/explanations/benchmarks.md.
+whole run on the default clip also writes its table into docs/explanations/speed.md.
 """
 
 import argparse
@@ -82,7 +82,7 @@ def format_table(rows: list[Row]) -> str:
         peaks = (max(row[f"{size}_mb"] for row in own.values()) / 1e3 for size in SCALES)
         memory = " / ".join(f"{gb:.1f}" for gb in peaks)
         lines.append([task.name, *cells, floor.format(**next(iter(own.values()))), memory])
-    heading = ["small / large", *(f"{name} (s)" for name in INTERFACES), "floor or peer (s)"]
+    heading = ["small / large", *(f"{name} (s)" for name in INTERFACES), "for comparison (s)"]
     return make_table([*heading, "peak memory (GB)"], lines)
 
 

@@ -106,7 +106,7 @@ TASKS = [
         ("`evaluate`", _call("score_arrays", "evaluate")),
     ),
     Task("a sweep's further value", None, None, _workflow("sweep", "results/paper/sweep.png")),
-    Task("a row of whole frames", None, None, _workflow("whole", "results/table.csv"), _DIS),
+    Task("DIS on uncropped frames", None, None, _workflow("whole", "results/table.csv"), _DIS),
     *(
         Task(name, None, _pair_work(function), None, ("reading the flows", _pair_work("read")))
         for name, function in _PAIR_WORK.items()

@@ -7,9 +7,12 @@ from pathlib import Path
 import pytest
 from plans import plan, read_dataset, touch
 
+from planning import budget
 from planning.budget import describe_budget, describe_duration
+from planning.configuration import FLOW_STEPS_PX
 from planning.jobs import plan_jobs
 from planning.resources import JobResources
+from tools.readme_figures import read_table
 
 PAPER = {"name": "fast", "algorithm": "paper", "flow": "raft-int8", "cycles": 3}
 CONTROL = PAPER | {"name": "control", "finetuning": "no-steps", "cycles": 2}
@@ -138,3 +141,12 @@ def test_a_time_limit_is_four_times_the_printed_time_plus_ten_minutes():
         minutes = float(number) * {"s": 1 / 60, "min": 1, "h": 60}[unit]
         limit = ask(w, {"frames": frames}, threads=1, attempt=1)
         assert limit - 10 == pytest.approx(4 * minutes, rel=0.03, abs=3)
+
+
+def test_the_bytes_of_a_flow_are_those_that_the_benchmark_has_measured():
+    rows = read_table("docs/reference/results.md", "make bench-scale: sizes")
+    measured = {
+        step: float(rows[f"`{name}`"]["finetuned RAFT (bytes per px)"])
+        for name, step in FLOW_STEPS_PX.items()
+    }
+    assert measured == pytest.approx(budget._FLOW_BYTES, rel=0.01)

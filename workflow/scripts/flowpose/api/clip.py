@@ -158,43 +158,41 @@ class Clip(InitialEstimate):
             crop: The region that the clip's frames show. "person" is a crop that follows the
                 person, and None is the whole image. A fixed region is x, y, width and height in
                 pixels of the video.
-            frames: Which frames to process and at which size, as a dictionary or `FrameSettings`.
-                `start` and `end` are times in s, `first` is the number of frames to skip after
-                `start`, `step` takes every n-th frame, `rate` takes about this many frames per
-                second, and `count` limits their number. `width` or `max_side` sets the size in
-                pixels. The default is about 30 frames per second, with a longer side of at most 320
-                pixels. Scaling down makes a dense flow less accurate (docs/reference/config.md).
+            frames: The keys of `video_poses`. In addition, `count` limits the number of frames, and
+                `width` or `max_side` sets their size in pixels. By default, the longer side has at
+                most 320 pixels. Scaling down makes a dense flow less accurate
+                (docs/reference/config.md).
             cuts: The frame numbers of the video's scene cuts, counted from 0. "auto" detects them,
                 and `[]` declares that there are none. A cut within the clip gives a warning.
             fps: The frame rate in Hz. A folder of images and an array of frames need this argument.
-                For a video file, it replaces the file's own rate, for example to give the true
-                recording rate of a slow-motion video.
+                For a video file, it overrides the rate stored in the file; use this to give the
+                capture rate of a slow-motion video.
             rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
                 shows it. All pixel coordinates in the other arguments and in the results then refer
                 to the rotated video.
             focal_length: The camera's focal length with its unit: "1500 px" in pixels of the video,
-                or "26 mm" as the 35 mm equivalent. By default, it is read from the video file, or
-                is assumed to be 0.85 times the longer side of the image.
+                or "26 mm" as the 35 mm equivalent. By default, it is read from a video file, or is
+                assumed to be 0.85 times the longer side of the image.
             intrinsics: fx, fy, cx and cy of a calibrated camera, in pixels of the video. Give
                 either these or `focal_length`.
             detector: The person detector: "mediapipe", the name of a model on Hugging Face, a
                 function in a file such as "my.py:build", or a callable that maps an image to
                 bounding boxes (docs/how-to/detectors.md). A function with weights is
                 `{"model": "my.py:build", "weights": "my.pt"}`.
-            landmarks: The file of the MediaPipe network that estimates the joints, such as
+            landmarks: The model file of MediaPipe's pose landmark network, such as
                 pose_landmark_heavy.tflite. The default is the network of medium size,
                 pose_landmark_full.tflite.
             estimator: The source of the initial 2D keypoints and 3D poses. "mediapipe" runs
-                MediaPipe Pose. A dictionary or `EstimateSettings` names the files of another tool
-                (docs/how-to/own-estimates.md) or your own pose model (docs/how-to/own-model.md).
-                The model can be given by its name or as a callable.
+                MediaPipe Pose. A dictionary or `EstimateSettings` specifies the files of another
+                tool (docs/how-to/own-estimates.md), or your own pose model
+                (docs/how-to/own-model.md). An already loaded model can be passed as a callable
+                under the key `model`.
             interpolate_bad_poses: Whether the filter and the paper's method first replace
                 impossible poses by interpolation. The paper's authors do not.
             trust_inputs: Whether to use keypoints, poses and labels that a heuristic refuses
                 (docs/reference/doubts.md). The results then have the doubt "overridden".
-            device: The device for a pose model or a detector that flowpose loads by its name:
-                "cpu", "cuda", or "auto" for a GPU if there is one. MediaPipe always runs on the
-                CPU.
+            device: Where flowpose runs a custom pose model or detector that it loads itself: "cpu",
+                "cuda", or "auto" to use a GPU if available. MediaPipe always runs on the CPU.
 
         Returns:
             The person's frames, with the 3D pose, the 2D keypoints and the optical flow at the
@@ -265,23 +263,21 @@ class Clip(InitialEstimate):
                 default is inferred from the bones' lengths, but is 110 for MediaPipe's pose.
             height: The person's body height in m, to which `refine_pose` scales the pose. With
                 None, the pose keeps the size of the initial estimate.
-            person: The person to follow. "largest" chooses the most prominent person, judged by
-                size, closeness to the image centre and motion. An integer (1, 2, ...) is a person's
-                ID in the result of `video_poses`. This argument matters only if `estimator` finds
-                several people.
-            crop: The region that the clip's frames show. None is the whole image, and "person" is a
-                crop that follows the person. A fixed region is x, y, width and height in pixels.
+            person: As in `from_video`. It matters only if `estimator` finds several people.
+            crop: The region that the clip's frames show. "person" is a crop that follows the
+                person, and None is the whole image. A fixed region is x, y, width and height in
+                pixels of the video.
             max_side: Scale the frames down until their longer side has at most this many pixels,
                 which makes a dense flow faster, but less accurate (docs/reference/config.md).
             rotate: Rotate the frames clockwise by 90, 180 or 270 degrees. The joints and the
                 keypoints are not rotated, so they must already refer to the rotated frames.
             cuts: The frame numbers of the video's scene cuts, counted from 0. "auto" detects them,
                 and `[]` declares that there are none. A cut within the clip gives a warning.
-            focal_length: The camera's focal length with its unit: "1500 px" in pixels of `frames`,
-                or "26 mm" as the 35 mm equivalent. The default is 0.85 times the longer side of the
-                image.
-            intrinsics: fx, fy, cx and cy of a calibrated camera, in pixels of `frames`. Give either
-                these or `focal_length`.
+            focal_length: The camera's focal length with its unit: "1500 px" in pixels of the video,
+                or "26 mm" as the 35 mm equivalent. By default, it is read from a video file, or is
+                assumed to be 0.85 times the longer side of the image.
+            intrinsics: fx, fy, cx and cy of a calibrated camera, in pixels of the video. Give
+                either these or `focal_length`.
             estimator: The source of the 3D joints or the keypoints that you leave out. "mediapipe"
                 runs MediaPipe Pose. A dictionary or `EstimateSettings` names another tool's files
                 or your own pose model.

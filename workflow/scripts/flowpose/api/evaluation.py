@@ -69,15 +69,14 @@ def evaluate(
         joints_2d: The joints of an array `pose` in pixels of the original video, shape (T, J, 2) or
             (F, J, 2). They also give the path of 3D joints that are relative to the body.
         truth_2d: The true 2D joints in pixels of the original video, shape (F, J, 2).
-        skeleton: The names and the order of the J true joints: "coco17", "h36m17", "smpl24",
-            "metro14" or "mediapipe33", or a list with the name of each joint, such as "left_hip".
-            The default is the skeleton in which the clip's 3D joints were provided, or "metro14" if
-            none were provided.
+        skeleton: The J true joints, as `Clip.from_arrays` names them. The default is the skeleton
+            in which the clip's 3D joints were provided, or "metro14" if none were provided.
         pose_skeleton: The joints of an array `pose`, if they differ from `skeleton`.
         axes: The coordinate axes of an array `pose`: "camera", "crop" or "world", as in
             `Clip.from_arrays`.
-        flows: The refined optical flow to score: an `OpticalFlow`, or an array of shape (T-1, H, W,
-            2) in pixels of either the original video or the clip's frames.
+        flows: The dense flow from any estimator, such as the result of `estimate_flow`: an
+            `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either the original
+            video or the clip's frames.
         initial_flows: The flow to score as the initial estimate, in the same form as `flows`. If
             `flows` is a result of `bootstrap`, `estimate_finetuned_flow` or `adapt_flow`, the
             default is that function's flow from before its improvement.

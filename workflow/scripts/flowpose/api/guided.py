@@ -52,12 +52,9 @@ def estimate_flow(
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/how-to/own-network.md). It is used instead of the model and the weights
-            that `flow` specifies. Your network is not quantised.
-        flow: The flow estimator: "dis" (OpenCV's dense inverse search, which needs no PyTorch),
-            "raft" (RAFT with the weights for Sintel), "raft-int8" (quantised, and faster on a CPU),
-            "raft-exact" (RAFT without flowpose's speed optimisations, as in the paper), or a
-            dictionary or `FlowSettings`.
+            their flow (docs/how-to/own-network.md). It replaces the model and the weights of the
+            flow's settings, and is not quantised.
+        flow: The flow estimator, as `video_flow` takes it.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
@@ -139,10 +136,9 @@ def refine_pose(
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
-        flows: The dense flow to fit the pose to, such as the result of `estimate_flow`: an
-            `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either the original
-            video or the clip's frames. With None, the sparse flow that the clip already stores for
-            its keypoints is used. The resulting pose is just as accurate.
+        flows: The dense flow to fit the pose to, in any form that `evaluate` takes. With None, the
+            sparse flow that the clip already stores for its keypoints is used. The resulting pose
+            is just as accurate.
         refinement: The settings of the refinement: a dictionary, `PoseSettings`, or the name of
             built-in settings. "guided" (the default) is the full refinement. "guided-without-flow"
             skips the repairs and ignores the flow, for comparison.
@@ -193,13 +189,13 @@ def adapt_flow(
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
-        flows: The flow to improve, such as the result of `estimate_flow`: an `OpticalFlow`, or an
-            array of shape (T-1, H, W, 2) in pixels of either the original video or the clip's
-            frames.
+        flows: The dense flow from any estimator, such as the result of `estimate_flow`: an
+            `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either the original
+            video or the clip's frames.
         pose: The pose that guides the flow, such as the result of `refine_pose`.
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/how-to/own-network.md). It is used instead of the model and the weights
-            that `crop_flow` specifies.
+            their flow (docs/how-to/own-network.md). It replaces the model and the weights of the
+            flow's settings, and is not quantised.
         crop_flow: The flow estimator for the crops: "dis" (OpenCV's dense inverse search), "raft",
             "raft-int8", "raft-exact", or a dictionary or `FlowSettings`. In a dictionary,
             `crop_area_px` sets the number of pixels of each crop, and `use_pose_motion: False`

@@ -93,14 +93,11 @@ def bootstrap(
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
-        network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/how-to/own-network.md). If given, it is used instead of the network
-            that the argument `flow` selects. A copy is trained, so your module does not change.
+        network: Your own flow network, as `video_flow` takes it. A copy is trained, so your module
+            does not change.
         cycles: The number of cycles, from 1 to 100.
-        flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
-            "raft-int8" is a quantised version, which is faster on a CPU. "raft-exact" runs RAFT
-            exactly as the authors did. You can also pass a dictionary or `FlowSettings` with keys
-            such as `model`, `weights` and `iterations`.
+        flow: The flow network: "raft", "raft-int8" or "raft-exact" as in `video_flow`, or a
+            dictionary or `FlowSettings` with keys such as `model`, `weights` and `iterations`.
         finetuning: The training settings. "fast" briefly trains a part of the network, which is
             feasible on a CPU. "exact" trains as the authors did. You can also pass a dictionary or
             `FinetuningSettings` with keys such as `epochs`, `terms`, `target` and `trained`.
@@ -191,9 +188,8 @@ def finetune(
             `Clip.from_video` or `Clip.from_arrays`.
         pose: The pose that provides the limbs' motion for the training target: `clip.pose`, or a
             refined pose.
-        network: The network to start from, as a `torch.nn.Module` that takes two images and returns
-            their flow (docs/how-to/own-network.md). A copy is trained, so your module does not
-            change. With None, the network is chosen by the argument `flow`.
+        network: Your own flow network, as `video_flow` takes it. A copy is trained, so your module
+            does not change.
         flows: The flow fields that the network estimates for the clip before the training, such as
             the result of `estimate_flow`. If None, they are computed, which takes longer.
         flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
@@ -285,9 +281,7 @@ def estimate_finetuned_flow(
     Args:
         clip: The clip on which the network was finetuned.
         network: The finetuned network, which `finetune` has returned.
-        flows: The flow fields that were estimated for the clip before the finetuning: an
-            `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either the original
-            video or the clip's frames.
+        flows: The flow from before the finetuning, in any form that `adapt_flow` takes.
         flow: The settings of the flow network: "raft", "raft-int8", "raft-exact", or a dictionary
             or `FlowSettings`. Pass the value that you passed to `finetune`.
         finetuning: The training settings: "fast", "exact", or a dictionary or `FinetuningSettings`.
@@ -344,8 +338,9 @@ def refine_pose_paper(
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from
             `Clip.from_video` or `Clip.from_arrays`.
-        flows: The dense flow from any estimator: an `OpticalFlow`, or an array of shape (T-1, H, W,
-            2) in pixels of either the original video or the clip's frames.
+        flows: The dense flow from any estimator, such as the result of `estimate_flow`: an
+            `OpticalFlow`, or an array of shape (T-1, H, W, 2) in pixels of either the original
+            video or the clip's frames.
         refinement: The settings of the pose optimisation: "paper" (as published),
             "paper-without-flow" (an ablation without the flow term), or a dictionary or
             `PaperSettings` with keys such as `steps` and `weights`.

@@ -77,20 +77,19 @@ def video_flow(
             tensor. Frames have the shape (T, H, W, 3) in RGB, or (T, H, W) if they are grey. Their
             values are from 0 to 255, or are floats from 0 to 1.
         people: The people whose poses guide the flow. Pass the result of `video_poses` for this
-            video if you have it. With None, the poses are estimated with the default settings. With
-            a number n, they are estimated for at most n people per frame. With 0, no poses are
-            estimated, which is faster.
-        frames: Which frames to process, as a dictionary or `FrameSettings`. For example, `{"start":
-            2.5, "end": 7, "step": 2}` takes every second frame from 2.5 s to 7 s. The default is
-            all frames.
+            video if you have it, whose `fps`, `rotate` and `cuts` then apply. With None, the poses
+            are estimated with the default settings. With a number n, they are estimated for at most
+            n people per frame. With 0, no poses are estimated, which is faster.
+        frames: Which frames to process, with the keys of `video_poses`. The default is all frames.
         cuts: The frames at which a new shot (an uninterrupted take) begins, counted from 0. "auto"
-            detects the cuts, and `[]` treats the video as one shot. If `people` is a result of
-            `video_poses`, the cuts of that call apply.
+            detects the cuts, and `[]` treats the video as one shot. The people, the camera and the
+            ground plane are estimated separately for each shot.
         fps: The frame rate in Hz. A folder of images and an array of frames need this argument. For
-            a video file, it overrides the file's frame rate: pass 240 for slow motion recorded at
-            240 Hz. If `people` is a result of `video_poses`, the rate of that call applies.
+            a video file, it overrides the rate stored in the file; use this to give the capture
+            rate of a slow-motion video.
         rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
-            shows it. If `people` is a result of `video_poses`, the rotation of that call applies.
+            shows it. All pixel coordinates in the other arguments and in the results then refer to
+            the rotated video.
         max_side: The longer side in pixels to which a larger video is scaled down for the
             computation. The flows are then scaled back to the video's size. None computes them at
             the full size.
@@ -99,9 +98,9 @@ def video_flow(
             faster on a CPU), "raft-exact" (RAFT in float32, exactly as in the paper), or a
             dictionary or `FlowSettings`. The flow of "dis" is then improved in the whole image. The
             flow of a network is improved only around people.
-        network: Your own network for the initial flow, as a `torch.nn.Module` that takes two images
-            and returns their flow (docs/how-to/own-network.md). It is used instead of the estimator
-            that `flow` names.
+        network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
+            their flow (docs/how-to/own-network.md). It replaces the model and the weights of the
+            flow's settings, and is not quantised.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
         jobs: The number of pairs of frames that "dis" computes in parallel. The default depends on
             the cores and the free memory. Do not set this for a flow network, which uses all cores

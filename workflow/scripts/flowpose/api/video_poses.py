@@ -70,12 +70,12 @@ def video_poses(
         fps: The frame rate in Hz. A folder of images and an array of frames need this argument. For
             a video file, it overrides the rate stored in the file; use this to give the capture
             rate of a slow-motion video.
-        rotate: The angle by which to rotate the video clockwise: 0, 90, 180 or 270 degrees. With 0,
-            the video is oriented as in a video player. All pixel coordinates in the other arguments
-            and in the results then refer to the rotated video.
+        rotate: Rotate the video clockwise by 90, 180 or 270 degrees, starting from how a player
+            shows it. All pixel coordinates in the other arguments and in the results then refer to
+            the rotated video.
         focal_length: The camera's focal length with its unit: "1500 px" in pixels of the video, or
-            "26 mm" as the 35 mm equivalent. By default, it is read from the video file, or is
-            assumed to be 0.85 times the longer side of the image.
+            "26 mm" as the 35 mm equivalent. By default, it is read from a video file, or is assumed
+            to be 0.85 times the longer side of the image.
         intrinsics: fx, fy, cx and cy of a calibrated camera, in pixels of the video. Give either
             these or `focal_length`.
         detector: The person detector: "mediapipe", the name of a model on Hugging Face, a function
@@ -93,7 +93,7 @@ def video_poses(
             of built-in settings. "guided-sparse" uses the optical flow at the keypoints.
             "guided-without-flow" is for comparison: it ignores the flow, and does not repair errors
             such as left/right swaps.
-        trust_inputs: Whether to use keypoints and poses that a heuristic refuses
+        trust_inputs: Whether to use keypoints, poses and labels that a heuristic refuses
             (docs/reference/doubts.md). The results then have the doubt "overridden".
         device: Where flowpose runs a custom pose model or detector that it loads itself: "cpu",
             "cuda", or "auto" to use a GPU if available. MediaPipe always runs on the CPU.
