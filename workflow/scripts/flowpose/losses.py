@@ -23,19 +23,11 @@ class PaperEnergy(energy.PaperEnergy):
     `steps.refine_pose_paper` minimises this energy over the joints themselves. To train a pose
     network, pass the network's output instead (docs/tutorials/train-pose.md). Each term is a
     weighted smooth L1 loss, divided by the number of frames (Arko et al. 2022;
-    docs/explanations/paper.md, step 4):
-
-    * `keypoints`: the projected joints should lie on the detected 2D keypoints.
-    * `prior`: the 3D joints should stay near the initial estimate.
-    * `temporal`: the 3D joints should move little from frame to frame.
-    * `camera`: the camera parameters should change little from frame to frame.
-    * `bones`: the bone lengths should change little from frame to frame.
-    * `flow`: the projected joints should move as the optical flow does.
+    docs/explanations/paper.md, step 4).
 
     Args:
         clip: The T frames of one person, with the initial pose and the keypoints.
-        flows: The dense flow from any estimator: an `OpticalFlow`, or an array of shape (T-1, H, W,
-            2) in pixels of either the original video or the clip's frames.
+        flows: The dense flow, in any form that `evaluate` takes.
         weights: The weights that differ from the authors', such as `{"flow": 0.1}`.
         terms: Further terms by name, such as `{"mine": {"function": f, "weight": 1}}`
             (docs/tutorials/extend.md).

@@ -202,8 +202,7 @@ class Clip(InitialEstimate):
             InputError: A setting or a file is not valid, or the video does not show such a person.
 
         Examples:
-            >>> short = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.3})
-            >>> short.keypoints.joints_2d.shape
+            >>> flowpose.Clip.from_video(video, frames={"count": 3}).keypoints.joints_2d.shape
             (3, 14, 2)
         """
         settings = parse_video(**select_video_keys(locals()))
@@ -278,9 +277,8 @@ class Clip(InitialEstimate):
                 assumed to be 0.85 times the longer side of the image.
             intrinsics: fx, fy, cx and cy of a calibrated camera, in pixels of the video. Give
                 either these or `focal_length`.
-            estimator: The source of the 3D joints or the keypoints that you leave out. "mediapipe"
-                runs MediaPipe Pose. A dictionary or `EstimateSettings` names another tool's files
-                or your own pose model.
+            estimator: The source of the 3D joints or the keypoints that you leave out, as in
+                `from_video`.
             interpolate_bad_poses: Whether the filter and the paper's method first replace
                 impossible poses by interpolation. The paper's authors do not.
             trust_inputs: Whether to use keypoints, poses and labels that a heuristic refuses

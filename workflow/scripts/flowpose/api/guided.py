@@ -196,10 +196,9 @@ def adapt_flow(
         network: Your own flow network, as a `torch.nn.Module` that takes two images and returns
             their flow (docs/how-to/own-network.md). It replaces the model and the weights of the
             flow's settings, and is not quantised.
-        crop_flow: The flow estimator for the crops: "dis" (OpenCV's dense inverse search), "raft",
-            "raft-int8", "raft-exact", or a dictionary or `FlowSettings`. In a dictionary,
-            `crop_area_px` sets the number of pixels of each crop, and `use_pose_motion: False`
-            leaves the limbs' motion out of the fusion.
+        crop_flow: The flow estimator for the crops, as `video_flow` takes its `flow`. In a
+            dictionary, `crop_area_px` sets the number of pixels of each crop, and `use_pose_motion:
+            False` leaves the limbs' motion out of the fusion.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:

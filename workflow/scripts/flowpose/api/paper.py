@@ -192,19 +192,16 @@ def finetune(
             does not change.
         flows: The flow fields that the network estimates for the clip before the training, such as
             the result of `estimate_flow`. If None, they are computed, which takes longer.
-        flow: The flow network and its settings. "raft" is RAFT with the weights for Sintel.
-            "raft-int8" is a quantised version, which is faster on a CPU. "raft-exact" runs RAFT
-            exactly as the authors did. You can also pass a dictionary or `FlowSettings` with keys
-            such as `model`, `weights` and `iterations`.
+        flow: The flow network: "raft", "raft-int8" or "raft-exact" as in `video_flow`, or a
+            dictionary or `FlowSettings` with keys such as `model`, `weights` and `iterations`.
         finetuning: The training settings. "fast" briefly trains a part of the network, which is
             feasible on a CPU. "exact" trains as the authors did. You can also pass a dictionary or
             `FinetuningSettings` with keys such as `epochs`, `terms`, `target` and `trained`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
-        The finetuned network, for `estimate_finetuned_flow`. The fast mode only teaches the network
-        to correct this clip's flow near the person. So flowpose refuses such a RAFT for a flow from
-        scratch, unless `trust_inputs` is set. The network passes the doubts of its training, such
+        The finetuned network, for `estimate_finetuned_flow`. The fast mode's RAFT is refused
+        for a flow from scratch (docs/explanations/paper.md). The network passes the doubts of its training, such
         as "loss", to the flows that it estimates.
 
     Raises:
@@ -282,10 +279,8 @@ def estimate_finetuned_flow(
         clip: The clip on which the network was finetuned.
         network: The finetuned network, which `finetune` has returned.
         flows: The flow from before the finetuning, in any form that `adapt_flow` takes.
-        flow: The settings of the flow network: "raft", "raft-int8", "raft-exact", or a dictionary
-            or `FlowSettings`. Pass the value that you passed to `finetune`.
-        finetuning: The training settings: "fast", "exact", or a dictionary or `FinetuningSettings`.
-            Pass the value that you passed to `finetune`.
+        flow: The value that you have passed to `finetune`.
+        finetuning: The value that you have passed to `finetune`.
         device: Where the flow network runs: "cpu", "cuda", or "auto" for a GPU if there is one.
 
     Returns:
@@ -331,9 +326,7 @@ def refine_pose_paper(
     """Optimise a clip's 3D pose so that the motion of its joints agrees with an optical flow.
 
     This is the last step of each cycle of the paper's method. Starting from the clip's initial
-    pose, the Adam optimiser minimises a loss whose terms keep the joints close to the initial
-    estimate, to the 2D keypoints and to the flow, and penalise fast motion and changes of bone
-    length.
+    pose, Adam minimises `losses.PaperEnergy`.
 
     Args:
         clip: The T frames of one person with the initial estimate of the pose, from

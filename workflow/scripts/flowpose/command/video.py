@@ -28,17 +28,9 @@ def extract_video(
 ) -> VideoPoses:
     """Estimate the poses and the optical flow of a video, and write the results into a folder.
 
-    This function does what the command-line tool `flowpose` does for one video. By default, it
-    writes each person's joints and joint angles, and a web page. docs/reference/command.md lists
-    all files.
-
-    Tracks, poses and flows that are already in the folder are reused if the video, the settings and
-    flowpose's code are unchanged. Outdated results are deleted. As an exception, exported optical
-    flow is kept after an update of flowpose, because it is slow to compute. Files that flowpose did
-    not write are never deleted or replaced.
-
-    If a call is interrupted, the next call resumes the work. Progress is logged to the logger
-    `flowpose.status` at the level INFO.
+    This function does what the command `flowpose` does for one video. docs/reference/command.md
+    lists the files, and says which of them a later call reuses or deletes. Progress is logged to
+    the logger `flowpose.status` at the level INFO.
 
     Args:
         video: The path of a video file, or of a folder of images.

@@ -85,11 +85,7 @@ def extract_videos(
     """Estimate the poses and the optical flow of many videos in parallel, and write the results.
 
     This is the Python equivalent of running the command `flowpose` on a data set
-    (docs/how-to/data-set.md). Each video gets the files that `extract_video` writes. Only videos
-    that are new, changed or unfinished are processed.
-
-    A video that fails does not stop the others. But if a pose model or a flow network fails for the
-    first five videos, the run stops.
+    (docs/how-to/data-set.md). Each video gets the files that `extract_video` writes.
 
     The worker processes import your script again. So in a script, call this function below `if
     __name__ == "__main__":`.

@@ -72,8 +72,7 @@ class Result:
     def clip(self) -> Clip:
         """The T frames with the method's initial estimate, for `evaluate` and the other functions.
 
-        `clip.header.index` has the frames' numbers in the video. A study stores only a crop around
-        the person, so the rest of each frame is black.
+        `Clip` says how such a clip differs from others.
         """
         files, estimate = self._files, self._row["estimate"]
         initial = self._read_estimate(estimate)

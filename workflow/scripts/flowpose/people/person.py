@@ -63,14 +63,12 @@ class Person:
         time: The time of each frame in s after the start of the video, shape (T,).
         estimated: Which frames have an estimate, shape (T,). In the other frames, the pose is
             interpolated.
-        confidence: The keypoint detector's confidence in each joint, from 0 to 1, shape (T, J). It
-            is 0 outside the image and in frames without an estimate. It is NaN for joints that the
-            detector does not provide.
+        confidence: As in a `Pose`, shape (T, J), but 0 outside the image and in frames without an
+            estimate.
         camera_to_world: The rigid transform from `joints_camera` to `joints_world`, shape (4, 4).
         carried: True where the detector has misplaced a keypoint, so that it was tracked by optical
             flow instead, shape (T, J).
-        contact: True where a heel or a toe rests from this frame to the next, shape (T, J). Without
-            heels and toes, the ankles take their place.
+        contact: As in a `Pose`, shape (T, J), but never None.
         pose: The `Pose` that was passed in. Unlike `joints_camera`, it is not rescaled when the
             people of a video are placed on a common ground plane.
         header: The frame numbers and timestamps of the T frames, and how they were cropped.
@@ -79,8 +77,7 @@ class Person:
         is_refined: Whether `pose` is the result of a refinement, and not the initial estimate.
         is_lifted: Whether the joints' depth is a monocular estimate by MediaPipe or by flowpose's
             2D-to-3D lifting network. False if it comes from another 3D pose estimator.
-        doubts: The known reasons why the pose may be wrong (docs/reference/doubts.md), each with a
-            `kind`, such as "reflection" or "sideways", and a `message`.
+        doubts: The doubts of the clip and of the pose.
 
     Examples:
         >>> clip = flowpose.Clip.from_video(video, frames={"rate": 10, "end": 0.5})

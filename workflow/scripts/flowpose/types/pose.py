@@ -221,8 +221,8 @@ class Pose:
         has_doubtful_slope: Whether the ground seems to slope, so that the vertical may be wrong.
         origin: A hash of the video, the frames and the crop that the pose belongs to. It is empty
             for a pose that you have built or read yourself.
-        doubts: The known reasons why the pose may be wrong (docs/reference/doubts.md), each with a
-            `kind` and a `message`. They include those of the estimate and of the flow.
+        doubts: The known reasons why the pose may be wrong (docs/reference/doubts.md), with those
+            of the estimate and of the flow.
 
     Examples:
         >>> import numpy as np
@@ -270,11 +270,7 @@ class Pose:
 
     @property
     def joints_camera(self) -> Joints3D:
-        """The absolute joint positions in camera coordinates, in metres, shape (T, 14, 3).
-
-        x points right, y down and z forward. These are the root-relative joints plus the position
-        of the root.
-        """
+        """The absolute joint positions in camera coordinates, in metres, shape (T, 14, 3)."""
         placed = self.joints_3d + self.root_translation[:, None]
         return turn_placed_joints(placed) if self.traits.in_crop_camera else placed
 
@@ -308,8 +304,7 @@ class Pose:
     def joints_world(self) -> Joints3D | None:
         """The joint positions in world coordinates, in metres, shape (T, 14, 3).
 
-        y points up, and the ground is at y = 0. The value is None if the transform
-        `camera_to_world` is unknown, as it is before the pose has been refined.
+        The value is None without `camera_to_world`.
         """
         if self.camera_to_world is None:
             return None
@@ -317,10 +312,7 @@ class Pose:
 
     @property
     def estimated(self) -> FrameMask:
-        """A mask of the frames that have a usable pose estimate, shape (T,).
-
-        It is false for the frames that are listed in `missing`.
-        """
+        """A mask of the frames that are not `missing`, shape (T,)."""
         return ~np.isin(np.arange(len(self.joints_3d)), self.missing)
 
     @property

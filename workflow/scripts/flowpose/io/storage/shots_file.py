@@ -51,9 +51,8 @@ def write_shots(path: File, header: FramesHeader) -> None:
 def read_first_frames(path: File) -> list[int]:
     """Read the frame numbers at which the shots of a video begin from a CSV file.
 
-    A shot is a continuous stretch of video between two cuts. The command `flowpose` lists the shots
-    that it has detected in shots.csv. To correct them, edit that file, read it with this function,
-    and pass the result as the argument `cuts` of `video_poses` or `video_flow`.
+    To correct the cuts that the command `flowpose` has detected, edit its shots.csv, and pass the
+    result of this function as the argument `cuts`.
 
     Args:
         path: A table with a column `first_frame`, such as shots.csv. Other columns are ignored.
