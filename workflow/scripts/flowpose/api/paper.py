@@ -201,8 +201,8 @@ def finetune(
 
     Returns:
         The finetuned network, for `estimate_finetuned_flow`. The fast mode's RAFT is refused
-        for a flow from scratch (docs/explanations/paper.md). The network passes the doubts of its training, such
-        as "loss", to the flows that it estimates.
+        for a flow from scratch (docs/explanations/paper.md). The network passes the doubts of its
+        training, such as "loss", to the flows that it estimates.
 
     Raises:
         InputError: PyTorch is not installed, `clip` is not a single `Clip`, a setting is not valid,

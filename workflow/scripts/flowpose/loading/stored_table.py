@@ -24,13 +24,10 @@ def read_main_table(study: Path) -> pd.DataFrame:
     Raises:
         InputError: There is no table, or it is outdated.
     """
-    stamps = Stamps(study)
-    _check_exists(study)
+    description = read_description(study)
     table = read_table(study / "table.csv").set_index("method")
-    if stamps.read_stored(TABLE):
-        check_current(stamps, TABLE)
-        return table
-    for method, path in list_scores(study, read_description(study)):
+    # A table with a stamp has all doubts already.
+    for method, path in [] if Stamps(study).read_stored(TABLE) else list_scores(study, description):
         if doubts := path.exists() and doubt_older_scores(path):
             earlier = table.get("doubts", pd.Series()).fillna("").get(method, "")
             table.loc[method, "doubts"] = " ".join(sorted({*earlier.split(), name_kinds(doubts)}))
@@ -44,7 +41,8 @@ def read_description(study: Path) -> StudyDescription:
         InputError: There is no table, or it is outdated.
     """
     stamps = Stamps(study)
-    _check_exists(study)
+    remedy = "a run writes it last. Each Result has its scores"
+    check((study / "table.csv").is_file(), study, "the study has no table yet", remedy)
     with wrap_read_errors(study / TABLE):
         contents = upgrade_description(study, read_values(study, "tables"))
     description = StudyDescription.from_dict(contents)
@@ -84,8 +82,3 @@ def read_table(path: Path) -> pd.DataFrame:
     # The file has an apostrophe before a text that a spreadsheet would take for a formula.
     table[texts] = table[texts].replace(r"^'(?=\s*[-=+@])", "", regex=True)
     return table
-
-
-def _check_exists(study: Path) -> None:
-    remedy = "a run writes it last. Each Result has its scores"
-    check((study / "table.csv").is_file(), study, "the study has no table yet", remedy)
