@@ -174,11 +174,16 @@ def test_figure_and_report(finished):
     assert re.search(" 2 sequences.* toy", tex)
 
 
-def test_a_log_has_the_whole_processor_time(finished):
-    """Importing PyTorch takes far longer than the toy's flow."""
-    log = (finished.folder / "results/toy/right/logs/estimate_flow.small.log").read_text()
-    (whole,), (part,) = (re.findall(rf"{x} (\S+) s", log) for x in ("processor time:", "took"))
-    assert float(whole) > float(part) + 0.5
+@pytest.mark.slow
+def test_a_log_has_the_whole_processor_time(project):
+    """The job's imports use two seconds of the processor."""
+    script = project.folder / "workflow/scripts/stages/filter_pose.py"
+    script.write_text("import time\nwhile time.process_time() < 2: pass\n" + script.read_text())
+    target = "results/toy/right/filter/toy.gaussian/pose.h5"
+    run = project.snakemake(target=target, fork_jobs=False)
+    assert run.ok, run.text
+    (log,) = (project.folder / "results/toy/right").rglob("filter_pose*.log")
+    assert float(re.search(r"processor time: (\S+) s", log.read_text())[1]) >= 2
 
 
 def test_finetuned_weights_can_be_used_again(finished):

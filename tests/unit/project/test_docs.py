@@ -20,6 +20,7 @@ import flowpose.losses
 from flowpose.api.poses import plan_poses
 from flowpose.api.video_flow import parse_video_flow
 from flowpose.settings import EnergySettings, ExtractionSettings
+from launching.calm import nest_key
 from planning.configuration import Config
 from tools import api_reference, generate, rule_graphs, site_files
 
@@ -135,7 +136,8 @@ def list_configs(page):
         yield ["config/h36m.yaml"] * ("{subject}" in block), yaml.safe_load(block)
     page = page.replace("\\\n", "")
     for before, keys in re.findall(r"([^`\n]*)--config (\S+=[^`#\n]+)", page):
-        yield re.findall(r"config/\w+\.yaml", before), parse_config(shlex.split(keys))
+        items = [nest_key(item) for item in shlex.split(keys)]
+        yield re.findall(r"config/\w+\.yaml", before), parse_config(items)
 
 
 @pytest.mark.parametrize("name", PAGES)

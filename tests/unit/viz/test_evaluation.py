@@ -202,10 +202,13 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(
             colour(2 * t, wrists[t] - [70, 0]), to_rgb(COLOURS["truth"]), atol=45
         )
     np.testing.assert_allclose(colour(8, wrists[4] - [70, 0]), GREY, atol=6)
-    np.testing.assert_allclose(images[:, HEIGHT + 100, 100], [RED] * 11, atol=12)
+    # The last frame has no flow.
+    np.testing.assert_allclose(images[-1, [HEIGHT + 100, 2 * HEIGHT + 100], 100], 200, atol=12)
+    images = images[:-1]
+    np.testing.assert_allclose(images[:, HEIGHT + 100, 100], [RED] * 10, atol=12)
     # Pair 1 lasts for frames 2 and 3. The pan has no colour.
-    np.testing.assert_allclose(images[:, HEIGHT + 210, 100], [WHITE] * 11, atol=12)
-    after = [(0, 209, 255)] * 2 + [WHITE] * 2 + [(0, 209, 255)] * 7
+    np.testing.assert_allclose(images[:, HEIGHT + 210, 100], [WHITE] * 10, atol=12)
+    after = [(0, 209, 255)] * 2 + [WHITE] * 2 + [(0, 209, 255)] * 6
     np.testing.assert_allclose(images[:, 2 * HEIGHT + 100, 100], after, atol=12)
 
 

@@ -105,11 +105,11 @@ def list_series(study: StudyDescription, key: str) -> list[Series]:
     rows = list(study.methods.values())
     swept = [row for row in rows if key in row.swept]
     names = {row.name for row in swept}
-    names = {row.series for row in swept}
+    series = {row.series for row in swept}
 
     def is_reference(row: MethodRow) -> bool:
         baseline = study.methods.get(row.compared_with or "")
-        if row.is_control and baseline and baseline.series in names:
+        if row.is_control and baseline and baseline.series in series:
             return True
         # An initial estimate, or a control that names no baseline, belongs to what it starts from.
         starts = (_has_same_start(row, other) for other in swept)
