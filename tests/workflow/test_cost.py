@@ -170,7 +170,7 @@ def test_a_finetuning_needs_no_temporary_folder_and_gets_more_time_in_its_second
     options = ["--retries", "1", "--set-resources", "finetune:tmpdir=scratch"]
     run = project.snakemake(*options, target="results/toy/right/paper/toy.small.fast/weights_1.pt")
     assert run.ok, run.text
-    assert re.findall(r"runtime=(\d+)", run.text) == ["11", "22"]
+    assert re.findall(r"runtime=(\d+)", run.text) == ["12", "24"]
 
 
 @pytest.mark.release

@@ -12,7 +12,7 @@ import pandas as pd
 import pytest
 from page_content import read_data
 from textured_man import FOCAL_PX, JOINTS, SIZE, draw_frames, project
-from toy import new_project
+from toy import WHOLE_FRAMES, new_project
 from video_files import write_video
 
 import flowpose
@@ -159,6 +159,7 @@ def test_each_kind_reaches_every_table_export_and_page(tmp_path, monkeypatch):
     config = {
         "dataset": "toy",
         "device": "cpu",
+        **WHOLE_FRAMES,
         **VIDEO,
         "sequences": {"man": sequence | {"truth": {"format": "npz", "file": "labels.npz"}}},
         "estimators": {"mine": ESTIMATOR},

@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 import torch
 import yaml
-from toy import CONFIG, ESTIMATES, ROOT, SIDE
+from toy import CONFIG, ESTIMATES, ROOT, SIDE, WHOLE_FRAMES
 from toy_jobs import without_settings
 
 import flowpose
@@ -36,7 +36,7 @@ def demo(project):
     """A project in which one sequence of the toy takes the place of the demo."""
     (project.folder / "my_network.py").write_text(NETWORK)
     config = {name: CONFIG[name] for name in ("dataset", "device", "frames", "refinements")}
-    config["trust_inputs"] = True
+    config |= {"trust_inputs": True, **WHOLE_FRAMES}
     estimators = {"estimators": {"mediapipe": ESTIMATES["right"]}}
     config["sequences"] = {"right": CONFIG["sequences"]["right"] | estimators}
     (project.folder / "config" / "config.yaml").write_text(yaml.safe_dump(config))

@@ -186,11 +186,11 @@ def test_the_papers_refinement_follows_any_flow_without_a_finetuning(project):
 
 @pytest.mark.parametrize("option", ["--profile", "--workflow-profile"])
 def test_the_profile_for_slurm_keeps_its_time_limits(project, option):
-    """The 30,000 steps take 42.5 minutes on a GPU. The refinement has the profile's default."""
+    """The 30,000 steps and the start take 43 minutes on a GPU. The refinement has the default."""
     project.set("finetunings.fast", {"epochs": 7500, "max_steps": None})
     project.set("device", "cuda")
     pose = "results/toy/right/paper/toy.small.fast/paper/pose_1.h5"
     run = project.snakemake("--dry-run", option, "profiles/slurm", target=pose)
     resources = dict(re.findall(r"rule (\w+):\n(?:    .*\n)*?    resources: (.*)", run.text))
-    assert "runtime=95" in resources["finetune"], run.text
+    assert "runtime=96" in resources["finetune"], run.text
     assert "runtime=30" in resources["refine_pose_paper"]
