@@ -241,6 +241,8 @@ def test_a_further_export_refines_nothing_and_equals_that_of_a_first_run(searche
     first = flowpose.steps.extract_video("two.mkv", "first", keys | exports)
     flowpose.steps.extract_video("two.mkv", "later", keys)
     monkeypatch.setattr("flowpose.api.poses.refine_pose", None)
+    # The table of shots would import pandas.
+    monkeypatch.setattr("flowpose.api.pose_result.tabulate_shots", None)
     later = flowpose.steps.extract_video("two.mkv", "later", keys | exports)
     files = [file for file in Path("first").rglob("[!.]*.*") if ".flowpose" not in file.parts]
     for file in (file for file in files if file.suffix != ".h5"):

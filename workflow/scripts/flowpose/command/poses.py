@@ -41,7 +41,7 @@ class SavedPoseEstimation(PoseEstimation):
 
     def __init__(self, extraction: Extraction) -> None:
         super().__init__(extraction.video, extraction.plan.poses)
-        self._extraction = extraction
+        self._extraction, self.n_shots = extraction, 0
 
     def find_cuts(self) -> tuple[list[int], list[Doubt]]:
         """Find the cuts, and save the shots between them as shots.csv."""
@@ -51,7 +51,8 @@ class SavedPoseEstimation(PoseEstimation):
             write_shots(path, header.with_cuts(self.search_cuts()))
 
         _, *cuts = read_first_frames(self._extraction.update("shots.csv", write))
-        status.info("The video has %s.", format_count(len(cuts) + 1, "shot"))
+        self.n_shots = len(cuts) + 1
+        status.info("The video has %s.", format_count(self.n_shots, "shot"))
         return cuts, [Doubt(*item) for item in self._extraction.results.entries["shots.csv"].doubts]
 
     def track(self, settings: VideoSettings) -> People:

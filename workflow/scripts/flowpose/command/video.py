@@ -79,26 +79,26 @@ def run_steps(extraction: Extraction, overwrite: bool = False) -> VideoPoses:
 
     with extraction.open_results(overwrite) as results:
         with collect_warnings() as later, collect_warnings(ResultFolder.__module__) as on_deletion:
-            people = SavedPoseEstimation(extraction).run()
+            people = (estimation := SavedPoseEstimation(extraction)).run()
             # The arrays of all tracks would otherwise stay in memory while the flow is computed.
             return_freed_memory()
             write_exports(extraction, people)
             flows.write(people)
         extraction.check_unchanged()
         n_frames = len(flows.frames["flow.h5"].index)
-        row = _make_row(results, people, n_frames, warnings + later)
+        row = _make_row(results, people, n_frames, estimation.n_shots, warnings + later)
         results.finish(row, [text for text in warnings + later if text not in on_deletion])
     return people
 
 
 def _make_row(
-    results: ClipFolder, people: VideoPoses, n_frames: int, warnings: list[str]
+    results: ClipFolder, people: VideoPoses, n_frames: int, n_shots: int, warnings: list[str]
 ) -> ClipRow:
     """Collect a video's row for videos.csv, with the warnings of this run and of older results."""
     earlier = [text for name in results.list_retained() for text in results.entries[name].warnings]
     row = {
         "frames": n_frames,
-        "shots": len(people.shots),
+        "shots": n_shots,
         "people": len(people),
         "doubts": name_kinds(people.doubts),
         "warnings": "; ".join(dict.fromkeys(warnings + earlier)),
