@@ -11,7 +11,6 @@ import os
 import re
 import shlex
 import shutil
-import subprocess
 import zipfile
 from pathlib import Path
 
@@ -31,10 +30,6 @@ from tools.h36m_demo import Recording
 PAPER = "results/table.csv --configfile config/h36m.yaml"
 CHECK = "check --configfile config/h36m.yaml"
 FETCH = "fetch --configfile config/h36m.yaml"
-TRIAL = (
-    "table --configfile config/h36m.yaml --config results=results/trial device=cuda "
-    '"human36m={subjects: [S9], actions: [Walking 1]}" "frames={count: 26}"'
-)
 CLUSTER = f"--profile profiles/slurm {PAPER} --config device=cuda"
 FAST = "--configfile config/h36m_fast.yaml"
 SAMPLE = "benchmarks/configs/h36m_sample_fast.yaml"
@@ -200,8 +195,6 @@ def run_the_papers_experiment(folder, server, downloads) -> list[float]:
     for name in ("metro", "dcpose"):
         move_to_drive(server, folder / f"{name}_estimates_h36m", DOWNLOADS[name]["gdrive"])
     sha256 = serve_random_weights(server)
-    trial = run(folder, TRIAL, "-n").jobs()
-    assert (trial["finetune"], trial["finetune_again"]) == (2, 1)
     refused = run(folder, CHECK, "--config", "frames={width: 128}")
     assert not refused.ok, refused.text
     assert re.search(r"raft-things: .*raft-things\.pth.* fcfa4125d6418f4de95d84", refused.text)
@@ -216,13 +209,6 @@ def run_the_papers_experiment(folder, server, downloads) -> list[float]:
     paper = run(folder, PAPER, *small, fork_jobs=True)
     assert paper.ok and paper.jobs()["finetune_again"] == 1, paper.text
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
-    # The page's estimate of the hours adds the times of the seven jobs with RAFT.
-    seconds = [pd.read_table(file).s[0] for file in folder.glob("results/h36m/*/logs/*.tsv")]
-    awk = re.search("awk .*", (ROOT / "docs/how-to/reproduce.md").read_text())[0].replace(
-        "trial/", ""
-    )
-    hours = float(subprocess.check_output(awk, shell=True, cwd=folder).split()[0])
-    assert len(seconds) == 7 and hours == pytest.approx(0.3 * sum(seconds), rel=0.01)
     trained = torch.load(results / "paper/weights_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"

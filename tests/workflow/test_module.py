@@ -7,6 +7,7 @@ import sys
 import zipfile
 from pathlib import Path
 
+import pandas as pd
 import pytest
 import yaml
 from faulty_runs import Fault
@@ -67,15 +68,16 @@ def test_results_are_current_wherever_the_workflow_lies(finished, tmp_path):
 
 
 @pytest.mark.release
-def test_results_can_be_adopted_by_a_module(finished, tmp_path):
+def test_a_module_reuses_the_trainings_of_a_study_and_gets_its_table(finished, tmp_path):
     """Its settings files differ, because it knows the user's files by their paths and dates."""
     folder = without_sources(finished, tmp_path / "user", "profiles")
     project, table = deploy(folder, repr(str(SNAKEFILE)), CONFIG), "results/toy/table.tex"
-    assert project.snakemake("--until", "flowpose_write_settings", target=table).ok
-    assert project.snakemake("--touch", target=table).ok
-    report = ["--report", "report.zip", "--report-after-run"]
-    run = project.snakemake(*report, "--forcerun", "flowpose_make_tables", target=table)
-    assert run.ok and run.jobs() == {"flowpose_make_tables": 1}, run.text
+    run = project.snakemake("--report", "report.zip", "--report-after-run", target=table)
+    assert run.ok, run.text
+    n_trainings = run.jobs()["flowpose_finetune"] + run.jobs()["flowpose_finetune_again"]
+    assert run.text.count("the same training was done before") == n_trainings == 4
+    before, after = (each.read_table("results/toy/table.csv") for each in (finished, project))
+    pd.testing.assert_frame_equal(after, before, rtol=1e-4)
     assert project.planned(target=table) == {}
     # The report of the user's workflow must not have the introduction of flowpose.
     with zipfile.ZipFile(folder / "report.zip") as archive:

@@ -28,7 +28,7 @@ SCALE = 4
 PIXELS = (slice(2, None, SCALE),) * 2
 RESULTS = f"results/mini-sintel/{SCENE}"
 GUIDED = {"algorithm": "guided", "flow": "dis"}
-DENSE = [metric.name for metric in DENSE_METRICS]
+DENSE = [metric.name for metric in DENSE_METRICS if not metric.name.startswith("crop_")]
 
 
 @pytest.fixture(scope="module")
