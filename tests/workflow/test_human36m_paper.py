@@ -209,6 +209,9 @@ def run_the_papers_experiment(folder, server, downloads) -> list[float]:
     paper = run(folder, PAPER, *small, fork_jobs=True)
     assert paper.ok and paper.jobs()["finetune_again"] == 1, paper.text
     results = folder / "results/h36m/S9 Walking 1/paper/metro.raft-exact.exact"
+    # Each of the seven jobs with RAFT states its time.
+    seconds = [pd.read_table(file).s[0] for file in folder.glob("results/h36m/*/logs/*.tsv")]
+    assert len(seconds) == 7 and min(seconds) > 0
     trained = torch.load(results / "paper/weights_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"

@@ -72,12 +72,13 @@ def test_a_module_reuses_the_trainings_of_a_study_and_gets_its_table(finished, t
     """Its settings files differ, because it knows the user's files by their paths and dates."""
     folder = without_sources(finished, tmp_path / "user", "profiles")
     project, table = deploy(folder, repr(str(SNAKEFILE)), CONFIG), "results/toy/table.tex"
+    (folder / "results/toy/table.csv").unlink()
     run = project.snakemake("--report", "report.zip", "--report-after-run", target=table)
     assert run.ok, run.text
     n_trainings = run.jobs()["flowpose_finetune"] + run.jobs()["flowpose_finetune_again"]
     assert run.text.count("the same training was done before") == n_trainings == 4
     before, after = (each.read_table("results/toy/table.csv") for each in (finished, project))
-    pd.testing.assert_frame_equal(after, before, rtol=1e-4)
+    pd.testing.assert_frame_equal(after, before, check_exact=True)
     assert project.planned(target=table) == {}
     # The report of the user's workflow must not have the introduction of flowpose.
     with zipfile.ZipFile(folder / "report.zip") as archive:
