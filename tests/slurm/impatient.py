@@ -17,6 +17,6 @@ async def _sleep(_: RemoteExecutor) -> None:
 
 
 RemoteExecutor.sleep = _sleep
-# The default of SLURM, s, which up.sh does not change.
-snakemake_executor_plugin_slurm.get_min_job_age = lambda: 300
+# As in up.sh, s.
+snakemake_executor_plugin_slurm.get_min_job_age = lambda: 86400
 main(sys.argv[1:])

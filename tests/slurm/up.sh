@@ -57,6 +57,8 @@ MpiDefault=none
 SelectType=select/cons_tres
 SelectTypeParameters=CR_Core_Memory
 AccountingStorageType=accounting_storage/none
+# Tests ask about a job when the whole run has ended. By default, SLURM forgets it after 300 s.
+MinJobAge=86400
 # A job that takes more memory than it asked for is killed within a second.
 JobAcctGatherType=jobacct_gather/linux
 JobAcctGatherFrequency=1
