@@ -200,6 +200,12 @@ def test_a_curve_wraps_only_in_a_whole_turn_and_while_the_head_is_down(sign):
     assert abs(found[jump]) >= 160 and found[0] == found[-1] == 0
 
 
+def test_each_of_several_curves_wraps_on_its_own():
+    handstand, walk, unknown = [170, np.nan, -175, -170], [-170, -150, -20, 5], [np.nan] * 4
+    found = unwrap_degrees(np.transpose([walk, handstand, unknown]))
+    np.testing.assert_allclose(found.T, [walk, [170, np.nan, 185, 190], unknown])
+
+
 def test_differences_of_angles_go_the_short_way():
     a, b = np.array([170.0, 10.0, -90.0]), np.array([-170.0, 30.0, 90.0])
     assert angle_differences(a, b).tolist() == [20, 20, 180]

@@ -123,7 +123,7 @@ def name_angles(
     }
 
 
-def unwrap_degrees(angle: Angle) -> Angle:
+def unwrap_degrees(angle: Float[np.ndarray, "T *n"]) -> Float[np.ndarray, "T *n"]:
     """Remove the jumps of 360 degrees from a time series of angles that wraps at ±180 degrees.
 
     For example, the trunk's lean in a handstand should go from 175 to 185 degrees, not to -175.
@@ -132,7 +132,8 @@ def unwrap_degrees(angle: Angle) -> Angle:
     jump, and the upright trunk is at about 0 degrees again afterwards, not at 360.
 
     Args:
-        angle: The angle in each frame in degrees, shape (T,). NaN stays NaN.
+        angle: The angle in each frame in degrees, shape (T,), or several such time series, shape
+            (T, ...). NaN stays NaN.
 
     Returns:
         The angles, each shifted by a multiple of 360 degrees.
@@ -141,8 +142,22 @@ def unwrap_degrees(angle: Angle) -> Angle:
         >>> unwrap_degrees(np.array([160, 170, -175, np.nan, -178])).tolist()
         [160.0, 170.0, 185.0, nan, 182.0]
     """
-    curves = (angle - 360 * np.ceil((angle - highest) / 360) for highest in _WRAP_DEG)
-    return min(curves, key=lambda curve: np.sum(np.abs(np.diff(curve[np.isfinite(curve)])) > 180))
+    series = angle.reshape(len(angle), -1)
+    result = _wrap_degrees(series, _WRAP_DEG[0])
+    # Only a series that spans over half a turn can have a jump, and hardly any does.
+    for n in np.flatnonzero(np.fmax.reduce(result) - np.fmin.reduce(result) > 180):
+        curves = (_wrap_degrees(series[:, n], highest) for highest in _WRAP_DEG)
+        result[:, n] = min(curves, key=_count_jumps)
+    return result.reshape(angle.shape)
+
+
+def _wrap_degrees(angle: Degrees, highest: float) -> Degrees:
+    """Shift each angle by whole turns into the 360 degrees that end at `highest`."""
+    return angle - 360 * np.ceil((angle - highest) / 360)
+
+
+def _count_jumps(curve: Angle) -> int:
+    return int(np.sum(np.abs(np.diff(curve[np.isfinite(curve)])) > 180))
 
 
 def angle_differences(a: Degrees, b: Degrees) -> Degrees:

@@ -353,7 +353,7 @@ class Person:
             block = slice(start, start + BLOCK_FRAMES)
             for name, values in joint_angles(mask_points(joints[block], is_known), self.up).items():
                 angles[name][block] = np.where(is_given[block], values, np.nan)
-        return {name: np.apply_along_axis(unwrap_degrees, 0, angles[name]) for name in ANGLES}
+        return {name: unwrap_degrees(angles[name]) for name in ANGLES}
 
     def find_uncertain_angles(self) -> dict[str, JointMask]:
         """Find the joint angles whose expected error is too large to trust them.
