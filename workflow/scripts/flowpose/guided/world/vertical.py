@@ -232,12 +232,16 @@ def measure_heights(joints: Points3D, up: Float[np.ndarray, "*K 3"]) -> Float[np
 
 def standing_balance(ups: Directions, body: Body) -> CandidateScores:
     """A body that stands or hangs is in balance."""
+    if not body.stands.any():
+        return np.zeros(len(ups))
     logs = np.log(_score_balance(ups, body)[body.stands] + _UNBALANCED_PROBABILITY)
-    return np.asarray(body.trust * logs.sum(0) / max(len(logs), 1))
+    return np.asarray(body.trust * logs.sum(0) / len(logs))
 
 
 def other_balance(ups: Directions, body: Body) -> CandidateScores:
     """In any other posture, the body is in balance, or an unseen object supports it."""
+    if body.stands.all():
+        return np.zeros(len(ups))
     # Sitting upright counts twice, because it needs no floor under the lowest joints.
     balance = _score_balance(ups, body) + _score_upright(ups, body)
     logs = np.log(balance[~body.stands] + _SUPPORTED_PROBABILITY)
