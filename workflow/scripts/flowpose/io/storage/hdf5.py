@@ -128,8 +128,9 @@ def read_attributes(h5: h5py.File, *names: str) -> dict[str, Any]:
     Raises:
         FlowposeError: A newer flowpose has written the file.
     """
-    wanted = [name for name in h5.attrs if not names or name in (*names, *VERSION_ITEM)]
-    return upgrade_attributes(h5.filename, {name: h5.attrs[name] for name in wanted})
+    stored = h5.attrs
+    wanted = [name for name in stored if not names or name in (*names, *VERSION_ITEM)]
+    return upgrade_attributes(h5.filename, {name: stored[name] for name in wanted})
 
 
 def open_unlocked(path: Path | str) -> h5py.File:
@@ -169,11 +170,12 @@ def open_file(path: File) -> Iterator[h5py.File]:
     with h5:
         # HDF5 checks the metadata of an item only when it is read, so read all of them now.
         with wrap_read_errors(path):
-            read_attributes(h5)
-            names: list[str] = []
-            h5.visit(names.append)
+            read_attributes(h5, *VERSION_ITEM)
+            # h5py's objects for groups and datasets would take three times as long.
+            names: list[bytes] = []
+            h5py.h5o.visit(h5.id, names.append)
             for name in names:
-                list(h5[name].attrs)
+                h5py.h5a.iterate(h5py.h5o.open(h5.id, name), lambda _: None)
         yield h5
 
 
