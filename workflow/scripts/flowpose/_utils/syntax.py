@@ -10,6 +10,7 @@ import os
 import re
 from collections.abc import Callable, Collection, Iterable
 from functools import cache
+from itertools import product, starmap
 from pathlib import Path
 from typing import NamedTuple
 
@@ -104,13 +105,14 @@ def find_module(name: str, root: Path) -> list[Path]:
         The `__init__.py` of each enclosing package, and then the module's own file. The list is
         empty if the name is not under `root`.
     """
-    # Most names are of installed packages.
-    package = name.partition(".")[0]
-    if not name or not ((root / package).exists() or (root / f"{package}.py").exists()):
-        return []
-    path = root.joinpath(*name.split("."))
-    own = [file for file in (path.with_suffix(".py"), path / "__init__.py") if file.is_file()]
-    return find_module(name.rpartition(".")[0], root) + own
+    # Each start of the workflow looks up thousands of names, for which pathlib is too slow.
+    files, stem = list[str](), str(root)
+    for part in name.split(".") if name else []:
+        stem += f"/{part}"
+        files += filter(os.path.isfile, (f"{stem}.py", f"{stem}/__init__.py"))
+        if not os.path.isdir(stem):  # noqa: PTH112
+            break
+    return list(map(Path, files))
 
 
 def follow_imports(
@@ -135,7 +137,7 @@ def follow_imports(
         The sorted absolute paths.
     """
     folders, visited, frontier = set(roots), set[Path](), set(files).difference(ignored)
-    names = set[str]()
+    names, searched = set[str](), set[tuple[str, Path]]()
     while frontier:
         visited |= frontier
         found = set[Path]()
@@ -151,6 +153,8 @@ def follow_imports(
                 else:
                     names.add(name)
         # A folder that one file has added also serves the imports of the files before.
-        found.update(*(find(name, folder) for name in names for folder in folders))
+        searches = set(product(names, folders)) - searched
+        searched |= searches
+        found.update(*starmap(find, searches))
         frontier = found.difference(visited, ignored)
     return sorted(visited)
