@@ -3,6 +3,7 @@
 import atexit
 import gc
 import os
+import sys
 from pathlib import Path
 
 # Jobs have the same setting. With more threads than cores, threads would wait for each other.
@@ -12,6 +13,7 @@ os.environ["OPENCV_FOR_THREADS_NUM"] = "1"
 os.environ["OMP_WAIT_POLICY"] = "PASSIVE"
 # Otherwise, each of a thousand jobs would compile the library again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+sys.dont_write_bytecode = False
 # Some tests run make. It must not inherit the options of the make that runs the tests.
 os.environ.pop("MAKEFLAGS", None)
 # The large imports make many objects, but no garbage.
@@ -37,26 +39,11 @@ from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS
 
 keep_freed_memory()
 
-pytest_plugins = ["toy_fixtures", "history"]
+pytest_plugins = ["durations", "toy_fixtures", "history"]
 
 # Hypothesis tries the same examples in every run. There is no deadline, as the machine may be busy.
 settings.register_profile("flowpose", derandomize=True, deadline=None, max_examples=50)
 settings.load_profile("flowpose")
-
-
-# The slowest test files, the slowest first. If they ran last, the other workers would be idle.
-_LONGEST = [
-    "installed",
-    "h36m_demo",
-    "paper",
-    "extend",
-    "api",
-    "kept_results",
-    "reruns",
-    "demo",
-    "shots",
-    "command",
-]
 
 # METRO_14 joints of a man who stands with his arms out, relative to the middle of his hips, mm.
 _BODY_MM = [
@@ -77,15 +64,7 @@ _BODY_MM = [
 ]
 
 
-def pytest_collection_modifyitems(items):
-    """Run the slowest test files first, then other tests of the workflow, and unit tests last."""
-
-    def place(item):
-        name = item.path.stem.removeprefix("test_")
-        rank = _LONGEST.index(name) if name in _LONGEST else len(_LONGEST)
-        return rank, item.path.parent.name != "workflow"
-
-    items.sort(key=place)
+def pytest_collection_finish():
     # On first use, Hypothesis searches the objects that are not frozen, and would warn.
     given(strategies.none())(lambda _: None)()
     # The modules are no garbage. Searching them again and again takes long.
