@@ -1,7 +1,8 @@
 """Runs Snakemake and its jobs in forks of a process that has already imported the large packages.
 
-This saves two seconds per run, and up to five per job. The tests have about two hundred runs. The
-project's own code is imported anew by each run, so tests can edit it.
+This saves two seconds per run, and up to five per job. The tests have about two hundred runs. That
+process has imported flowpose, too. If a test has edited its copy of the code, the fork imports the
+copy instead.
 """
 
 import atexit
@@ -19,42 +20,41 @@ import time
 import traceback
 from collections.abc import Callable, Sequence
 from functools import partial, partialmethod
+from itertools import chain
 from pathlib import Path
 
 _TESTS = Path(__file__).parents[1]
 LONGEST_S = 1800
 FORKS = multiprocessing.get_context("forkserver")
-_PRELOADED = """
-snakemake.cli snakemake.report.html_reporter snakemake.script snakemake_executor_plugin_slurm
-nbformat smart_open yte av cv2 filelock h5py jaxtyping
-matplotlib.backends.backend_agg matplotlib.backends.backend_pdf matplotlib.figure pandas pooch
-pydantic.main pydantic.types scipy.interpolate scipy.io scipy.ndimage scipy.optimize scipy.signal
-scipy.sparse scipy.spatial scipy.stats tabulate torch._dynamo torchvision tqdm yaml
-"""
-FORKS.set_forkserver_preload(_PRELOADED.split())
+FORKS.set_forkserver_preload(["preloaded"])
 # Once filelock is imported, it raises an error if two threads fork at the same time.
 _FORK_LOCK = threading.Lock()
 
 
 def run_snakemake(
-    arguments: Sequence[str], folder: Path, fork_jobs: bool = True, render: bool = False
+    arguments: Sequence[str],
+    folder: Path,
+    fork_jobs: bool = True,
+    render: bool = False,
+    module: str = "snakemake",
 ) -> tuple[int, str]:
     """Run `python -m snakemake` in a folder. Returns its exit status and output, errors last.
 
     Without `fork_jobs`, each job starts a Python of its own, as it does for users. Forked jobs
     build their figures, but write empty files unless they should `render` them, which is slow.
+    `module` can name another program of the project instead, such as `launching.calm`.
     """
     # On macOS, a fork after the import of PyTorch or OpenCV may crash.
     if sys.platform == "darwin":
-        command = [sys.executable, "-m", "snakemake", *arguments]
+        command = [sys.executable, "-m", module, *arguments]
         done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
         return done.returncode, done.stdout + done.stderr
     with tempfile.TemporaryDirectory() as scratch:
         printed = [Path(scratch, name) for name in ("stdout", "stderr")]
         execute = execute_in_fork if render else partial(execute_in_fork, prepare=_skip_rendering)
         execute = execute if fork_jobs else None
-        given = (arguments, folder, printed, dict(os.environ), execute)
-        process = FORKS.Process(target=become_snakemake, args=given)
+        given = (arguments, folder, printed, dict(os.environ), execute, module)
+        process = FORKS.Process(target=_become_snakemake_of_folder, args=given)
         process.start()
         process.join(LONGEST_S)
         if process.exitcode is None:
@@ -68,12 +68,37 @@ def _skip_rendering() -> None:
     sys.modules["matplotlib.figure"].Figure.savefig = lambda _, path, **__: Path(path).touch()
 
 
+def _become_snakemake_of_folder(arguments: Sequence[str], folder: Path, *others) -> None:
+    if _list_code(folder) != _list_code(_TESTS.parent):
+        forget_project()
+    become_snakemake(arguments, folder, *others)
+
+
+def _list_code(home: Path) -> dict[str, tuple[int, int]]:
+    """List the size and the date of each file of the workflow. A copy keeps both."""
+    states = {}
+    for parent, folders, names in chain(os.walk(home / "workflow"), os.walk(home / "envs")):
+        folders[:] = set(folders) - {"__pycache__"}
+        for path in (f"{parent}/{name}" for name in names):
+            stat = os.stat(path)  # noqa: PTH116
+            states[path.removeprefix(str(home))] = stat.st_size, stat.st_mtime_ns
+    return states
+
+
+def forget_project() -> None:
+    """Let this fork import flowpose anew."""
+    for name in list(sys.modules):
+        if name.partition(".")[0] in ("flowpose", "planning", "running"):
+            del sys.modules[name]
+
+
 def become_snakemake(
     arguments: Sequence[str],
     folder: Path,
     printed: list[Path],
     environment: dict[str, str],
     execute: Callable | None,
+    module: str = "snakemake",
 ) -> None:
     """Run Snakemake in this fork. `execute` replaces its way to run the script of a job."""
     # A search for garbage would make the fork copy all the memory of the preloaded modules.
@@ -90,7 +115,7 @@ def become_snakemake(
         str(folder),
         *(path for path in sys.path if not any(map(Path(path).is_relative_to, ours))),
     ]
-    sys.argv[:] = ["snakemake", *arguments]
+    sys.argv[:] = [module, *arguments]
 
     import configargparse
     from snakemake.cli import main
@@ -103,13 +128,29 @@ def become_snakemake(
     # A fork does not call these functions at its exit, as Python does.
     atexit._clear()
     try:
-        main()
+        if module == "snakemake":
+            main()
+        else:
+            sys.path.insert(1, str(folder / "workflow/scripts"))
+            os.execve = _continue_as_snakemake
+            runpy.run_module(module, run_name="__main__")
     finally:
         # Otherwise each run would wait a second for a timer of Snakemake's scheduler.
         for thread in threading.enumerate():
             if isinstance(thread, threading.Timer):
                 thread.cancel()
         atexit._run_exitfuncs()
+
+
+def _continue_as_snakemake(_: str, command: list[str], environment: dict[str, str]) -> None:
+    """Stand in for the `os.execve` with which `launching.calm` starts Snakemake."""
+    from snakemake.cli import main
+    from snakemake_interface_logger_plugins.registry import LoggerPluginRegistry
+
+    os.environ.update(environment)
+    sys.argv[:] = command[command.index("snakemake") :]
+    LoggerPluginRegistry().collect_plugins()
+    main()
 
 
 def _has_option(arguments, names, *_, **__) -> bool:

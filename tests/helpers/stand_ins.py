@@ -19,11 +19,12 @@ from pathlib import Path
 
 import numpy as np
 from faulty_runs import forget_code
+from forked_snakemake import forget_project
 
 
 def prepare(scripts: Path) -> None:
     """Import the library from this copy of workflow/scripts, and put in the stand-ins."""
-    assert "flowpose" not in sys.modules
+    forget_project()
     sys.path.insert(0, str(scripts))
     sys.dont_write_bytecode = False
     _cache_by_content("planning.code_digest", "_digest_module")

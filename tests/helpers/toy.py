@@ -2,6 +2,7 @@
 
 import compileall
 import json
+import os
 import re
 import shutil
 from collections import Counter
@@ -159,8 +160,13 @@ class Project:
                 shutil.copy2(source / file, self.folder / file)
 
     def copy(self, folder: Path) -> "Project":
-        shutil.copytree(self.folder, folder, symlinks=True)
+        shutil.copytree(self.folder, folder, symlinks=True, copy_function=_copy_file)
         return Project(folder)
+
+
+def _copy_file(source: str, target: str) -> None:
+    """Python replaces its bytecode as a whole, so the copies of a project can share those files."""
+    (os.link if source.endswith(".pyc") else shutil.copy2)(source, target)
 
 
 def copy_sources(folder: Path) -> None:
