@@ -17,10 +17,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 import yaml
+from code_edits import append_code, reword_sentences
 from faulty_runs import Fault, Server, end_survivors
 from filelock import FileLock
 from stand_ins import prepare
-from toy import N_FRAMES, TABLE, WHOLE_FRAMES, Run, copy_sources, write_inputs, write_video
+from toy import N_FRAMES, ROOT, TABLE, WHOLE_FRAMES, Run, copy_sources, write_inputs, write_video
 
 import flowpose
 from flowpose.io.storage.stamps import Stamps
@@ -63,22 +64,27 @@ module flowpose:
 
 use rule * from flowpose as flowpose_*
 """
-# The switches that edit flowpose: the stage, its old text, and the new one.
+SHIFTED_READER = """
+from dataclasses import replace
+
+def make_people(*arguments, original=make_people, **arrays):
+    people = original(*arguments, **arrays)
+    return people if people.joints_2d is None else replace(people, joints_2d=people.joints_2d + 1)
+"""
+DARKER_FRAMES = """
+decode = FrameExtraction.decode
+FrameExtraction.decode = lambda self: (frame // 2 for frame in decode(self))
+"""
+DOUBLED_TARGET = "draw_target = lambda *given, f=draw_target, **named: 2 * f(*given, **named)"
+SLOWER_FILTER = "smooth_pose = lambda pose, time, *rest, f=smooth_pose: f(pose, 3 * time, *rest)"
+# The switches that edit flowpose, with the module and the edit.
 EDITS = {
-    "training code": ("paper/supervision", "return draw_target(", "return 2 * draw_target("),
-    "training message": ("paper/finetune", 'problem = "', 'problem = "reworded: '),
-    "harmless training code": (
-        "paper/finetune",
-        "range(len(frames) - 1)",
-        "range(0, len(frames) - 1)",
-    ),
-    "frames code": ("frames/cropped_frames", ".apply(image)\n", ".apply(image) // 2\n"),
-    "reader code": ("estimates/sources/conversion", "2d=joints_2d,", "2d=joints_2d + 1,"),
-    "filter code": (
-        "evaluation/baselines/filter_pose",
-        "initial.header.time",
-        "3 * initial.header.time",
-    ),
+    "training code": ("paper/supervision", partial(append_code, code=DOUBLED_TARGET)),
+    "training message": ("paper/finetune", reword_sentences),
+    "harmless training code": ("paper/finetune", append_code),
+    "frames code": ("frames/cropped_frames", partial(append_code, code=DARKER_FRAMES)),
+    "reader code": ("estimates/sources/conversion", partial(append_code, code=SHIFTED_READER)),
+    "filter code": ("evaluation/baselines/filter_pose", partial(append_code, code=SLOWER_FILTER)),
 }
 INITIAL_FLOW = "results/a/right/flows/own/flow_0.h5"
 WEIGHTS = "results/a/right/paper/toy.own.fast/weights_1.pt"
@@ -187,20 +193,24 @@ class Installation:
     def __init__(self, home: Path, store: Path) -> None:
         self.home, self.store, self.inputs = home, store, store / "inputs"
         copy_sources(home)
-        self.server = self._make_server()
+        self.server, self._edits = self._make_server(), frozenset()
         with FileLock(store / "inputs.lock"):
             if not self.inputs.exists():
                 self._write_inputs()
 
     def edit(self, switches: frozenset[str]) -> None:
         """Make the edits of the code whose switches are on, and undo the others."""
-        for name, (stage, old, new) in EDITS.items():
-            path = self.home / f"workflow/scripts/flowpose/{stage}.py"
-            if (new in (text := path.read_text())) != (name in switches):
-                path.write_text(text.replace(new, old) if new in text else text.replace(old, new))
-                # The server would go on with the code that it has imported.
-                self.server.shutdown()
-                self.server = self._make_server()
+        edits = switches & EDITS.keys()
+        if edits == self._edits:
+            return
+        for module in {EDITS[name][0] for name in edits ^ self._edits}:
+            path = Path(f"workflow/scripts/flowpose/{module}.py")
+            shutil.copyfile(ROOT / path, self.home / path)
+            for name in sorted(name for name in edits if EDITS[name][0] == module):
+                EDITS[name][1](self.home / path)
+        # The server would go on with the code that it has imported.
+        self.server.shutdown()
+        self.server, self._edits = self._make_server(), edits
 
     def _make_server(self) -> Server:
         return Server(partial(prepare, self.home / "workflow/scripts"))

@@ -7,6 +7,7 @@ import shutil
 import h5py
 import numpy as np
 import pytest
+from code_edits import run_in_each_job
 from toy import GUIDED, PAPER, TABLE, VIDEOS
 from toy_jobs import TABLES, without_settings
 
@@ -22,7 +23,7 @@ FAULTS = {
     "unexpected": "raise OSError(5, 'Input/output error', 'frames.h5')",
     "killed": "os.kill(os.getpid(), 9)",
     "terminated": "os.kill(os.getpid(), 15)",
-    "no_log": "log.unlink(); os._exit(1)",
+    "no_log": "os.remove(snakemake.log[0]); os._exit(1)",
 }
 # A pattern of the error of each bad sequence.
 MESSAGES = {
@@ -75,9 +76,7 @@ def spoilt(finished, tmp_path_factory):
         (results / name / deleted).unlink()
     flip_bit(results / "damaged" / INITIAL_FLOW)
     fault = f"exec({FAULTS}.get(snakemake.wildcards.get('sequence'), ''))"
-    project.edit(
-        "workflow/scripts/running/job.py", "yield provenance", f"{fault}; yield provenance"
-    )
+    run_in_each_job(project.folder, fault)
 
     # A reserved GPU must never be replaced by the CPU.
     reserve = ["--set-resources", "estimate_flow:gpu=int('no_gpu' in wildcards.sequence)"]

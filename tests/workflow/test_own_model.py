@@ -7,6 +7,7 @@ import sys
 
 import numpy as np
 import pytest
+from code_edits import append_code
 from fake_mediapipe import BODY
 from toy import CONFIG, ROOT, new_project, use_spots
 from toy_jobs import without_settings
@@ -274,7 +275,7 @@ def test_a_rule_of_the_users_may_make_an_estimate_and_make_it_again(project):
     (project.folder / "mine.smk").write_text(rule + "  shell: 'cp {input} {output}'\n")
     run = project.snakemake()
     assert not run.ok and "results/made/right.npz" in run.text
-    project.edit("Snakefile", "rule all:", 'include: f"{HOME}/mine.smk"\n\nrule all:')
+    append_code(project.folder / "Snakefile", 'include: f"{HOME}/mine.smk"')
     run = project.snakemake()
     assert run.ok and project.planned() == {}, run.text
     before = project.read_table()["mpjpe_mm"]

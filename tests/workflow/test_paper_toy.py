@@ -10,6 +10,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
+from code_edits import append_code
 from toy import CONFIG, PAPER, SEQUENCES, TABLE, new_project, write_inputs
 
 import flowpose
@@ -49,7 +50,7 @@ def test_each_cycle_trains_the_network_and_only_the_first_refines_the_pose(paper
 @pytest.mark.slow
 def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_path):
     project, flow = paper.copy(tmp_path / "project"), f"{RESULTS}/flow_1.h5"
-    project.edit(f"{LIBRARY}/io/storage/hdf5.py", "_CHUNK_BYTES = 2**16", "_CHUNK_BYTES = 2**15")
+    append_code(project.folder / LIBRARY / "io/storage/hdf5.py", "_CHUNK_BYTES //= 2")
     run = project.snakemake()
     assert run.ok and run.jobs()["extract_frames"] == 1, run.text
     assert run.text.count("reusing") == 2
@@ -90,8 +91,7 @@ def test_a_wrong_term_stops_a_finetuning_but_does_not_repeat_one(paper, tmp_path
 def test_other_bones_repeat_the_training(paper, tmp_path):
     """The joints, and the code of the loop and the network, stay the same."""
     project = paper.copy(tmp_path / "project")
-    file = project.folder / LIBRARY / "geometry/skeletons.py"
-    file.write_text(f"{file.read_text()}\nFLOW_BONES = FLOW_BONES[:4]\n")
+    append_code(project.folder / LIBRARY / "geometry/skeletons.py", "FLOW_BONES = FLOW_BONES[:4]")
     run = project.snakemake(target=f"{RESULTS}/weights_1.pt")
     assert run.ok and run.jobs()["finetune"] == 1, run.text
     before, after = (list(item.folder.rglob("*.checkpoint")) for item in (paper, project))

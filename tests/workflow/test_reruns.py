@@ -10,6 +10,7 @@ import h5py
 import numpy as np
 import pytest
 import torch
+from code_edits import append_code, reword_sentences, run_in_each_job
 from history import make_methods
 from scipy.ndimage import median_filter
 from toy import CONFIG, GUIDED, NETWORK_RULES, PAPER, TABLE
@@ -65,7 +66,7 @@ def append_to(path: Path) -> None:
 
 def add_rules(project, name: str, text: str) -> None:
     (project.folder / f"workflow/rules/{name}.smk").write_text(text)
-    project.edit("Snakefile", "rule all:", f'include: "workflow/rules/{name}.smk"\nrule all:')
+    append_code(project.folder / "Snakefile", f'include: "workflow/rules/{name}.smk"')
 
 
 def stages(jobs: dict[str, int]) -> dict[str, int]:
@@ -99,15 +100,6 @@ def test_edits_of_other_code_repeat_no_job_of_the_papers_method(project):
 
 
 @pytest.mark.slow
-def test_a_reworded_message_repeats_no_job(project):
-    project.edit(f"{LIBRARY}/io/joints/plausibility.py", "the same depth", "equal depth")
-    project.edit(f"{LIBRARY}/frames/extract_frames.py", "is trained on", "is learnt")
-    project.edit(f"{LIBRARY}/estimates/agreement.py", "never move, but", "stand still, but")
-    project.edit(f"{LIBRARY}/paper/finetune.py", 'problem = "', 'problem = "reworded: ')
-    assert project.planned() == {}
-
-
-@pytest.mark.slow
 def test_the_frames_depend_on_the_readers_only_if_the_crop_follows_a_person(project):
     project.set("sequences.right.crop", "person")
     project.set("sequences.right.follow", "toy")
@@ -119,19 +111,15 @@ def test_the_frames_depend_on_the_readers_only_if_the_crop_follows_a_person(proj
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("file", "old", "new"),
+    ("file", "code"),
     [
-        ("flow/networks/raft/estimator.py", "CONTINUED_ITERATIONS = 3", "CONTINUED_ITERATIONS = 1"),
-        (
-            "paper/training/schedule.py",
-            "settings.epochs * n_pairs",
-            "settings.epochs * n_pairs // 2",
-        ),
+        ("flow/networks/raft/estimator.py", "CONTINUED_ITERATIONS = 1"),
+        ("paper/training/schedule.py", "count_steps = lambda settings, n_pairs: n_pairs // 2"),
     ],
 )
-def test_an_edit_of_any_code_of_the_training_gives_other_weights(project, file, old, new):
+def test_an_edit_of_any_code_of_the_training_gives_other_weights(project, file, code):
     before = torch.load(project.folder / WEIGHTS)
-    project.edit(f"{LIBRARY}/{file}", old, new)
+    append_code(project.folder / LIBRARY / file, code)
     run = project.snakemake(target=WEIGHTS)
     assert run.ok, run.text
     after = torch.load(project.folder / WEIGHTS)
@@ -176,28 +164,30 @@ def test_edits_that_change_no_result(project):
 
     It includes edits that were undone.
     """
-    for file, old, new in (
-        # Comments and docstrings.
-        ("guided/adaptation/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.05  # 5 cm"),
-        # A new key, which is in no settings file.
-        ("../planning/configuration.py", "    show: Text", "    new: int = 1\n    show: Text"),
-        ("evaluation/metrics/pose.py", '"""Metrics of', '"""The metrics of'),
-        # Code of pictures, on which the table does not depend.
-        ("viz/methods_figure.py", "_NAME_WIDTH = 20,", "_NAME_WIDTH = 30,"),
-        # Readers of estimates and ground truth that no sequence uses.
-        ("estimates/sources/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
-        ("labels/datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
-        # Code that does not affect results.
-        ("../planning/cost.py", "_MAX_STORED_MB = 4000", "_MAX_STORED_MB = 9000"),
-        ("errors.py", ": {problem}", " has {problem}"),
-        ("io/storage/atomic.py", "the disk is full", "no space is left"),
-        ("geometry/sampling.py", "import numpy as np", "import numpy as np  # arrays"),
-        ("__init__.py", '__version__ = "', '__version__ = "1'),
-        ("../running/job.py", "_LOG_INTERVAL_S = 15", "_LOG_INTERVAL_S = 16"),
+    library = project.folder / LIBRARY
+    for file in (
+        "guided/adaptation/guidance.py",
+        "frames/extract_frames.py",
+        "estimates/agreement.py",
+        "paper/finetune.py",
     ):
-        project.edit(f"{LIBRARY}/{file}", old, new)
-    project.edit(f"{LIBRARY}/evaluation/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
-    project.edit(f"{LIBRARY}/evaluation/metrics/pose.py", "_PCK_MM = 100", "_PCK_MM = 150")
+        reword_sentences(library / file)
+    for file in (
+        # Code of pictures, on which the table does not depend.
+        "viz/methods_figure.py",
+        # Readers of estimates and ground truth that no sequence uses.
+        "estimates/sources/keypoints.py",
+        "labels/datasets/h36m_labels.py",
+        # Code that does not affect results.
+        *("errors.py", "io/storage/atomic.py", "../planning/cost.py", "../running/job.py"),
+    ):
+        append_code(library / file)
+    append_code(library / "__init__.py", '__version__ += "1"')
+    # A new key, which is in no settings file.
+    append_code(library / "../planning/configuration.py", "class Config(Config):\n    new: int = 1")
+    original = (metrics := library / "evaluation/metrics/pose.py").read_text()
+    append_code(metrics)
+    metrics.write_text(original)
     (project.folder / "inputs/right.avi").rename(project.folder / "moved.avi")
     project.set("sequences.right.video", "moved.avi")
     project.set("refinements.unused.repair", False)
@@ -282,7 +272,7 @@ def test_a_job_fails_if_its_code_or_its_files_are_edited_during_the_run(project,
     """Otherwise its result would count as current once the edit is undone."""
     text = " " if file.endswith(".json") else "EDITED = 1"
     edit = f"snakemake.rule == {rule!r} and Path({file!r}).open('a').write({text!r})"
-    project.edit("workflow/scripts/running/job.py", "yield provenance", f"{edit}; yield provenance")
+    run_in_each_job(project.folder, edit)
     target = "results/toy/right/truth.h5"
     run = project.snakemake("--forceall", target=target)
     assert not run.ok and re.search(rf"\.log: .*{Path(file).name}: .*changed", run.text), run.text

@@ -1,7 +1,5 @@
 """A rule's digest follows its own file of rules, without the comments."""
 
-import shutil
-
 import pytest
 
 from flowpose.errors import InputError
@@ -9,32 +7,42 @@ from planning import code_digest
 from planning.code_digest import list_code
 
 RULES = code_digest.RULES
-PAPER = {"paper/finetune", "paper/refine_pose_paper"}
-FILTER = {"filter/filter_pose"}
+RULE = '''OUTPUT = "pose.h5"
+
+rule filter_pose:
+    """Smooth the pose."""
+    input:
+        "a.h5",
+    output:
+        OUTPUT,
+    message:
+        announce("filtering")
+    script:
+        "filter_pose.py"
+'''
 
 
 @pytest.mark.parametrize(
-    ("file", "old", "new", "changed"),
+    ("old", "new", "counts"),
     [
-        ("paper.smk", "otherwise=PAPER_FLOW.current", "otherwise=INITIAL_FLOW", PAPER),
-        ("paper.smk", "CyclePaths(INITIAL_POSE", "CyclePaths(None", PAPER),
-        ("filter.smk", "/pose.h5", "/pose.h5#2", FILTER),
-        ("filter.smk", 'filter_pose:\n    """', 'filter_pose:\n    """More.\n\n    ', set()),
-        ("filter.smk", "    output:\n", "# Why.\n\n    output:  # It's this.\n", set()),
-        ("paper.smk", "cycle {cycle}", "round {cycle}", set()),
-        ("filter.smk", "stages/filter_pose.py", "stages/other.py", FILTER),
+        ("a.h5", "b.h5", True),
+        ("pose.h5", "pose.h5#2", True),
+        ("filter_pose.py", "other.py", True),
+        ("Smooth", "More.\n\n    Smooth", False),
+        ("    output:\n", "# Why.\n\n    output:  # It's this.\n", False),
+        ("filtering", "smoothing", False),
     ],
 )
 def test_an_edit_counts_for_its_own_file_even_beside_a_backup(
-    tmp_path, monkeypatch, file, old, new, changed
+    tmp_path, monkeypatch, old, new, counts
 ):
-    before = {name: code_digest.digest_rule(name) for name in PAPER | FILTER}
-    path = shutil.copytree(RULES, tmp_path / "rules") / file
-    shutil.copy(path, path.with_stem(f"{path.stem}_old"))
-    assert old in path.read_text()
-    path.write_text(path.read_text().replace(old, new))
-    monkeypatch.setattr(code_digest, "RULES", path.parent)
-    assert {name for name in before if code_digest.digest_rule(name) != before[name]} == changed
+    for name in "filter", "filter_old", "other":
+        (tmp_path / f"{name}.smk").write_text(RULE)
+    monkeypatch.setattr(code_digest, "RULES", tmp_path)
+    names = "filter/filter_pose", "other/filter_pose"
+    before = {name: code_digest.digest_rule(name) for name in names}
+    (tmp_path / "filter.smk").write_text(RULE.replace(old, new))
+    assert [code_digest.digest_rule(name) != before[name] for name in names] == [counts, False]
 
 
 def test_a_command_is_neither_a_docstring_nor_a_comment():

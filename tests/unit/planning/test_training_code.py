@@ -7,6 +7,7 @@ from types import SimpleNamespace
 from running.job import digest_training_code
 
 import pytest
+from code_edits import append_code, reword_sentences
 
 from flowpose._utils.user_code import allow_imports, load_function
 from flowpose.settings import FlowSettings
@@ -32,11 +33,10 @@ def trains_again(tmp_path, monkeypatch):
     shutil.copy(SCRIPTS / "stages/finetune.py", tmp_path / "stages")
     (tmp_path / "stages/__pycache__").symlink_to(SCRIPTS / "stages/__pycache__")
 
-    def trains_again(module, old, new):
+    def trains_again(module, edit):
         flow, path = PTLFLOW if "ptlflow" in module else INT8, tmp_path / f"flowpose/{module}.py"
         before = digest_training(digest_network_code(flow))
-        assert old in path.read_text()
-        path.write_text(path.read_text().replace(old, new))
+        edit(path)
         monkeypatch.setattr(code_digest, "SCRIPTS", tmp_path)
         code_digest.digest_modules.cache_clear()
         return digest_training(digest_network_code(flow)) != before
@@ -46,39 +46,37 @@ def trains_again(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "edit",
+    ("module", "edit"),
     [
-        ("_utils/devices", "_POLL_INTERVAL_S = ", "_POLL_INTERVAL_S = 2 * "),
-        ("flow/networks/disk_cache", "EVICTION = ", "EVICTION = 0.5 * "),
+        ("_utils/devices", append_code),
+        ("flow/networks/disk_cache", append_code),
         # The fingerprint has what these modules compute or read.
-        ("paper/energy", "joints.diff(dim=0)", "2 * joints.diff(dim=0)"),
-        ("io/storage/flow_file", "np.float32(self._units_px[n])", "self._units_px[n]"),
-        ("paper/finetune", 'problem = "', 'problem = f"{pose}: '),
-        ("paper/finetune", ', problem, "', ', problem, "please '),
-        ("flow/networks/raft/recomputation", "which is slower", "which takes longer"),
-        ("flow/networks/raft/weights", "{problem} ({remedy})", "{problem}: {remedy}"),
+        ("paper/energy", append_code),
+        ("io/storage/flow_file", append_code),
+        ("paper/finetune", reword_sentences),
+        ("flow/networks/raft/recomputation", reword_sentences),
+        ("flow/networks/raft/weights", reword_sentences),
     ],
 )
-def test_messages_and_other_modules_cost_no_training(trains_again, edit):
-    assert not trains_again(*edit)
+def test_messages_and_other_modules_cost_no_training(trains_again, module, edit):
+    assert not trains_again(module, edit)
 
 
 @pytest.mark.parametrize(
-    "edit",
+    "module",
     [
-        ("paper/finetune", 'batch_norm == "train"', 'batch_norm == "frozen"'),
-        ("paper/finetune", "check(has_person", "check(not has_person"),
-        ("paper/training/objective", '"l1": l1_loss', '"l1": mse_loss'),
-        ("../stages/finetune", "options, flows, header)", "options, None, header)"),
-        ("geometry/camera", "import numpy as np", "import numpy as np, os"),
-        ("flow/networks/padding", '"edge"', '"reflect"'),
-        ("flow/networks/raft/estimator", "CONTEXT_CELLS = ", "CONTEXT_CELLS = 1 + "),
-        ("flow/networks/int8/quantization", "_MAX_WEIGHT = ", "_MAX_WEIGHT = 1 + "),
-        ("flow/networks/ptlflow_models", '["flows"]', '["flows_b"]'),
+        "paper/finetune",
+        "paper/training/objective",
+        "../stages/finetune",
+        "geometry/camera",
+        "flow/networks/padding",
+        "flow/networks/raft/estimator",
+        "flow/networks/int8/quantization",
+        "flow/networks/ptlflow_models",
     ],
 )
-def test_the_step_and_the_network_count(trains_again, edit):
-    assert trains_again(*edit)
+def test_the_step_and_the_network_count(trains_again, module):
+    assert trains_again(module, append_code)
 
 
 def test_the_version_of_ptlflow_counts():
