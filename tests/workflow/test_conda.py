@@ -49,7 +49,8 @@ def run_bare(project: Project, *arguments) -> Run:
     command = [folder / "bare/bin/snakemake", *arguments, "--sdm", "conda", "--cores", "2"]
     command += ["--configfile", "config/toy.yaml", *ONE_THREAD]
     path = os.pathsep.join([str(folder / "conda/condabin"), os.environ["PATH"]])
-    environment = os.environ | {"PATH": path}
+    # A Snakemake on a cluster's node inherits this path from the one that has submitted the job.
+    environment = os.environ | {"PATH": path, "PYTHONPATH": f"{project.folder}/workflow/scripts"}
     done = subprocess.run(
         command, cwd=project.folder, env=environment, capture_output=True, text=True
     )

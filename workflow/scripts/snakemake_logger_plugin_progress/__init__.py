@@ -12,13 +12,15 @@ import threading
 import time
 from collections import Counter
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from snakemake_interface_logger_plugins.base import LogHandlerBase
 from snakemake_interface_logger_plugins.common import LogEvent
-from tqdm import tqdm
 
 from snakemake_logger_plugin_progress.job_output import JobOutput
+
+if TYPE_CHECKING:
+    from tqdm import tqdm
 
 # The time between two updates in a terminal, and in a file, which cannot erase a line.
 _TERMINAL_INTERVAL_S, _FILE_INTERVAL_S = 0.5, 20
@@ -122,6 +124,9 @@ class LogHandler(LogHandlerBase):
 
     def _start(self) -> None:
         """Create the progress bar, and start the thread that refreshes it."""
+        # A cluster's node inherits the path to this plugin, but with conda may not have tqdm.
+        from tqdm import tqdm
+
         self.bar = tqdm(
             total=self.planned["total"],
             # Jobs differ too much for an estimate of the remaining time.
