@@ -80,6 +80,12 @@ def shared_folder(tmp_path_factory, worker_id) -> Path:
 
 
 @pytest.fixture(scope="session")
+def apt_lock(shared_folder) -> FileLock:
+    """Only one worker at a time can install Debian's packages."""
+    return FileLock(shared_folder / "apt.lock")
+
+
+@pytest.fixture(scope="session")
 def downloads(shared_folder):
     """A function that turns a path in resources/downloads into a file. Each is fetched once."""
     known = dict(DEFAULT_DOWNLOADS)

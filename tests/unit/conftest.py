@@ -34,7 +34,8 @@ def two_threads():
     torch.set_num_threads(before)
 
 
-@pytest.fixture(scope="session")
+# Its settings of PyTorch must not reach the test files that follow.
+@pytest.fixture(scope="module")
 def device():
     """The device for computations, which are in full float32 and repeatable."""
     with configure_torch(threads=1):

@@ -15,7 +15,6 @@ import yaml
 from installed import SHORT, Installed, prepare_folder
 from spot_clips import make_project, take_events
 from toy import (
-    CONFIG,
     GUIDED,
     ONE_THREAD,
     PAPER,
@@ -24,8 +23,6 @@ from toy import (
     TABLE,
     Project,
     Run,
-    new_project,
-    write_inputs,
 )
 
 SLURM = ROOT / "tests" / "slurm"
@@ -104,11 +101,12 @@ def profile_for_clusters() -> dict:
 
 
 @pytest.fixture(scope="module")
-def slurm(tmp_path_factory):
+def slurm(tmp_path_factory, apt_lock):
     if "FLOWPOSE_SLURM" not in os.environ:
         pytest.skip("left out, as it installs SLURM and starts its daemons: make test-slurm")
     state = tmp_path_factory.mktemp("slurm")
-    up = subprocess.run([SLURM / "up.sh", state], capture_output=True, text=True, timeout=300)
+    with apt_lock:
+        up = subprocess.run([SLURM / "up.sh", state], capture_output=True, text=True, timeout=300)
     if up.returncode:
         pytest.fail(f"no SLURM to test with: {up.stderr}")
     yield
@@ -129,11 +127,10 @@ def hungry(slurm, tmp_path_factory) -> Iterator[Submitted]:
 
 
 @pytest.fixture(scope="module")
-def local(slurm, tmp_path_factory) -> Project:
+def local(slurm, finished, tmp_path_factory) -> Project:
     """The toy project with one sequence, run without SLURM."""
-    config = CONFIG | {"methods": [PAPER | {"cycles": 1}, GUIDED]}
-    project = new_project(tmp_path_factory.mktemp("local") / "project", config)
-    write_inputs(project.folder / "inputs")
+    project = finished.copy(tmp_path_factory.mktemp("local") / "project")
+    project.set("methods", [PAPER | {"cycles": 1}, GUIDED])
     project.keep_only(SEQUENCE)
     run = project.snakemake(target=[TABLE, EXPORTS[1]])
     assert run.ok, run.text

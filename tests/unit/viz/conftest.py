@@ -30,9 +30,11 @@ def install(program, *libraries):
             pytest.fail(f"{program} cannot be installed: {done.stderr[-500:]}")
 
 
-@pytest.fixture(scope="session")
-def browser():
-    install("chromium")
+# While Playwright is open, Snakemake cannot plan in the same process.
+@pytest.fixture(scope="module")
+def browser(apt_lock):
+    with apt_lock:
+        install("chromium")
     from playwright.sync_api import sync_playwright
 
     with sync_playwright() as playwright:
@@ -44,9 +46,10 @@ def browser():
         browser.close()
 
 
-@pytest.fixture(scope="session")
-def firefox(tmp_path_factory):
+@pytest.fixture(scope="module")
+def firefox(tmp_path_factory, apt_lock):
     # Firefox decodes H.264 with the system's FFmpeg.
-    install("firefox-esr", "libavcodec-extra")
+    with apt_lock:
+        install("firefox-esr", "libavcodec-extra")
     with open_firefox(tmp_path_factory.mktemp("firefox")) as page:
         yield page
