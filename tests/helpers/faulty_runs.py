@@ -76,7 +76,7 @@ def _serve_run(arguments: Sequence[str], folder: Path, fault: Fault | None) -> t
     execute = partial(_execute, to_server, fault, count())
     with tempfile.NamedTemporaryFile() as file, chdir(folder):
         printed = Path(file.name)
-        given = (arguments, folder, [printed] * 2, dict(os.environ), execute)
+        given = (arguments, folder, printed, dict(os.environ), execute)
         process = multiprocessing.get_context("fork").Process(target=become_snakemake, args=given)
         process.start()
         while process.is_alive():

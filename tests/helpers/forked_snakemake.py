@@ -38,7 +38,7 @@ def run_snakemake(
     render: bool = False,
     module: str = "snakemake",
 ) -> tuple[int, str]:
-    """Run `python -m snakemake` in a folder. Returns its exit status and output, errors last.
+    """Run `python -m snakemake` in a folder. Returns its exit status and its output.
 
     Without `fork_jobs`, each job starts a Python of its own, as it does for users. Forked jobs
     build their figures, but write empty files unless they should `render` them, which is slow.
@@ -49,8 +49,8 @@ def run_snakemake(
         command = [sys.executable, "-m", module, *arguments]
         done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
         return done.returncode, done.stdout + done.stderr
-    with tempfile.TemporaryDirectory() as scratch:
-        printed = [Path(scratch, name) for name in ("stdout", "stderr")]
+    with tempfile.NamedTemporaryFile() as file:
+        printed = Path(file.name)
         execute = execute_in_fork if render else partial(execute_in_fork, prepare=_skip_rendering)
         execute = execute if fork_jobs else None
         given = (arguments, folder, printed, dict(os.environ), execute, module)
@@ -61,7 +61,7 @@ def run_snakemake(
             process.kill()
             process.join()
         assert process.exitcode is not None
-        return process.exitcode, "".join(path.read_text() for path in printed)
+        return process.exitcode, printed.read_text(newline="")
 
 
 def _skip_rendering() -> None:
@@ -95,7 +95,7 @@ def forget_project() -> None:
 def become_snakemake(
     arguments: Sequence[str],
     folder: Path,
-    printed: list[Path],
+    printed: Path,
     environment: dict[str, str],
     execute: Callable | None,
     module: str = "snakemake",
@@ -103,8 +103,8 @@ def become_snakemake(
     """Run Snakemake in this fork. `execute` replaces its way to run the script of a job."""
     # A search for garbage would make the fork copy all the memory of the preloaded modules.
     gc.freeze()
-    for number, path in enumerate(printed, 1):
-        with path.open("ab") as file:
+    with printed.open("ab") as file:
+        for number in 1, 2:
             os.dup2(file.fileno(), number)
     os.environ.clear()
     os.environ.update(environment)

@@ -1,6 +1,7 @@
 """`make h36m-demo` runs all five stages of config/h36m.yaml, with the real RAFT."""
 
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -9,6 +10,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 import torch
+from forked_snakemake import run_snakemake
 from miniature import compute_mpjpe
 from toy import ROOT, Project, copy_sources
 
@@ -21,11 +23,14 @@ pytestmark = pytest.mark.slow
 
 EXACT, CONTROL = "the paper's method, exact mode", "control: exact mode without training"
 WEIGHTS = FlowSettings().weights
+# One recording, smaller frames and fewer iterations take a fraction of the time.
+SHORT = "KEYS=human36m.subjects=[S9] frames.width=128 flows.raft-exact.iterations=4"
 
 
 def make(folder, *arguments):
     """Run `make h36m-demo` with the packages of the tests, and return what it prints."""
-    command = ["make", "--old-file=.venv/workflow", f"BIN={Path(sys.executable).parent}", "CORES=2"]
+    command = ["make", "--no-print-directory", "--old-file=.venv/workflow"]
+    command += [f"BIN={Path(sys.executable).parent}", "CORES=2"]
     done = subprocess.run(
         [*command, "h36m-demo", *arguments], cwd=folder, capture_output=True, text=True, check=False
     )
@@ -33,8 +38,34 @@ def make(folder, *arguments):
     return done.stdout + done.stderr
 
 
+def make_in_forks(folder):
+    """Run the commands of a short `make h36m-demo` in forks, which need not import PyTorch."""
+    printed = ""
+    for line in make(folder, "--dry-run", "CORES=1", SHORT).replace("\\\n", "").splitlines():
+        match shlex.split(line):
+            case [_, "-m", module, *arguments]:
+                code, text = run_snakemake(arguments, folder, module=module)
+                assert code == 0, text
+            case _:
+                text = subprocess.check_output(line, shell=True, text=True)
+        printed += text
+    return printed
+
+
+@pytest.fixture(
+    scope="module", params=[make_in_forks, pytest.param(make, marks=pytest.mark.release)]
+)
+def run_demo(request):
+    return request.param
+
+
+@pytest.fixture
+def recordings(run_demo):
+    return RECORDINGS if run_demo is make else RECORDINGS[:1]
+
+
 @pytest.fixture(scope="module")
-def finished_demo(tmp_path_factory, downloads):
+def finished_demo(run_demo, tmp_path_factory, downloads):
     """The folder of flowpose after the command, and what the command has printed."""
     folder = tmp_path_factory.mktemp("h36m-demo") / "flowpose"
     copy_sources(folder)
@@ -45,24 +76,26 @@ def finished_demo(tmp_path_factory, downloads):
     Project(folder).copy_downloads(downloads, WEIGHTS, *videos)
     # A user's real estimates must stay out of the demo.
     (folder / "metro_estimates_h36m").mkdir()
-    return folder, make(folder)
+    return folder, run_demo(folder)
 
 
-def test_the_labels_are_prepared_and_the_estimates_are_fetched(finished_demo):
+def test_the_labels_are_prepared_and_the_estimates_are_fetched(finished_demo, recordings):
     folder, _ = finished_demo
     demo = folder / "h36m-demo"
     assert len(list(demo.glob("results/h36m-demo/labels/*.npz"))) == 2
     for name in "metro", "dcpose":
         assert (demo / f"resources/downloads/logs/{name}/fetch_{name}.log").is_file()
-        assert len(list(demo.glob(f"resources/downloads/{name}/S*/*"))) == len(RECORDINGS)
+        assert len(list(demo.glob(f"resources/downloads/{name}/S*/*"))) == len(recordings)
         assert not (folder / "resources/downloads" / name).exists()
 
 
-def test_the_tables_begin_at_the_error_of_the_stand_ins_and_say_what_these_are(finished_demo):
+def test_the_tables_begin_at_the_error_of_the_stand_ins_and_say_what_these_are(
+    finished_demo, recordings
+):
     folder, printed = finished_demo
     results = folder / "h36m-demo/results/h36m-demo"
     actions = pd.read_csv(results / "by_action.csv", index_col=["metric", "method"])
-    for recording in RECORDINGS:
+    for recording in recordings:
         errors = actions[recording.action]
         initial = errors["mpjpe_reference", "initial estimate"]
         assert initial == pytest.approx(compute_mpjpe(recording), abs=0.01)
@@ -99,8 +132,8 @@ def test_both_cycles_train_all_of_raft_and_the_control_only_adapts_batch_norm(fi
     assert means[0] != means[1]
 
 
-def test_a_second_run_has_nothing_to_do(finished_demo):
-    assert "make_tables" not in (printed := make(finished_demo[0])) and "MPJPE" not in printed
+def test_a_second_run_has_nothing_to_do(finished_demo, run_demo):
+    assert "make_tables" not in (printed := run_demo(finished_demo[0])) and "MPJPE" not in printed
 
 
 def test_another_device_or_profile_computes_everything_itself(finished_demo):

@@ -45,11 +45,18 @@ def make_table(project):
     return finish(start_make(project, "table", f"CONFIG={project.configfile}"))
 
 
+def make_table_in_forks(project):
+    """Do the same without make, and without a new Python for each job."""
+    arguments = ["--configfile", project.configfile, "--cores", "2"]
+    code, text = run_snakemake(arguments, project.folder, module="launching.calm")
+    return code, text.strip().split("\n")
+
+
 def test_a_run_has_one_bar_its_table_and_two_paths(project):
     project.set("exports", ["table.csv", "page.html"])
     project.set("note", "</script><i>")
     project.keep_only("right")
-    code, lines = make_table(project)
+    code, lines = make_table_in_forks(project)
     assert code == 0 and len(lines) < 50, lines
     (bar,) = (line for line in lines if " steps, " in line)
     assert re.search(r" (\d+)/\1 steps", bar)
@@ -74,7 +81,7 @@ def test_an_own_row_is_printed_with_its_difference_and_its_warning(project):
     project.set("finetunings.bold", {"epochs": 1, "learning_rate": 0.05})
     own = PAPER | {"name": "mine", "finetuning": "bold", "cycles": 1, "compared_with": "paper"}
     project.set("methods", [*project.config["methods"], own])
-    code, lines = make_table(project)
+    code, lines = make_table_in_forks(project)
     assert code == 0, lines
     during, _, after = "\n".join(lines).partition("# Main errors")
     assert re.search(r"\| mine +\| paper +\|", after)

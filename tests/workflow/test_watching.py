@@ -9,6 +9,7 @@ import time
 
 import h5py
 import pytest
+from forked_snakemake import run_snakemake
 from toy import CONFIG, ONE_THREAD, TABLE
 
 pytestmark = pytest.mark.slow
@@ -71,11 +72,9 @@ def test_a_job_has_failed_only_if_its_last_attempt_has(project):
     # The first attempt fails before it has a log, which only the logger can report.
     first = "import os\nos.path.exists('mended') or (open('mended', 'w'), exit(3))\n"
     project.edit(FILTER, "import os, time\n", first)
-    # A fork of the tests' Snakemake would not find the logger.
-    command = [*SNAKEMAKE, TABLE, "--configfile", project.configfile]
-    command += ["--retries", "1", "--logger", "progress"]
-    run = subprocess.run(command, cwd=project.folder, capture_output=True, text=True, check=True)
-    assert "steps" in run.stderr and "fail" not in run.stderr.lower(), run.stderr
+    arguments = [TABLE, "--configfile", project.configfile, "--retries", "1"]
+    code, text = run_snakemake(arguments, project.folder, module="launching.calm")
+    assert code == 0 and " steps, " in text and "fail" not in text.lower(), text
     assert "2 finished, 0 running, 0 failed" in read_status(project)
 
 
