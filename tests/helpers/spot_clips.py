@@ -7,7 +7,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 from fake_mediapipe import FakeMediaPipe
-from video_files import write_video
+from video_files import write_raw_video
 
 # The whole image moves by this much in each frame: x and y, px.
 MOTION = 3, -1
@@ -23,7 +23,7 @@ def write_clip(path, n_frames=6, spans=((0, 99),), fps=30, height=144):
     for n, (start, stop) in enumerate(spans):
         images[start:stop, 70:82, 60 + 130 * n : 72 + 130 * n] = 255
     moved = [np.roll(image, np.multiply(t, MOTION), (1, 0)) for t, image in enumerate(images)]
-    return write_video(Path(path), np.array(moved)[:, :height], "ffv1", fps=fps)
+    return write_raw_video(Path(path), np.array(moved)[:, :height], fps)
 
 
 def note(event):

@@ -62,6 +62,11 @@ def write_video(
     return path
 
 
+def write_raw_video(path: Path, images: np.ndarray, fps: int) -> Path:
+    """Write a video without compression, which is fast. Equal images give equal files."""
+    return write_video(path, images, "rawvideo", fps=fps, container={"fflags": "+bitexact"})
+
+
 def count_decodings(monkeypatch) -> list[int]:
     """Return a list that gets the timestamp of each frame that is decoded from now on."""
     decode, decoded = Decoder._decode, []

@@ -7,7 +7,7 @@ from coco_file import write_coco_results
 from fake_mediapipe import BODY, FakeMediaPipe
 from toy import ROOT, Project, copy_sources, use_spots
 from toy_jobs import without_settings
-from video_files import write_video
+from video_files import write_raw_video
 
 import flowpose
 from flowpose.geometry.skeletons import MEDIAPIPE_33
@@ -27,7 +27,7 @@ def two_people(project):
     pictures = np.zeros((60, 240, 320, 3), np.uint8)
     pictures[:, 100:112, 80:92] = 255
     pictures[10:40, 110:120, 240:250] = 255
-    write_video(project.folder / "two.mkv", pictures, "ffv1", fps=30)
+    write_raw_video(project.folder / "two.mkv", pictures, fps=30)
     project.set("methods", [{"algorithm": "filter"}])
 
 
@@ -106,7 +106,7 @@ def test_the_keypoints_number_the_people_and_each_gets_their_own_pose(project, m
     pictures = np.zeros((20, 240, 320, 3), np.uint8)
     # The right person's pose is smaller by a fifth.
     pictures[:, 100:112, 80:92], pictures[:, 101:112, 228:239] = 255, 204
-    video = write_video(project.folder / "two.mkv", pictures, "ffv1", fps=30)
+    video = write_raw_video(project.folder / "two.mkv", pictures, fps=30)
     rows = [[size * BODY[:, :2] + [x, 106]] * 20 for x, size in ((86, 55), (233, 60))]
     estimator = {"keypoints": write_coco_results(project.folder / "a.json", rows, MEDIAPIPE_33)}
     sequences = {f"p{n}": {"video": "two.mkv", "person": n} for n in (1, 2)}

@@ -11,7 +11,7 @@ import pandas as pd
 import pytest
 from fake_mediapipe import BODY, FakeMediaPipe
 from page_content import read_data
-from video_files import write_video
+from video_files import write_raw_video
 
 import flowpose
 from flowpose.__main__ import command
@@ -52,7 +52,7 @@ def folder(tmp_path, monkeypatch):
 
 @pytest.fixture
 def video():
-    return write_video(Path("film.mkv"), FILM, "ffv1", fps=25)
+    return write_raw_video(Path("film.mkv"), FILM, fps=25)
 
 
 def run(*options):

@@ -21,7 +21,7 @@ from fake_mediapipe import BODY, FakeMediaPipe
 from glb_reader import Glb
 from page_content import read_data
 from spot_clips import pretend_version, write_clip
-from video_files import count_decodings, write_video
+from video_files import count_decodings, write_raw_video, write_video
 
 import flowpose
 from flowpose.__main__ import command
@@ -61,7 +61,7 @@ def searches(tmp_path, monkeypatch, caplog):
     )
     monkeypatch.setattr("flowpose.api.clip.locate_file", lambda _: __file__)
     caplog.set_level(logging.INFO, "flowpose.status")
-    write_video(Path("two.mkv"), IMAGES, "ffv1", fps=30)
+    write_raw_video(Path("two.mkv"), IMAGES, fps=30)
     np.save("body.npy", BODY)
     Path("mine.py").write_text(MODEL)
     Path("sizes.py").write_text("right = lambda: 1.1")
@@ -75,6 +75,21 @@ def run(options="", video="two.mkv", status=0, **config):
     result = CliRunner().invoke(command, arguments, standalone_mode=False, catch_exceptions=False)
     assert result.return_value == status, result.output
     return result.stderr
+
+
+@pytest.fixture(scope="module")
+def finished_folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("finished-command") / "two"
+
+
+@pytest.fixture
+def after_short_run(finished_folder):
+    """The results of `run("--end 0.2")`. Only the first test computes them."""
+    if finished_folder.exists():
+        shutil.copytree(finished_folder, OUT)
+    else:
+        run("--end 0.2")
+        shutil.copytree(OUT, finished_folder)
 
 
 def list_dates():
@@ -142,7 +157,7 @@ def test_an_unchanged_command_only_repeats_its_warnings(monkeypatch, caplog):
     changes = [
         (OUT / "people/1/pose.csv").unlink,
         lambda: Path("sizes.py").write_text("right = lambda: 1.2"),
-        lambda: write_video(Path("two.mkv"), IMAGES[:20], "ffv1", fps=30),
+        lambda: write_raw_video(Path("two.mkv"), IMAGES[:20], fps=30),
         lambda: pretend_version(monkeypatch, "2"),
     ]
     for change in changes:
@@ -272,8 +287,7 @@ def test_a_flow_stays_until_a_run_has_another_value_of_one_of_its_inputs(searche
 
 
 @pytest.mark.parametrize("options", ["", "--overwrite", "copy.mkv"])
-def test_a_folder_of_a_newer_flowpose_is_refused_and_stays_as_it_is(options):
-    run("--end 0.2")
+def test_a_folder_of_a_newer_flowpose_is_refused_and_stays_as_it_is(after_short_run, options):
     entry = OUT / ".flowpose/tracks.h5.json"
     entry.write_text(json.dumps(json.loads(entry.read_text()) | {"format_version": 99}))
     before = list_dates()
@@ -313,8 +327,7 @@ def test_an_entry_cannot_name_a_file_outside_its_folder_on_any_system(file):
     assert (OUT / file).exists()
 
 
-def test_an_entry_cannot_delete_a_file_outside_its_folder():
-    run("--end 0.2")
+def test_an_entry_cannot_delete_a_file_outside_its_folder(after_short_run):
     shutil.copy2(OUT / "people.png", "results/people.png")
     entry = OUT / ".flowpose/people.png.json"
     entry.write_text(entry.read_text().replace('"people.png"', '"../people.png"'))
@@ -328,7 +341,7 @@ def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monke
     shutil.copytree(OUT, "copy/two", copy_function=shutil.copy)
     run("--end 0.2 -o copy", shutil.copy("two.mkv", "copy"))
     assert len(searches) == 1
-    write_video(Path("copy/two.mkv"), IMAGES[::-1].copy(), "ffv1", fps=30)
+    write_raw_video(Path("copy/two.mkv"), IMAGES[::-1].copy(), fps=30)
     assert "--overwrite" in run("--end 0.2", "copy/two.mkv", status=1)
     run("--end 0.2", shutil.copy("copy/two.mkv", "."))
     pretend_version(monkeypatch, "9")
@@ -360,7 +373,7 @@ def test_an_update_keeps_an_exported_flow_and_says_so(searches, monkeypatch, cap
 
 def test_null_is_not_the_default_of_a_key():
     """The video is wider than the default of max_side."""
-    write_video(Path("two.mkv"), np.tile(IMAGES[:3, 60:156], (1, 1, 4, 1)), "ffv1", fps=30)
+    write_raw_video(Path("two.mkv"), np.tile(IMAGES[:3, 60:156], (1, 1, 4, 1)), fps=30)
     run("--people 1 --export denseflow", max_side=None)
     assert cv2.imread(f"{OUT}/denseflow/flow_x_00000.jpg").shape[1] == 1280
     date = list_dates()["denseflow/pixels.csv"]
@@ -370,7 +383,7 @@ def test_null_is_not_the_default_of_a_key():
     assert {cv2.imread(file).shape[1] for file in OUT.glob("denseflow/*.jpg")} == {1024}
 
 
-def test_an_open_result_is_refused_before_anything_is_deleted(monkeypatch):
+def test_an_open_result_is_refused_before_anything_is_deleted(after_short_run, monkeypatch):
     """As on Windows, the file can neither be renamed nor deleted."""
 
     def refuse(function):
@@ -381,7 +394,6 @@ def test_an_open_result_is_refused_before_anything_is_deleted(monkeypatch):
 
         return call
 
-    run("--end 0.2")
     for name in "rename", "replace", "unlink":
         monkeypatch.setattr(os, name, refuse(getattr(os, name)))
     run("--end 0.2 --export bvh")
@@ -480,7 +492,7 @@ def test_a_video_fails_if_the_estimates_of_all_its_people_are_refused():
 def test_a_glimpse_of_somebody_does_not_fail_the_video_or_cost_its_flow(caplog):
     images = np.zeros_like(IMAGES)
     images[:2] = IMAGES[:2]
-    write_video(Path("two.mkv"), images, "ffv1", fps=30)
+    write_raw_video(Path("two.mkv"), images, fps=30)
     run("--export flo --cuts none")
     assert "person 1: left out" in caplog.text and len(list(OUT.glob("flo/*.flo"))) == 23
 
@@ -517,7 +529,7 @@ def test_a_model_without_boxes_serves_one_person():
 
 def test_the_file_of_a_model_must_be_of_this_video():
     run(estimator={"keypoints": KEYPOINTS})
-    write_video(Path("short.mkv"), IMAGES[:12], "ffv1", fps=30)
+    write_raw_video(Path("short.mkv"), IMAGES[:12], fps=30)
     estimator = {"keypoints": {"format": "model", "file": str(OUT / "model.h5")}}
     error = run(video="short.mkv", estimator=estimator, status=1)
     assert re.search(r"model.h5: .*\b24\b.*\b12\b", error)

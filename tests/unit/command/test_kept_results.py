@@ -98,7 +98,8 @@ class Killed(BaseException):
 class Project:
     """Clips and models in the working directory, and what the workers have been given."""
 
-    def __init__(self, monkeypatch):
+    def __init__(self, monkeypatch, first_runs):
+        self._first_runs = first_runs
         self.patch, self.tasks, self.after_clip = monkeypatch, [], lambda: None
         self._fresh = map("fresh{}".format, count())
         Path("mine.py").write_text(MODELS)
@@ -149,6 +150,16 @@ class Project:
         self.tasks = []
         return extract_videos(list_videos(clips), out, keys, **options).set_index("name")
 
+    def start(self, keys, clips="clips"):
+        """Put the results of a first run into `out`. Only the first test computes them."""
+        names = sorted(list_videos(clips))
+        finished = self._first_runs / hashes.digest_value([keys, clips, names])
+        if finished.exists():
+            shutil.copytree(finished, "out")
+        else:
+            self.run(keys, clips=clips)
+            shutil.copytree("out", finished)
+
     def run_fresh(self, keys):
         out = next(self._fresh)
         assert not "".join(self.run(keys, out)["error"])
@@ -173,12 +184,17 @@ class Project:
         return next(steps)
 
 
+@pytest.fixture(scope="module")
+def first_runs(tmp_path_factory):
+    return tmp_path_factory.mktemp("first-runs")
+
+
 @pytest.fixture
-def project(tmp_path, monkeypatch):
+def project(tmp_path, monkeypatch, first_runs):
     monkeypatch.chdir(tmp_path)
     for name, content in CLIPS.items():
         write_clip(f"clips/{name}.mkv", *content)
-    return Project(monkeypatch)
+    return Project(monkeypatch, first_runs)
 
 
 def read_files(folder):
@@ -223,11 +239,11 @@ def test_every_setting_of_a_video_is_an_input():
 @pytest.mark.slow
 def test_a_run_with_another_value_of_each_key_equals_a_fresh_one(project):
     shutil.rmtree("clips/high_jump")
-    project.run(BASE, "base")
-    before = read_files("base")
+    project.start(BASE)
+    before = read_files("out")
     for key, value in OTHER_VALUES.items():
         # The inputs' files stay, so the summary alone would call the clip finished.
-        shutil.copytree("base", key)
+        shutil.copytree("out", key)
         table = project.run(BASE | {key: value}, key)
         expected = project.run_fresh(BASE | {key: value})
         extra = ["golf/a/pose.coco.json"] if key == "exports" else []
@@ -369,7 +385,7 @@ def test_new_weights_of_a_users_detector_repeat_the_tracking(project):
 @pytest.mark.slow
 def test_other_weights_of_the_tracker_count(project, caplog):
     caplog.set_level("INFO", "flowpose.status")
-    project.run({"page": False}, clips="clips/golf")
+    project.start({"page": False}, "clips/golf")
     date = Path("out/a/tracks.h5").stat().st_mtime_ns
     Path("mediapipe.tflite").write_text("heavy")
     project.run({"page": False}, clips="clips/golf")
@@ -428,7 +444,7 @@ def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused
 
 
 def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(project):
-    project.run({"page": False}, clips="clips/golf")
+    project.start({"page": False}, "clips/golf")
     with pytest.MonkeyPatch.context() as patch, pytest.raises(Killed):
         patch.setattr("flowpose.command.clip_folder.ClipFolder.finish", Mock(side_effect=Killed))
         project.run({"page": False, "people": 1}, clips="clips/golf")
@@ -437,7 +453,7 @@ def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(proj
 
 @pytest.mark.slow
 def test_a_run_on_one_clip_deletes_the_table_only_if_it_changes_a_clip_of_it(project, caplog):
-    project.run(BASE)
+    project.start(BASE)
     extract_video("clips/golf/a.mkv", "out/other", {"page": False})
     extract_video("clips/golf/a.mkv", "out/golf/a", BASE | {"page": False})
     assert Path("out/videos.csv").exists()
@@ -485,7 +501,7 @@ def test_no_clip_changes_while_another_run_has_it_or_gathers_it(project, held):
         with Path(held, ".flowpose/lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             run = pool.submit(extract_video, "clips/golf/a.mkv", "out/golf/a", {"page": False})
-            wait([run], timeout=2)
+            wait([run], timeout=1)
             assert not Path("out/golf/a/shots.csv").exists()
         assert len(run.result()) == 2
 
@@ -577,7 +593,7 @@ def test_a_random_history_ends_like_a_fresh_run(project, seed):
     rng, keys = random.Random(seed), BASE
     steps = ["key", "model", "video", "update", "failure", "kill", "kill", "two runs"]
     rng.shuffle(steps)
-    project.run(keys)
+    project.start(keys)
     for part in steps[:3], steps[3:6], steps[6:]:
         for step in part:
             keys = take_step(project, step, keys, rng)

@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 from puppet import changed, filmed, puppet
-from video_files import write_video
+from video_files import write_raw_video
 
 from flowpose.frames.video.source import VideoSource
 from flowpose.viz.page import draw_page
@@ -53,7 +53,7 @@ def open_numbered(page, folder, fps, step):
     frames = np.arange(120)
     bits = frames[:, None] >> np.arange(320) // 40 & 1
     images = np.broadcast_to(np.uint8(255 * bits)[:, None, :, None], (120, 240, 320, 3))
-    video = write_video(folder / "numbers.mkv", images.copy(), "ffv1", fps=fps)
+    video = write_raw_video(folder / "numbers.mkv", images.copy(), fps=fps)
     frames = frames[6::step]
     person = filmed(puppet(0, np.outer(10.46 + frames, [1, 1])) + [0, 0, 4], frames / fps)
     info = replace(person.header.video, fps=fps, n_frames=120)
