@@ -13,10 +13,11 @@ from toy import ROOT, Project, Run
 from flowpose.settings import DETECTOR, LANDMARKS, FlowSettings
 from flowpose.settings.downloads import DEMO_VIDEO
 
-# Few small frames and short trainings save time. The rows are the default ones.
+# Few small frames and short trainings save time.
 SHORT = [
     *("--config", "frames={count: 4, max_side: 128}", "finetunings={fast: {epochs: 1}}"),
-    *("flows={raft-int8: {precision: float32}}", "refinements={paper: {steps: 20}}", "device=cpu"),
+    "flows={raft-int8: {precision: float32, iterations: 2}}",
+    *("refinements={paper: {steps: 20}}", "device=cpu"),
 ]
 
 

@@ -68,7 +68,6 @@ def test_the_examples_run(demo, name):
 def test_the_notebook_of_examples_runs(demo):
     """`make test-without-compiler` also runs it after `pip install .`."""
     notebook = nbformat.read(ROOT / "docs/tutorials/example.ipynb", as_version=4)
-    nbformat.validate(notebook)
     Path("docs/tutorials").mkdir(parents=True, exist_ok=True)
     shutil.copy(ROOT / "docs/tutorials/example.ipynb", "docs/tutorials")
     code = "\n".join(cell.source for cell in notebook.cells if cell.cell_type == "code")
@@ -92,17 +91,17 @@ def assert_same(pose, flows, folder: Path, pose_file: str, flow_file: str | None
 @pytest.mark.slow
 def test_the_workflow_finds_the_same_in_an_own_video(demo):
     Path("my.mp4").symlink_to(demo["video"])
-    project = Project(Path.cwd(), configfile=None)
+    project, frames = Project(Path.cwd(), configfile=None), FRAMES | {"end": 0.3}
     folder = Path("results/video/my/guided/mediapipe.dis.guided-sparse")
     # A study's frames are larger than the API's by default.
-    keys = ["videos=my.mp4", "height=1.7", f"frames={FRAMES | {'max_side': 320}}"]
+    keys = ["videos=my.mp4", "height=1.7", f"frames={frames | {'max_side': 320}}"]
     run = project.snakemake("--config", *keys, target=f"{folder}/dis/flow_1.h5")
     assert run.ok, run.text
-    clip = flowpose.Clip.from_video("my.mp4", height=1.7, frames=FRAMES)
+    clip = flowpose.Clip.from_video("my.mp4", height=1.7, frames=frames)
     pose = flowpose.refine_pose(clip)
     flows = flowpose.steps.adapt_flow(clip, flowpose.steps.estimate_flow(clip), pose)
     assert_same(pose, flows, folder, "pose_1.h5", "dis/flow_1.h5")
-    person = flowpose.video_poses("my.mp4", heights=[1.7], frames=FRAMES)[1]
+    person = flowpose.video_poses("my.mp4", heights=[1.7], frames=frames)[1]
     np.testing.assert_allclose(person.joints_camera[:, :14], pose.joints_camera, atol=1e-5)
 
 

@@ -20,9 +20,9 @@ FIRST, *PRESETS, NEW_ROWS = map(yaml.safe_load, re.findall("(?s)```yaml\n(.*?)``
 TERM, FLOW_FUNCTIONS, READ_DIFFERENCES = re.findall("(?s)```python\n(.*?)```", PAGE)
 # Few small frames and short trainings save time. Everything else is as on the page.
 SHORT = {
-    "frames": {"count": 5, "rate": 10, "max_side": 128},
+    "frames": {"count": 4, "rate": 10, "max_side": 128},
     "finetunings": {"fast": {"epochs": 1}},
-    "flows": {"raft-int8": {"precision": "float32"}},
+    "flows": {"raft-int8": {"precision": "float32", "iterations": 2}},
     "device": "cpu",
 }
 

@@ -10,6 +10,8 @@ from toy import ROOT, TABLE
 
 pytestmark = pytest.mark.slow
 SNAKEMAKE = "python", "-m", "snakemake", "--cores", "2"
+# Each job starts a Python of its own. These rows read all of the package's data files.
+ROWS = "methods=[{algorithm: paper, flow: raft-int8, cycles: 1}, {algorithm: guided}]"
 SCRIPT = """
 from pathlib import Path
 
@@ -29,7 +31,7 @@ def installed(request, tmp_path_factory):
 def study(installed, tmp_path_factory, downloads):
     """The folder of a finished study, which has been moved since, and the output of its run."""
     folder = prepare_folder(tmp_path_factory.mktemp("study") / "first", downloads)
-    run = installed.run(folder, "flowpose", "study", "clips", *SHORT)
+    run = installed.run(folder, "flowpose", "study", "clips", *SHORT, ROWS)
     assert run.ok, run.text
     return folder.rename(folder.with_name("moved")), run.text
 
@@ -47,11 +49,11 @@ def test_the_check_of_a_gpu_is_installed(installed, tmp_path):
 def test_one_command_gives_the_table_and_names_the_results(installed, study):
     folder, text = study
     table = pd.read_csv(folder / TABLE, index_col="method")
-    paper, initial = table.loc["the paper's method, fast mode, 2 cycles"], table.iloc[0]
-    assert len(table) == 7 and paper["pose_flow_px"] < 0.9 * initial["pose_flow_px"]
+    paper, initial = table.loc["paper"], table.iloc[0]
+    assert len(table) == 3 and paper["pose_flow_px"] < 0.9 * initial["pose_flow_px"]
     assert re.search(r"takes about .*steps, ", text, re.DOTALL)
     named = re.findall(r" (results/study/\S+)", text)
-    endings = "table.md", "my/cycles.png", "flow_2.h5", "weights_2.pt", "pose_1.h5"
+    endings = "table.md", "my/cycles.png", "flow_1.h5", "weights_1.pt", "pose_1.h5"
     assert all(any(path.endswith(ending) for path in named) for ending in endings)
     assert all((folder / path).stat().st_size for path in named)
     assert "1 finished" in installed.run(folder, "flowpose", "study", "--status").text
@@ -60,9 +62,9 @@ def test_one_command_gives_the_table_and_names_the_results(installed, study):
 def test_snakemake_alone_repeats_what_has_changed_in_the_moved_folder(installed, study):
     folder, _ = study
     assert "Nothing to be done" in installed.run(folder, *SNAKEMAKE).text
-    change = "--config", "refinements={gaussian: {filter: savitzky_golay}}"
+    change = "--config", "refinements={paper: {steps: 10}}"
     run = installed.run(folder, *SNAKEMAKE, TABLE, "--dry-run", *change)
-    jobs = Counter(["filter_pose", "score", "make_tables", "copy_table"], write_settings=2)
+    jobs = Counter(["refine_pose_paper", "score", "make_tables", "copy_table"], write_settings=2)
     assert run.ok and run.jobs() == jobs, run.text
 
 

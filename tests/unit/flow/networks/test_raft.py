@@ -192,27 +192,26 @@ def gradients(flow, parameters):
     return torch.autograd.grad(flow.square().mean(), parameters)
 
 
-def assert_same_gradients(flow, other, parameters):
-    actual, expected = gradients(flow, parameters), gradients(other, parameters)
+def assert_same_gradients(actual, expected):
     # Biases in front of a norm have no true gradient.
     noise = 1e-14 * sum(gradient.norm() for gradient in expected)
     for gradient, expected_gradient in zip(actual, expected, strict=True):
         assert (gradient - expected_gradient).norm() <= 1e-10 * expected_gradient.norm() + noise
 
 
-@pytest.mark.parametrize("recompute", [False, True])
 @pytest.mark.parametrize("size", MODELS)
-def test_every_weight_has_the_gradient_of_torchvision(
-    in_float64, monkeypatch, device, size, recompute
-):
+def test_every_weight_has_the_gradient_of_torchvision(in_float64, monkeypatch, device, size):
     """Pooling drops a row and a column of the 17 x 19 cells, and the last chunk is short."""
     monkeypatch.setattr(correlation, "_CELLS_AT_ONCE", 100)
     model = random_model(size, device).double().train()
     images = random_images(136, 152, device).double()
-    flow = predict_flow(model, images, iterations=3, recompute=recompute)
+    weights = list(model.parameters())
     expected = model(images[:1], images[1:], num_flow_updates=3)[-1]
-    torch.testing.assert_close(flow, expected, rtol=0, atol=1e-10)
-    assert_same_gradients(flow, expected, list(model.parameters()))
+    expected_gradients = gradients(expected, weights)
+    for recompute in False, True:
+        flow = predict_flow(model, images, iterations=3, recompute=recompute)
+        torch.testing.assert_close(flow, expected, rtol=0, atol=1e-10)
+        assert_same_gradients(gradients(flow, weights), expected_gradients)
 
 
 def test_lookups_have_the_gradients_of_plain_autograd_also_outside_the_image_and_twice(device):

@@ -62,14 +62,21 @@ class Steps:
             yield n
 
 
+def raft_with_batch_norm():
+    """The small RAFT has no BatchNorm of its own."""
+    model = raft_small()
+    model.context_encoder.convnormrelu.append(torch.nn.BatchNorm2d(32))
+    return model
+
+
 @pytest.mark.parametrize(
     ("mode", "build", "batch_norm"),
     [
         ("fast", raft_small, "frozen"),
         ("exact", OneConvolution, "train"),
-        # Only the large RAFT has BatchNorm.
         pytest.param("fast", raft_large, "train", marks=pytest.mark.release),
-        pytest.param("exact", raft_large, "train", marks=pytest.mark.slow),
+        pytest.param("exact", raft_large, "train", marks=pytest.mark.release),
+        pytest.param("exact", raft_with_batch_norm, "train", marks=pytest.mark.slow),
     ],
 )
 def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build, batch_norm):
@@ -104,8 +111,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
 def make_small_gpu(failing_step, fits_with_recomputation=True, error=None):
     """Make a small RAFT with BatchNorm, whose backward pass runs out of memory from a step on."""
     torch.manual_seed(0)
-    model, steps = raft_small().eval(), iter(range(99))
-    model.context_encoder.convnormrelu.append(torch.nn.BatchNorm2d(32).eval())
+    model, steps = raft_with_batch_norm().eval(), iter(range(99))
     network = RaftNetwork(model, 1)
     forward = network.make_exact_pass(SCENE.frames)
     network.make_exact_pass = lambda *_: forward
