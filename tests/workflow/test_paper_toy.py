@@ -88,17 +88,6 @@ def test_a_wrong_term_stops_a_finetuning_but_does_not_repeat_one(paper, tmp_path
 
 
 @pytest.mark.slow
-def test_other_bones_repeat_the_training(paper, tmp_path):
-    """The joints, and the code of the loop and the network, stay the same."""
-    project = paper.copy(tmp_path / "project")
-    append_code(project.folder / LIBRARY / "geometry/skeletons.py", "FLOW_BONES = FLOW_BONES[:4]")
-    run = project.snakemake(target=f"{RESULTS}/weights_1.pt")
-    assert run.ok and run.jobs()["finetune"] == 1, run.text
-    before, after = (list(item.folder.rglob("*.checkpoint")) for item in (paper, project))
-    assert len(after) == len(before) + 1
-
-
-@pytest.mark.slow
 def test_another_refined_pose_repeats_only_the_second_training(paper, tmp_path):
     project, target = paper.copy(tmp_path / "project"), f"{RESULTS}/paper/weights_2.pt"
     project.set("refinements.paper.steps", 10)

@@ -69,6 +69,7 @@ def test_messages_and_other_modules_cost_no_training(trains_again, module, edit)
         "paper/training/objective",
         "../stages/finetune",
         "geometry/camera",
+        "geometry/skeletons",
         "flow/networks/padding",
         "flow/networks/raft/estimator",
         "flow/networks/int8/quantization",

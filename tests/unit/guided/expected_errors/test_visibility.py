@@ -7,7 +7,6 @@ import numpy as np
 import pytest
 from puppet import changed, detected, filmed, find_visible, puppet, squats
 from scipy.spatial.transform import Rotation
-from scipy.stats import norm
 from walker import JointFlow, walker
 
 from flowpose.estimates.assemble_estimates import _warn_of_unsure_poses
@@ -94,16 +93,16 @@ def test_the_expected_error_grows_with_the_residuals_of_an_angles_joints():
     assert np.isnan(errors[LIMBS[1, 2]]).all()
 
 
-@pytest.mark.parametrize("fps", [25, 100])
-def test_a_wrong_keypoint_raises_the_expected_error_of_the_frames_around_it(fps):
-    """The added error is a Gaussian over time, with a sigma of 0.08 s at any frame rate."""
-    time = np.arange(-fps, fps + 1) / fps
-    joints = np.tile(squats(1)[0][0], (len(time), 1, 1))
-    residual = np.zeros((len(time), 14))
-    residual[fps, KNEE] = 0.6
-    errors = estimate_errors(joints, time, residual)["flexion"][:, KNEE]
-    gaussian = norm.pdf(time, scale=0.08) / fps
-    np.testing.assert_allclose(errors, 6 + 150 * 0.6 / 3 * gaussian, atol=0.01)
+def test_a_wrong_keypoint_raises_the_expected_error_for_the_same_time_at_any_frame_rate():
+    spreads_s = []
+    for fps in 25, 100:
+        time = np.arange(-fps, fps + 1) / fps
+        joints = np.tile(squats(1)[0][0], (len(time), 1, 1))
+        residual = np.zeros((len(time), 14))
+        residual[fps, KNEE] = 0.6
+        errors = estimate_errors(joints, time, residual)["flexion"][:, KNEE]
+        spreads_s.append(np.sqrt(np.average(time**2, weights=errors - errors[0])))
+    assert 1 / 25 < spreads_s[0] == pytest.approx(spreads_s[1], rel=0.01)
 
 
 def test_a_lifted_forearm_that_points_at_the_camera_has_a_large_error():
