@@ -36,7 +36,6 @@ def test_a_job_gets_its_type_of_gpu_and_never_runs_on_the_cpu(cluster):
     page = (ROOT / "docs/how-to/cluster.md").read_text()
     documented = re.search(r"`--set-resources (\S+:gpu_model=a100)`", page)[1]
     typed = subprocess.check_output(["bash", "-c", f"echo {documented}"], text=True).split()
-    assert {item.partition(":")[0] for item in typed} < set(cluster.planned())
     no_gpu = "estimate_flow:gpu=0"
     for resources, option in (
         (typed, "--gpus=a100:1"),

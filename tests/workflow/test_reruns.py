@@ -298,7 +298,7 @@ def test_a_rule_of_ones_own_reruns_when_it_should(project):
     assert project.planned("--config", "custom={threshold: 2}", target=target) == own
     planned = project.planned("--config", "flows={small: {iterations: 3}}", target=target)
     assert planned == own | {"estimate_flow": 1}
-    project.edit("workflow/scripts/stages/measure_speed.py", "str(", "repr(")
+    append_code(project.folder / "workflow/scripts/stages/measure_speed.py")
     assert project.planned(target=target) == own
 
 
