@@ -1,8 +1,11 @@
 # The targets for maintainers. The Makefile includes this file.
 
-# One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
+# One worker per core, at most 4. Each runs whole test files, and the slowest files start first.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 QUICK := -m "not slow and not release"
+# All tests of CI. In a single run of pytest, they share the projects that the fixtures have finished.
+WITH_ALL_TOOLS = FLOWPOSE_SLURM=1 FLOWPOSE_CONDA=1 FLOWPOSE_BROWSER=1 FLOWPOSE_FOOTAGE="$(FOOTAGE)"
+OF_CI = -m "not release and not histories$(if $(FOOTAGE),, and not footage)"
 # conda, SLURM and the browser each have one real run in CI. `make test-release` adds their variants.
 ONE_RUN := -m "not release"
 # For programs that start one process per core, or that measure times.
@@ -10,12 +13,17 @@ ONE_THREAD := OMP_NUM_THREADS=1 $(BIN)/python
 # The last file that the renderer writes.
 RENDERED := data/scenes/whirl/joints.npz
 
-.PHONY: test test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-without-compiler test-conda test-windows unit golden faults
+.PHONY: test durations test-shapes test-slow test-footage test-release test-variants test-histories test-architectures test-slurm test-browser test-gltf test-without-compiler test-conda test-windows unit golden faults
 .PHONY: lint lint-python lint-workflow wheel bench bench-wide bench-busy bench-step bench-scale scenes fusion-pairs train-fusion results-fusion average-body docs animation flow-figure page-picture lock
 .PHONY: results-wild results-jhmdb results-demo results-cost results-clips results-h36m results-h36m-modes results-h36m-poses results-train-pose results-good-poses results-actions results-sintel results-long-scenes results-images results-limbs results-exact results-toes results-bias results-seeds
 
+# ALL=1 adds the slow tests, and those with conda, SLURM and the browsers, which need root.
 test: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL) $(QUICK)
+	$(if $(ALL),$(WITH_ALL_TOOLS)) $(BIN)/python -m pytest $(PARALLEL) $(if $(ALL),$(OF_CI),$(QUICK))
+
+# Run the same tests, and write tests/durations.csv.
+durations: .venv/dev
+	$(WITH_ALL_TOOLS) $(BIN)/python -m pytest $(PARALLEL) $(OF_CI) --record-durations
 
 # The same tests, while every call of the library checks its types and the shapes of its arrays.
 test-shapes: .venv/dev
